@@ -95,6 +95,19 @@ it('a coordinator prints which transaction needs attention, if nobody listens', 
   await Promise.all([coordinator.close(), clock.run(1000)]);
 });
 
+it('a step needs attention after `attentionAfter` attempts, however short its pauses are', async () => {
+  const card = vi.fn(fail);
+  const pay = saga('pay', (step) => step('card', card), { attentionAfter: 3, maxPauseMs: 100 });
+  const attemptsWhenTold: number[] = [];
+  const onProblem = (): void => void attemptsWhenTold.push(card.mock.calls.length);
+  const store = new MemoryTransactionStore({ clock });
+  const coordinator = openCoordinator({ store, transactions: [pay], clock, onProblem });
+  await coordinator.start(pay, 'pay-1');
+  await clock.run(2000);
+  expect(attemptsWhenTold[0]).toBe(3);
+  await Promise.all([coordinator.close(), clock.run(1000)]);
+});
+
 it('a participant of atomic commitment that throws is reported, or printed if nobody listens', async () => {
   const cluster = new Cluster();
   const participant = { prepare: fail, commit: fail, abort: fail };

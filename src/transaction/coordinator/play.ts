@@ -19,7 +19,7 @@ export interface PlayedStep {
 
 /** Why the function does not go on. */
 export type Interruption =
-  /** A step is to be repeated after a pause that is too long to wait for in memory. */
+  /** A step is to be repeated, and its pause is too long to wait for in memory, or it needs attention. */
   | {
       readonly type: 'pause';
       readonly attempts: number;
@@ -233,7 +233,8 @@ export class Play {
         await this.#ledger.begin(); // it is to go on after a crash
         const pauseMs = this.#pauseMs(attempt);
         const problem = (step.problem = `${step.label} fails: ${reasonOf(error)}`);
-        if (pauseMs > HELD_PAUSE_MS) this.interrupt({ type: 'pause', attempts: attempt, problem });
+        const needsAttention = attempt >= this.#definition.options.attentionAfter;
+        if (needsAttention || pauseMs > HELD_PAUSE_MS) this.interrupt({ type: 'pause', attempts: attempt, problem });
         else await pause(clock, pauseMs, signal);
         if (this.#interruption !== null) return STOPPED;
       }
