@@ -1,4 +1,6 @@
 import fc from 'fast-check';
+import { beforeEach } from 'vitest';
+import { seededRandom, streamOf } from '../src/core/random.js';
 import { isThorough } from './budget.js';
 
 // The same cases each time: what fails can be seen again, and what passes does so for everybody.
@@ -6,6 +8,11 @@ fc.configureGlobal({
   seed: 1,
   // A property whose time is up has passed the cases that it came to. On a busy machine that may be none.
   ...(!isThorough && { interruptAfterTimeLimit: 60, markInterruptAsFailure: false, reporter: reportFailure }),
+});
+
+// Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.
+beforeEach(({ task }) => {
+  Math.random = seededRandom(1, streamOf(`${task.file.name} ${task.fullTestName}`));
 });
 
 function reportFailure(details: fc.RunDetails<unknown>): void {

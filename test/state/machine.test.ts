@@ -6,8 +6,6 @@ import type { StateMachineOptions } from '../../src/state/machine.js';
 import { VirtualClock } from '../../src/testing/index.js';
 import { StateLog } from './state-log.js';
 
-const [platformDate, platformRandom] = [Date, Math.random];
-
 interface Order {
   count: number;
 }
@@ -149,6 +147,7 @@ describe('the context of a command', () => {
   });
 
   it('leaves Date and Math.random to others as they were', () => {
+    const [platformDate, platformRandom] = [Date, Math.random];
     new StateLog(state).call('platform');
     expect([Date === platformDate, Math.random === platformRandom]).toEqual([true, true]);
   });
