@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
-/** The engines, databases and checkers that tests start, each with a file that is there when it is installed, and what brings it on Debian. */
+/** The engines, databases and checkers that tests start, each with the files that it needs, and what brings them on Debian. */
 const engines = {
-  etcd: { file: 'etcd', packages: 'etcd-server' },
-  zookeeper: { file: '/usr/share/java/zookeeper.jar', packages: 'libzookeeper-java default-jre-headless' },
-  redis: { file: 'redis-server', packages: 'redis-server' },
-  nats: { file: 'nats-server', packages: 'nats-server' },
-  postgres: { file: 'postgres', packages: 'postgresql' },
-  mariadb: { file: 'mariadbd', packages: 'mariadb-server-core' },
-  prometheus: { file: 'promtool', packages: 'prometheus' },
-  chromium: { file: 'chromium', packages: 'chromium' },
+  etcd: { files: ['etcd'], packages: 'etcd-server' },
+  zookeeper: { files: ['/usr/share/java/zookeeper.jar'], packages: 'libzookeeper-java default-jre-headless' },
+  redis: { files: ['redis-server'], packages: 'redis-server' },
+  nats: { files: ['nats-server'], packages: 'nats-server' },
+  postgres: { files: ['postgres'], packages: 'postgresql' },
+  mariadb: { files: ['mariadbd', 'my_print_defaults'], packages: 'mariadb-server-core mariadb-client-core' },
+  prometheus: { files: ['promtool'], packages: 'prometheus' },
+  chromium: { files: ['chromium'], packages: 'chromium' },
 } as const;
 
 export type EngineName = keyof typeof engines;
@@ -25,8 +25,7 @@ export function findProgram(name: string): string | null {
 
 /** Whether the tests of an engine can run here. */
 export function isInstalled(name: EngineName): boolean {
-  const { file } = engines[name];
-  return file.startsWith('/') ? existsSync(file) : findProgram(file) !== null;
+  return engines[name].files.every((file) => (file.startsWith('/') ? existsSync(file) : findProgram(file) !== null));
 }
 
 /** What is not tested here, and how to change that; `null` when all engines are there. */
