@@ -16,6 +16,8 @@ export interface ChannelDriverOptions<Message, Command, Output, Write, State> ex
    * machine's effects are carried out, and for each message: gather what is worth a command.
    */
   readonly dropped?: (to: NodeId, message: Message, reason: DropReason) => void;
+  /** Whether the node keeps a message back, to send it itself or not at all. Default: never. */
+  readonly holds?: (to: NodeId, message: Message) => boolean;
   /** A message is handed to the channel. Default: nobody wants to know. */
   readonly sent?: (to: NodeId, message: Message) => void;
   /** A message came, and goes to the machine. Default: nobody wants to know. */
@@ -51,10 +53,11 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
   /** @throws QuorateError with code `channel-in-use` when somebody listens to the channel already */
   constructor(options: ChannelDriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
-    const { channel, dropped, sent, peerChanged } = options;
+    const { channel, dropped, holds, sent, peerChanged } = options;
     this.#driver = new Driver({
       ...options,
       send: (to, message) => {
+        if (holds?.(to, message) === true) return;
         sent?.(to, message);
         const reason = trySend(channel, to, message);
         if (reason !== null) dropped?.(to, message, reason);

@@ -1,6 +1,7 @@
 /** What only the folders above this one need of it: no entry of the package. */
 export { blocksIn, encodeBlock } from './blocks.js';
 export { checkMethods } from './check-methods.js';
+export { commitRoleOf } from './commit-notices.js';
 export { Deadlines } from './deadlines.js';
 export { notOwn, requireOwn } from './group.js';
 export { HeaderCodec } from './header-codec.js';

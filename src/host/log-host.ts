@@ -1,8 +1,17 @@
-import { checkBytes, copyBytes, pause, type HistogramStatus, type JournalRecord, type NodeId } from '../core/index.js';
+import {
+  checkBytes,
+  copyBytes,
+  pause,
+  trySend,
+  type HistogramStatus,
+  type JournalRecord,
+  type NodeId,
+} from '../core/index.js';
 import { appendRecords } from './append-records.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from './channel-driver.js';
 import { checkpointChunks } from './checkpoint-chunks.js';
+import { CommitNotices, type CommitRole } from './commit-notices.js';
 import { maxPayloadBytes, smallestMessage } from './group.js';
 import { journalLostError, lostChangeError, refusedError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
@@ -137,6 +146,8 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
   readonly decodeEntry: (record: JournalRecord) => Entry;
   /** Tells heartbeats and their answers from other messages. */
   readonly roundsOf: RoundsOf<Message>;
+  /** Tells notices of the commit index, and the messages that make them needless. */
+  readonly commitRoleOf: (message: Message) => CommitRole;
   /** Who the members are now. */
   readonly currentMembers: () => readonly Member[];
   /** Whether no command was ever in the log. */
@@ -161,6 +172,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   /** See {@link LogNodeMetrics}. */
   leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
+  readonly #notices: CommitNotices<Message>;
   readonly #options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>;
   readonly #firstCommand: Uint8Array | null;
   readonly #over = new AbortController();
@@ -198,10 +210,12 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       failed: (error) => tell(() => events.emit('snapshotFailed', error)),
       fail: (error) => this.driver.fail(error),
     });
-    const roundTrips = new RoundTrips(options.clock, options.roundsOf);
-    this.#roundTrips = roundTrips;
+    const { clock, commitRoleOf: roleOf } = options;
+    const roundTrips = (this.#roundTrips = new RoundTrips(clock, options.roundsOf));
+    this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
     this.driver = new ChannelDriver({
       ...options,
+      holds: (to, message) => this.#notices.holds(to, message),
       sent: (to, message) => roundTrips.sent(to, message),
       received: (from, message) => roundTrips.received(from, message),
       store: (writes, stored) => appendRecords(journal, encode(group, writes), stored),
@@ -400,6 +414,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   #ended(reason: Error): void {
+    this.#notices.flush();
     this.#over.abort();
     this.log.close(reason);
     this.snapshots.close(reason);

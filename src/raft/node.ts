@@ -9,7 +9,7 @@ import {
   type ReplicatedLog,
 } from '../host/index.js';
 import { Emitter, type NodeEmitter } from '../host/emitter.js';
-import { LogHost, requireOwn, roundNumber } from '../host/internal.js';
+import { commitRoleOf, LogHost, requireOwn, roundNumber } from '../host/internal.js';
 import type { RaftCommand, RaftOutput, Role } from './commands.js';
 import { membersIn, memberIdsIn } from './configuration.js';
 import type { Configuration, Entry, RaftRecord } from './entry.js';
@@ -120,6 +120,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
         asked: (message) => (message.type === 'appendEntries' ? roundNumber(message.term, message.round) : 0),
         answered: (message) => (message.type === 'appendEntriesReply' ? roundNumber(message.term, message.round) : 0),
       },
+      commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
       currentMembers: () => membersIn(currentConfiguration(state)),
       standing: (silentMs) => standing(raft.id, state, clock.now() - silentMs),
       isNew: () => isNew(state.log),

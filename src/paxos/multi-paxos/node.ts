@@ -13,7 +13,7 @@ import {
   type ReplicatedLog,
 } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { LogHost, requireOwn, roundNumber } from '../../host/internal.js';
+import { commitRoleOf, LogHost, requireOwn, roundNumber } from '../../host/internal.js';
 import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
@@ -97,6 +97,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
         asked: (message) => (message.type === 'accept' ? roundNumber(message.ballot.round, message.round) : 0),
         answered: (message) => (message.type === 'accepted' ? roundNumber(message.ballot.round, message.round) : 0),
       },
+      commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
       currentMembers: () => membersOf(currentMembership(state).data),
       standing: (silentMs) => standing(paxos, state, options.clock.now() - silentMs),
       isNew: () => state.hasCommands === false,
