@@ -31,10 +31,13 @@ export class OpenAttempts {
     if (command.deadline < Infinity) this.#deadlines.add(command, command.deadline);
   }
 
-  /** One of them has ended. */
+  /** One of them has ended. The timer stays for the next one: a new one for each command would cost more than the rest of a session. */
   remove(): void {
-    if (--this.#count > 0) return;
-    this.#releaseProcess();
+    if (--this.#count === 0) this.#releaseProcess();
+  }
+
+  /** Stops the timer, once all have ended. */
+  close(): void {
     this.#deadlines.close();
   }
 }

@@ -144,13 +144,14 @@ async function untilAnswered<Result>(
   signal: AbortSignal | undefined,
 ): Promise<SessionAnswer<Result>> {
   const options = signal && { signal };
+  const open = new OpenAttempts(rules.clock);
   let attempts: Attempts<null, Result> | undefined;
   try {
     return await openCall<SessionAnswer<Result>>(Infinity, options, ({ resolve, reject }) => {
       const owner: CallOwner<null, Result> = {
         proposer,
         rules,
-        open: new OpenAttempts(rules.clock),
+        open,
         encode: command,
         answered: (_, answer) => resolve(answer),
         failed: (_, error) => reject(error),
@@ -160,6 +161,7 @@ async function untilAnswered<Result>(
     });
   } finally {
     attempts?.cancel();
+    open.close();
   }
 }
 
@@ -410,6 +412,7 @@ class ClientSession<Result> implements Session<Result> {
     for (const call of this.#outstanding.values()) {
       this.#reject(call, new ClosedError('the session', { outcome: 'unknown' }));
     }
+    this.#owner.open.close();
     if (this.#expired) return;
     const { clock } = this.#options.rules;
     const releaseProcess = holdProcess(clock);

@@ -394,10 +394,11 @@ describe('a call that may take so long', () => {
     expect(way.attempts).toHaveLength(1);
   });
 
-  it('leaves no timer when it is answered', async () => {
+  it('leaves no timer when its session is closed', async () => {
     const way = new Way();
     const session = await way.open({ callTimeoutMs });
     await session.propose(bytes('x'));
+    await session.close();
     expect(way.timers.armed).toBe(0);
   });
 });
