@@ -1,7 +1,7 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { entriesOf, SortedPages, type Range } from '../../src/state/collections/sorted-pages.js';
-import { budget } from '../budget.js';
+import { allCases, budget } from '../budget.js';
 
 /** The same with a plain map, sorted each time. */
 class Twin {
@@ -34,6 +34,35 @@ function keysOf({
 }
 
 describe('SortedPages', () => {
+  it('shows each loop what was there when it began, whichever loops end and whatever changes meanwhile', () => {
+    const step = fc.tuple(fc.constantFrom('set', 'delete', 'begin', 'begin', 'end', 'end'), fc.nat(5));
+    const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
+      const [pages, twin] = [new SortedPages<number, number>(), new Twin()];
+      const loops: [Iterable<unknown>, unknown[]][] = [];
+      const end = (ended: typeof loops): void => ended.forEach(([loop, was]) => expect([...loop]).toEqual(was));
+      for (const [value, [what, number]] of steps.entries()) {
+        if (what === 'begin') loops.push([pages.entries(), twin.entries()]);
+        else if (what === 'end') end(loops.splice(number % loops.length, 1));
+        else for (const map of [pages, twin.map]) map[what](number, value);
+      }
+      end(loops);
+    });
+    fc.assert(property, { numRuns: 500, ...allCases });
+  });
+
+  it('copies no page for a change after a loop that has ended', () => {
+    const pages = new SortedPages<number, number>();
+    pages.set(1, 1);
+    const [page] = pages.snapshot();
+    pages.set(1, 2);
+    const slice = vi.spyOn(Array.prototype, 'slice');
+    const [first] = pages.entries();
+    pages.set(1, 3);
+    const copies = slice.mock.calls.length;
+    slice.mockRestore();
+    expect([page!.values, first, copies]).toEqual([[1], [1, 2], 0]);
+  });
+
   it('has what a sorted map has after any changes, and so have its snapshots', () => {
     const range = fc.record({ from: key, to: key, reverse: fc.boolean() }, { requiredKeys: [] });
     fc.assert(

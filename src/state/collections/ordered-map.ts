@@ -2,7 +2,7 @@ import type { Key } from '../key.js';
 import type { CollectionKind } from './collection.js';
 import type { MapReader, ReplicatedMap } from './map.js';
 import { MapCollection } from './map-collection.js';
-import { entriesOf, SortedPages, type Range } from './sorted-pages.js';
+import { SortedPages, type Range } from './sorted-pages.js';
 
 /** What queries see of an {@link OrderedMap}. Loops visit what is there when they begin, in the order of the keys. */
 export interface OrderedMapReader<K extends Key = Key, V = unknown> extends MapReader<K, V> {
@@ -59,7 +59,7 @@ class KeyOrderedMap<K extends Key, V> extends MapCollection<K, V> implements Ord
   }
 
   entries(range?: Range<K>): Iterable<[K, V]> {
-    return entriesOf(this.#entries.snapshot(), range);
+    return this.#entries.entries(range);
   }
 
   undo(key: K, before: V | undefined): void {

@@ -130,6 +130,28 @@ export class SortedPages<K extends Key, V> {
     return this.#pages;
   }
 
+  /**
+   * The entries of a range as of this call. A loop that ends before anything has changed gives its snapshot back, so that the next change
+   * copies nothing.
+   *
+   * @throws InvalidOptionError when the range is none
+   */
+  entries(range?: Range<K>): Generator<[K, V], void, undefined> {
+    const wasShared = this.#isShared;
+    return this.#givingBack(entriesOf(this.snapshot(), range), this.#epoch, wasShared);
+  }
+
+  *#givingBack(entries: Iterable<[K, V]>, epoch: number, wasShared: boolean): Generator<[K, V], void, undefined> {
+    try {
+      yield* entries;
+    } finally {
+      if (this.#isShared && this.#epoch === epoch) {
+        this.#epoch--;
+        this.#isShared = wasShared;
+      }
+    }
+  }
+
   /** The page at a place, for changes: no snapshot has it, nor the list in which it stands. */
   #own(place: number): OwnPage<K, V> {
     if (this.#isShared) this.#pages = this.#pages.slice();
