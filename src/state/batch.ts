@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '../codec/index.js';
-import { copyBytes } from '../core/index.js';
+import { copyBytes, type Clock } from '../core/index.js';
+import { stamped } from './stamp.js';
 
 /*
  * An entry of the log may be a batch of commands, each with its stamp, behind its length in four bytes: to replicate and store an entry costs
@@ -15,6 +16,13 @@ export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
   writer.byte(BATCH);
   for (const command of commands) writer.block(command);
   return copyBytes(writer.written());
+}
+
+/** The batch of a client as an entry: each of its commands gets a stamp. */
+export function stampedBatch(batch: Uint8Array, clock: Pick<Clock, 'wall'>): Uint8Array {
+  const now = clock.wall();
+  const stopped = { wall: () => now };
+  return encodeBatch(commandsIn(batch).map((command) => stamped(command, stopped)));
 }
 
 /** Whether an entry claims to be a batch. */

@@ -1,4 +1,5 @@
 import { isQuorateError } from '../core/index.js';
+import type { CallOptions } from '../host/index.js';
 import { encodeBatch } from './batch.js';
 
 /** Larger commands get an entry of their own: what an entry costs is little beside them. */
@@ -6,6 +7,9 @@ const LARGEST_BYTES = 4096;
 
 /** A batch takes no more commands from this size on, so that it fits into the messages of all members. */
 const FULL_BYTES = 16_384;
+
+/** Its `then` takes a third of the time of `queueMicrotask`. */
+const NOW = /* @__PURE__ */ Promise.resolve();
 
 /** A command that waits for the others of its batch. */
 interface Call<Answer> {
@@ -15,14 +19,14 @@ interface Call<Answer> {
 
 /** What a {@link Batcher} is made with. */
 export interface BatcherOptions<Answer> {
-  /** Proposes a stamped command. */
-  readonly propose: (command: Uint8Array) => Promise<Answer>;
+  /** Proposes one command. */
+  readonly propose: (command: Uint8Array, options?: CallOptions) => Promise<Answer>;
   /** Proposes a batch. */
   readonly proposeBatch: (batch: Uint8Array) => Promise<readonly Answer[]>;
 }
 
 /**
- * Proposes commands that come together, as those of one piece of a connection do, as one entry of the log. It waits for no others: they would
+ * Proposes commands that come together as one batch: a client as one request, a leader as one entry of the log. It waits for no others: they would
  * miss the next message to the followers, and one more of those costs more than many entries.
  */
 export class Batcher<Answer> {
@@ -34,24 +38,28 @@ export class Batcher<Answer> {
     this.#options = options;
   }
 
-  /** Proposes a stamped command. */
-  propose(command: Uint8Array): Promise<Answer> {
-    if (command.length > LARGEST_BYTES) return this.#options.propose(command);
+  /** Proposes a command, behind those that came before it. One with options goes alone. */
+  propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
+    if (options !== undefined || command.length > LARGEST_BYTES) {
+      this.#flush();
+      return this.#options.propose(command, options);
+    }
     return new Promise((resolve) => {
-      if (this.#calls.length === 0) queueMicrotask(() => this.#flush());
+      if (this.#calls.length === 0) void NOW.then(this.#flush);
       this.#calls.push({ command, resolve });
       this.#bytes += command.length;
       if (this.#bytes >= FULL_BYTES) this.#flush();
     });
   }
 
-  #flush(): void {
+  readonly #flush = (): void => {
     const calls = this.#calls;
+    if (calls.length === 0) return;
     this.#calls = [];
     this.#bytes = 0;
     if (calls.length > 1) void this.#proposeAll(calls);
-    else for (const { command, resolve } of calls) resolve(this.#options.propose(command));
-  }
+    else calls[0]!.resolve(this.#options.propose(calls[0]!.command));
+  };
 
   async #proposeAll(calls: readonly Call<Answer>[]): Promise<void> {
     const { propose, proposeBatch } = this.#options;

@@ -12,6 +12,7 @@ import { openCall, type CallOptions } from '../host/index.js';
 import { isWorthRepeating, openSession, type LeaderRoute, type Session } from '../host/sessions.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { encodeCall, type StateCall } from './command.js';
+import { CommandRequests } from './command-requests.js';
 import type { AnyState, Calls } from './define.js';
 import type { ServiceRequest } from './service.js';
 
@@ -105,7 +106,8 @@ export class Caller {
     const { clock, random, callTimeoutMs, route, keepAlive = false } = this.#options;
     try {
       const { signal } = this.#over;
-      const session = await openSession(route, { clock, random, callTimeoutMs, keepAlive, signal });
+      const requests = new CommandRequests(route, clock);
+      const session = await openSession(requests, { clock, random, callTimeoutMs, keepAlive, signal });
       if (!signal.aborted) this.#current = session;
       return session;
     } catch (error) {

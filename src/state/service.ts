@@ -12,11 +12,13 @@ import { decodeCall } from './command.js';
 import type { CallResult } from './call-result.js';
 import type { CollectionMachine } from './machine.js';
 import { stamped } from './stamp.js';
+import { isBatch, stampedBatch } from './batch.js';
+import { noBatches } from './command-requests.js';
 import { Batcher } from './batcher.js';
 
 /** What a client asks a member for, as it crosses the network. */
 export type ServiceRequest =
-  /** A command of a session: proposed here. Answered with a {@link SessionAnswer}. */
+  /** A command of a session, or a batch of them: proposed here. Answered with a {@link SessionAnswer}, or a list of them. */
   | Uint8Array
   /** A query; `local` asks for what the member has by now. Answered with a {@link CallResult}. */
   | { readonly query: Uint8Array; readonly local: boolean };
@@ -41,6 +43,12 @@ export type OnRequest = (body: unknown, signal?: AbortSignal) => unknown;
 /** Requests that wait for something to happen may be many: each client may have thousands of them. */
 const MOST_REQUESTS = 131_072;
 
+/** Clients send a third of it at most. */
+const MOST_BATCH_BYTES = 65_536;
+
+/** For the batch of a client, which must not become part of another one. */
+const ALONE: CallOptions = {};
+
 /** Opens the requests of members and clients of a group on a transport. */
 export function openStateRequests(transport: Transport, group: string, settings: RequestsOptions): Requests {
   const channel = transport.channel(channelOf(group));
@@ -56,7 +64,7 @@ export class StateService {
     const { log } = options;
     this.#options = options;
     this.#batcher = new Batcher({
-      propose: (command) => log.propose(command),
+      propose: (command, call) => log.propose(command, call),
       proposeBatch: (batch) => log.propose(batch) as Promise<unknown> as Promise<readonly SessionAnswer<CallResult>[]>,
     });
   }
@@ -96,9 +104,13 @@ export class StateService {
 
   #propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<CallResult>> {
     const { log, machine, clock } = this.#options;
+    const takesBatches = machine.programs.batches === true;
+    if (isBatch(command)) {
+      if (!takesBatches || command.length > MOST_BATCH_BYTES) return Promise.reject(noBatches());
+      return this.#batcher.propose(stampedBatch(command, clock), ALONE);
+    }
     const entry = stamped(command, clock);
-    if (options !== undefined || machine.programs.batches !== true) return log.propose(entry, options);
-    return this.#batcher.propose(entry);
+    return takesBatches ? this.#batcher.propose(entry, options) : log.propose(entry, options);
   }
 
   /** As clients of any log are told: see `serveClients`. */

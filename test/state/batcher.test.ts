@@ -61,6 +61,16 @@ describe('commands that come together', () => {
     expect(log.entries).toEqual([4, 4, 1]);
   });
 
+  it.each([
+    ['is large', 4097, undefined],
+    ['has a signal', 1, { signal: new AbortController().signal }],
+  ])('stay before a later command that goes alone since it %s', (_, bytes, options) => {
+    const log = new Log();
+    void log.propose(3);
+    void log.batcher.propose(new Uint8Array(bytes), options);
+    expect(log.entries).toEqual([3, 1]);
+  });
+
   it('are proposed one by one when nothing of their batch has happened: one of them may be the reason', async () => {
     const log = new Log();
     log.error = failed;
