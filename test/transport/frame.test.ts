@@ -18,7 +18,9 @@ function parse(
   });
   let at = 0;
   for (const cut of [...cuts].sort((a, b) => a - b)) {
-    parser.push(stream.slice(at, Math.max(at, cut)));
+    const [chunk, isLent] = [stream.slice(at, Math.max(at, cut)), cut % 2 === 1];
+    parser.push(chunk, isLent);
+    if (isLent) chunk.fill(0xee);
     at = Math.max(at, cut);
   }
   parser.push(stream.slice(at));

@@ -53,8 +53,8 @@ export interface StreamRefusal {
 export interface ByteStreamListener {
   /** A stream that was dialed can be written to. */
   connected(): void;
-  /** Bytes came, in memory that nobody writes to again. */
-  data(chunk: Uint8Array): void;
+  /** Bytes came, in memory that nobody writes to again, unless it is lent for the time of this call. */
+  data(chunk: Uint8Array, isLent?: boolean): void;
   /**
    * It is over: told exactly once, as the last thing; with what broke it, or `null` when it ended in good order; and
    * why the other side is refused, when that was it.

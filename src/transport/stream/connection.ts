@@ -113,8 +113,8 @@ export class Connection<InboundChannel> {
           this.wasConnected = true;
           owner.connected(this);
         },
-        data: (chunk) => {
-          this.#parser.push(chunk);
+        data: (chunk, isLent) => {
+          this.#parser.push(chunk, isLent);
           this.#liveness?.received(this.#parser.heldBytes > 0);
         },
         closed: (error, refusal) => {

@@ -1,3 +1,5 @@
+import { copyBytes } from '../../core/index.js';
+
 /** The bytes of the length that precedes each frame: an unsigned 32-bit number, big-endian, not counting itself. */
 export const LENGTH_BYTES = 4;
 
@@ -36,8 +38,12 @@ export class FrameParser {
     return this.#have;
   }
 
-  /** Takes a chunk in, which must not be written to afterwards, and hands on all frames that it completes. */
-  push(chunk: Uint8Array): void {
+  /**
+   * Takes a chunk in, and hands on all frames that it completes.
+   *
+   * @param isLent - whether the chunk is written to again after this call: then frames in it are copied
+   */
+  push(chunk: Uint8Array, isLent = false): void {
     if (this.#stopped) return;
     let at = this.#have > 0 ? this.#continuePartial(chunk) : 0;
     while (!this.#stopped && chunk.length - at >= LENGTH_BYTES) {
@@ -45,6 +51,7 @@ export class FrameParser {
       if (!this.#accept(length)) return;
       const end = at + LENGTH_BYTES + length;
       if (end > chunk.length) break;
+      if (isLent) return this.push(copyBytes(chunk.subarray(at)));
       this.#hand(chunk, at + LENGTH_BYTES, end);
       at = end;
     }

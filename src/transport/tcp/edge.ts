@@ -1,4 +1,4 @@
-import { connect, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect as connectSecurely, createServer as createSecureServer } from 'node:tls';
 import type { Server as SecureServer } from 'node:tls';
@@ -51,7 +51,7 @@ export class TcpEdge implements SecureEdge {
 
   dial(address: string): ByteStream {
     const where = { ...parseAddress('address', address), ...this.#patience };
-    if (this.#tls === null) return new SocketStream(connect(where), this.#keepAliveMs, false);
+    if (this.#tls === null) return SocketStream.dial(where, this.#keepAliveMs);
     // The name that counts is the id, which the handshake looks for: addresses come and go.
     const identity = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
     return new SocketStream(connectSecurely({ ...where, ...this.#tls.context, ...identity }), this.#keepAliveMs, true);

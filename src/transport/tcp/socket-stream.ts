@@ -1,9 +1,12 @@
-import type { Socket } from 'node:net';
+import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.js';
 import { formatAddress } from '../../core/index.js';
 import { peerCertificate, refusalByTls } from './certificate.js';
 import { keepAlive } from './keep-alive.js';
+
+/** What all sockets that were dialed without TLS read into, one after the other. */
+let memory: Uint8Array | undefined;
 
 /** A socket, plain or with TLS, as a {@link ByteStream}. */
 export class SocketStream implements ByteStream {
@@ -12,6 +15,21 @@ export class SocketStream implements ByteStream {
   readonly #socket: Socket;
   readonly #certified: boolean;
   #certificate: PeerCertificate | null = null;
+  #listener: ByteStreamListener | null = null;
+
+  /**
+   * Dials without TLS. Such a socket can read into memory that is used again, which Node.js does not offer for those that were accepted: a frame
+   * that spans reads then takes new memory once, not twice.
+   */
+  static dial(where: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
+    const buffer = (memory ??= new Uint8Array(65_536));
+    const callback = (length: number): boolean => {
+      stream.#listener?.data(buffer.subarray(0, length), true);
+      return true;
+    };
+    const stream = new SocketStream(connect({ ...where, onread: { buffer, callback } }), keepAliveMs, false);
+    return stream;
+  }
 
   /**
    * @param keepAliveMs - how long the socket may be silent before the system probes it; 0 never probes
@@ -39,6 +57,7 @@ export class SocketStream implements ByteStream {
 
   begin(listener: ByteStreamListener): void {
     const socket = this.#socket;
+    this.#listener = listener;
     socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => listener.connected());
     socket.on('data', (chunk) => listener.data(chunk));
     socket.once('close', () => listener.closed(socket.errored, refusalByTls(socket.errored)));
