@@ -1,13 +1,15 @@
 import { answer } from '../child.js';
-import { bare } from './bare.js';
 import type { Connection, Contender } from './contender.js';
-import { grpc } from './grpc.js';
-import { http } from './http.js';
-import { moleculer } from './moleculer.js';
-import { socket } from './socket.js';
-import { typed } from './typed.js';
 
-const contenders = { typed, bare, grpc, http, moleculer, socket } satisfies Record<string, Contender>;
+/** A process loads its own contender only: the code of the others would make each collection of garbage longer. */
+const contenders = {
+  typed: async () => (await import('./typed.js')).typed,
+  bare: async () => (await import('./bare.js')).bare,
+  grpc: async () => (await import('./grpc.js')).grpc,
+  http: async () => (await import('./http.js')).http,
+  moleculer: async () => (await import('./moleculer.js')).moleculer,
+  socket: async () => (await import('./socket.js')).socket,
+} satisfies Record<string, () => Promise<Contender>>;
 
 /** The name of a {@link Contender}. */
 export type Name = keyof typeof contenders;
@@ -33,8 +35,11 @@ let connection: Promise<Connection> | undefined;
 
 /** Connects, and calls until the code of both processes is compiled. */
 async function connect(name: Name, address: string): Promise<Connection> {
-  const connected = await contenders[name].connect(address);
+  const connected = await (await contenders[name]()).connect(address);
   const { call } = connected;
+  // After its first full collection V8 collects more often, as it does in each program that has run for a while.
+  globalThis.gc!();
+  await connected.read?.(PIECES);
   if (call === undefined) return connected;
   const end = performance.now() + WARM_UP.ms;
   let left = WARM_UP.calls;
@@ -46,7 +51,7 @@ async function connect(name: Name, address: string): Promise<Connection> {
 }
 
 answer<Question>(async (question) => {
-  if ('serve' in question) return contenders[question.serve].serve();
+  if ('serve' in question) return (await contenders[question.serve]()).serve();
   if ('cpu' in question) {
     const { user, system } = process.cpuUsage();
     return 1000 * (user + system);
