@@ -49,6 +49,8 @@ export { addEffect, NOTHING } from './machine.js';
 export type { Decision, Effects, Input, Machine, Outgoing } from './machine.js';
 export { checkNodeId, isNodeId, MAX_NODE_ID_LENGTH } from './node-id.js';
 export type { NodeId } from './node-id.js';
+export { checkOptionNames } from './option-names.js';
+export type { OptionNames } from './option-names.js';
 export { checkBoolean, checkFunction, checkList, checkNumber, checkOptions, checkRecord } from './options.js';
 export type { NumberRange } from './options.js';
 export { isCount, isIdentity } from './parsing.js';

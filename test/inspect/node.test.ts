@@ -1,8 +1,10 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import { expect, it, onTestFinished } from 'vitest';
-import { inspect, type Part } from '../../src/inspect/index.js';
+import { systemClock } from '../../src/core/index.js';
+import { inspect, type InspectOptions, type Part } from '../../src/inspect/index.js';
 import { inspectionListener, openInspection, type OpenInspectionOptions } from '../../src/inspect/node.js';
+import { MemoryNetwork } from '../../src/transport/memory.js';
 import { bearer, TOKEN } from './ask.js';
 import { listen } from './serve.js';
 
@@ -25,6 +27,29 @@ it('wants a token before it listens for other machines', async () => {
   await expect(openInspection({ part }, { host: '0.0.0.0' })).rejects.toThrow(
     'token is undefined; it must be set when other machines reach the inspection, as at 0.0.0.0',
   );
+});
+
+it.each([
+  ['tokens', 'tokens is not an option of openInspection; did you mean token?'],
+  ['colour', 'colour is not an option of openInspection; see its declaration'],
+])('refuses the option %s, and does not tell its value', async (name, message) => {
+  const opening = open({ [name]: TOKEN });
+  await expect(opening).rejects.toMatchObject({ code: 'unknown-option', message: expect.stringContaining(message) });
+  await expect(opening).rejects.not.toThrow(TOKEN);
+});
+
+it('takes all options of `inspect`, also `path`', async () => {
+  const options: Required<InspectOptions> = {
+    token: TOKEN,
+    hosts: ['ops.example.com'],
+    path: '/cluster',
+    metrics: { render: () => ({ contentType: 'text/plain', body: '' }) },
+    onCommand: () => {},
+    transport: new MemoryNetwork().transport('a'),
+    clock: systemClock,
+  };
+  const url = await open({ ...options, host: '127.0.0.1', port: 0 });
+  expect((await fetch(`${url}cluster/metrics`)).status).toBe(200);
 });
 
 it('says which port is taken, and what to do', async () => {

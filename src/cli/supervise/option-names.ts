@@ -1,3 +1,4 @@
+import type { OptionNames } from '../../core/index.js';
 import type {
   AgentOptions,
   GrowingWaitsOptions,
@@ -7,20 +8,17 @@ import type {
 } from '../../supervisor/index.js';
 import type { FleetChoice } from './fleet.js';
 
-/** Each option once: the compiler says when one is missing. */
-type Names<Options> = Readonly<Record<keyof Options, true>>;
-
-const top: Names<AgentOptions & { readonly fleet: unknown }> = {
+const top: OptionNames<AgentOptions & { readonly fleet: unknown }> = {
   ...{ directory: true, programs: true, strategy: true, waits: true, resetMs: true, giveUp: true, versions: true },
   ...{ version: true, rollout: true, gate: true, gateMs: true, outputBytes: true, keepRuns: true, fleet: true },
 };
-const program: Names<ProgramOptions> = {
+const program: OptionNames<ProgramOptions> = {
   ...{ command: true, cwd: true, env: true, restart: true, ready: true, stopMs: true },
 };
-const rollout: Names<RolloutOptions> = { canaryMs: true, settleMs: true, watchMs: true, readyMs: true };
-const waits: Names<GrowingWaitsOptions> = { atOnce: true, firstMs: true, factor: true, maxMs: true };
-const giveUp: Names<IntensityOptions> = { restarts: true, withinMs: true };
-const fleet: Names<FleetChoice> = { name: true, host: true, store: true, members: true, secretFile: true };
+const rollout: OptionNames<RolloutOptions> = { canaryMs: true, settleMs: true, watchMs: true, readyMs: true };
+const waits: OptionNames<GrowingWaitsOptions> = { atOnce: true, firstMs: true, factor: true, maxMs: true };
+const giveUp: OptionNames<IntensityOptions> = { restarts: true, withinMs: true };
+const fleet: OptionNames<FleetChoice> = { name: true, host: true, store: true, members: true, secretFile: true };
 
 /** Where an option belongs that stands elsewhere. */
 const PLACES = [

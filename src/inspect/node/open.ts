@@ -1,7 +1,15 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { checkNumber, formatAddress, InvalidOptionError, QuorateError, reasonOf } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionNames,
+  formatAddress,
+  InvalidOptionError,
+  QuorateError,
+  reasonOf,
+  type OptionNames,
+} from '../../core/index.js';
 import { inspect, type Inspection } from '../inspect.js';
 import type { InspectOptions } from '../options.js';
 import type { Parts } from '../parts.js';
@@ -28,6 +36,19 @@ export interface OpenInspection extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+/** With `path`, which is of no use here: a program may have one object of options for `inspect`, too. */
+const names: OptionNames<OpenInspectionOptions & InspectOptions> = {
+  port: true,
+  host: true,
+  token: true,
+  hosts: true,
+  path: true,
+  metrics: true,
+  onCommand: true,
+  transport: true,
+  clock: true,
+};
+
 /** Requests have a token at most; what is longer does not come from our page. */
 const MAX_HEADER_BYTES = 8 * 1024;
 
@@ -39,9 +60,10 @@ const MAX_CONNECTIONS = 128;
  * members have their journals on. To have it on a server of yours, see {@link inspectionListener}.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `address-in-use` or `address-unavailable`
+ * @throws QuorateError with code `unknown-option`, `address-in-use` or `address-unavailable`
  */
 export async function openInspection(parts: Parts, options: OpenInspectionOptions = {}): Promise<OpenInspection> {
+  checkOptionNames('openInspection', options, names);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
   if (token === undefined && !/^(localhost|127\.|::1$)/.test(host)) {

@@ -1,9 +1,9 @@
-import { checkRecord, type NodeId } from '../../core/index.js';
+import { checkOptionNames, checkRecord, type NodeId } from '../../core/index.js';
 import { openTcpTransport } from '../../transport/tcp.js';
 import { openClient, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
 import { CLUSTER, type ConnectionOptions } from './connection.js';
-import { checkOptionNames } from './option-names.js';
+import { connectNames } from './option-names.js';
 
 /** Options of {@link connect}. */
 export interface ConnectOptions<State extends AnyState = AnyState> extends ClientSettings<State>, ConnectionOptions {
@@ -18,7 +18,7 @@ export interface ConnectOptions<State extends AnyState = AnyState> extends Clien
  * @throws QuorateError with code `unknown-option`
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<StateClient<State>> {
-  checkOptionNames('connect', options);
+  checkOptionNames('connect', options, connectNames);
   const { members, cluster = CLUSTER } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
   const id = `client-${crypto.randomUUID()}`;

@@ -1,4 +1,5 @@
 import {
+  checkOptionNames,
   checkNodeId,
   checkRecord,
   InvalidOptionError,
@@ -15,7 +16,7 @@ import { checkClientSettings } from '../client.js';
 import type { AnyState } from '../define.js';
 import { openReplicaOf, type Replica, type ReplicaOptions } from '../replica.js';
 import { CLUSTER, type ConnectionOptions } from './connection.js';
-import { checkOptionNames } from './option-names.js';
+import { memberNames } from './option-names.js';
 
 /** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
 export interface MemberOptions<State extends AnyState = AnyState>
@@ -108,7 +109,7 @@ export async function openMember<State extends AnyState>(options: MemberOptions<
 
 /** What can be wrong before anything is opened. @throws InvalidOptionError */
 function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions, 'members' | 'cluster' | 'listen'>> {
-  checkOptionNames('openMember', options);
+  checkOptionNames('openMember', options, memberNames);
   checkClientSettings(options);
   const { members, cluster = CLUSTER } = options;
   const id = checkNodeId('id', options.id);

@@ -1,11 +1,9 @@
-import { checkOptions, QuorateError } from '../../core/index.js';
+import type { OptionNames } from '../../core/index.js';
 import type { ConnectOptions } from './connect.js';
 import type { MemberOptions } from './member.js';
 
-/** Each option once: the compiler says when one is missing. */
-type Names<Options> = Readonly<Record<keyof Options, true>>;
-
-const connectNames: Names<ConnectOptions> = {
+/** The options of `connect`. */
+export const connectNames: OptionNames<ConnectOptions> = {
   cluster: true,
   keepAliveMs: true,
   tls: true,
@@ -31,7 +29,8 @@ const connectNames: Names<ConnectOptions> = {
   random: true,
 };
 
-const memberNames: Names<MemberOptions> = {
+/** The options of `openMember`. */
+export const memberNames: OptionNames<MemberOptions> = {
   ...connectNames,
   id: true,
   listen: true,
@@ -64,19 +63,3 @@ const memberNames: Names<MemberOptions> = {
   join: true,
   stopOnSignals: true,
 };
-
-/**
- * Refuses options that there are not: `secrets` in place of `secret` would open the port to everybody.
- *
- * @throws QuorateError with code `unknown-option`, which does not tell the value
- */
-export function checkOptionNames(call: 'connect' | 'openMember', options: object): void {
-  const known = Object.keys(call === 'connect' ? connectNames : memberNames).sort((a, b) => a.length - b.length);
-  for (const name of Object.keys(checkOptions('options', options))) {
-    if (known.includes(name)) continue;
-    const given = name.toLowerCase();
-    const meant = known.find((other) => given.includes(other.toLowerCase()) || other.toLowerCase().includes(given));
-    const remedy = meant === undefined ? 'see its declaration for those that there are' : `did you mean ${meant}?`;
-    throw new QuorateError('unknown-option', `${name} is not an option of ${call}; ${remedy}`);
-  }
-}
