@@ -120,7 +120,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await expect.poll(() => page.inputValue('input')).toBe(''); // it asks again
     await page.fill('input', TOKEN);
     await page.keyboard.press('Enter');
-    await page.waitForSelector('dt:text-is("Count") + dd:text-is("3")');
+    await page.waitForSelector('dt:text-is("count") + dd:text-is("3")');
   });
 
   it('says that what it shows is old when its server is gone', async () => {
@@ -136,6 +136,31 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     const page = await visit((await open({ part: { status: () => ({ text, list: [{ [text]: text }] }) } })).url);
     await page.waitForSelector(`dd:text-is("${text}")`);
     expect(await page.$('img')).toBeNull();
+  });
+
+  it('shows ids as they are, also where they are names of values or of parts', async () => {
+    const status = {
+      lag: { a: 1, 'node-1': 2, EU_West: 3 },
+      from: { apiServer: '1' },
+      rows: [{ addresses: { nodeB: 'here' }, seen: { 'host-1/web': 4 } }],
+      queuedBytes: 2048,
+    };
+    const page = await visit((await open({ 'shard-a': { status: () => status } })).url);
+    const part = page.locator('section:has(td:has-text("here"))');
+    expect((await part.locator('h2').textContent())?.trim()).toBe('shard-a');
+    const names = ['lag', 'a', 'node-1', 'EU_West', 'from', 'apiServer', 'rows', 'queued'];
+    expect(await part.locator('dt').allTextContents()).toEqual(names);
+    expect(await part.locator('td').allTextContents()).toEqual(['nodeB here', 'host-1/web 4']);
+  });
+
+  it('gives a command whose name has characters of URLs', async () => {
+    const commands = { 'cache/clear?#': { description: 'Clears it.', run: () => {} } };
+    const { url } = await open({ part: { status: () => ({}), commands } }, { token: TOKEN });
+    const page = await visit(`${url}#token=${TOKEN}`);
+    await page.click('[data-steer="part"]');
+    await page.click('dialog li button');
+    await page.click('dialog button.go');
+    expect(await page.getAttribute('dialog [data-outcome]', 'data-outcome')).toBe('done');
   });
 
   it('fits on a phone, and needs no mouse', async () => {

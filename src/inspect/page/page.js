@@ -3,7 +3,7 @@ import { element, show } from './dom.js';
 import { follow, read, setToken, takeToken, Unauthorized } from './source.js';
 import { steerButton, steerByButtons } from './steer.js';
 import { valueOf } from './values.js';
-import { capital, inWords, time } from './words.js';
+import { time } from './words.js';
 
 /** @typedef {import('../cluster.js').ClusterView} ClusterView */
 /** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
@@ -142,7 +142,7 @@ function others({ parts }, clusters) {
     .filter(([name, part]) => isShown(name, part))
     .map(([name, part]) => {
       const shown = part.error ? element('p', { class: 'error' }, part.error.message) : valueOf(part.status);
-      const head = element('h2', {}, capital(inWords(name)), ' ', steerButton(name, { [name]: part }, ''));
+      const head = element('h2', {}, name, ' ', steerButton(name, { [name]: part }, ''));
       const hasWideTable = [...shown.querySelectorAll('tr')].some((row) => row.children.length > 4);
       return element('section', { class: hasWideTable ? 'wide-part' : null }, head, shown);
     });

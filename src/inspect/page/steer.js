@@ -59,7 +59,7 @@ function choose(dialog, name) {
     Object.entries(/** @type {Record<string, Command>} */ (commands)).map(([command, described]) => {
       const button = element('button', { type: 'button' }, capital(inWords(command)));
       button.addEventListener('click', () =>
-        ask(dialog, name, command, described, `${path}commands/${part}/${command}`),
+        ask(dialog, name, command, described, `${path}commands/${part}/${encodeURIComponent(command)}`),
       );
       return element('li', {}, button, element('small', {}, described.description));
     }),

@@ -1,18 +1,22 @@
 import { element } from './dom.js';
-import { capital, named, round, time } from './words.js';
+import { named, round, time } from './words.js';
 
 /** How many rows of a list are shown: the others are at `/status`. */
 const MAX_ROWS = 50;
+
+/** Values of the library whose keys are ids: of members, programs, servers and errors. */
+const BY_ID = ['addresses', 'roundTripSeconds', 'perMember', 'from', 'targets', 'errors'];
 
 /**
  * Shows the status of any part: a list of objects as a table, an object as names and values.
  *
  * @param {unknown} value
+ * @param {string} [name] - what it is called in the object around it
  * @returns {HTMLElement}
  */
-export function valueOf(value) {
+export function valueOf(value, name = '') {
   if (Array.isArray(value) && value.length > 0 && value.every(isObject)) return tableOf(value);
-  if (isObject(value)) return listOf(value);
+  if (isObject(value)) return listOf(value, name);
   return element('p', {}, text('', value));
 }
 
@@ -24,17 +28,28 @@ function isObject(value) {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** @param {Record<string, unknown>} object */
-function listOf(object) {
-  const rows = Object.entries(object).map(([name, value]) => {
+/**
+ * What a key is shown as, and the name of its value: none for an id. JSON does not tell ids from names of fields, so no key gets a capital
+ * letter, and only one in camel case is written in words.
+ *
+ * @param {string} key
+ * @param {string} within - the name of its object
+ */
+function keyOf(key, within) {
+  if (BY_ID.includes(within)) return { label: key, name: '' };
+  return { label: /^[a-z]+([A-Z][a-z]+)+$/.test(key) ? named(key).label : key, name: key };
+}
+
+/**
+ * @param {Record<string, unknown>} object
+ * @param {string} within - its name
+ */
+function listOf(object, within) {
+  const rows = Object.entries(object).map(([key, value]) => {
+    const { label, name } = keyOf(key, within);
     const isNested = isObject(value) ? Object.keys(value).length > 0 : Array.isArray(value) && value.some(isObject);
-    const shown = isNested ? valueOf(value) : text(name, value);
-    return element(
-      'div',
-      { class: isNested ? 'nested' : null },
-      element('dt', {}, capital(named(name).label)),
-      element('dd', {}, shown),
-    );
+    const shown = isNested ? valueOf(value, name) : text(name, value);
+    return element('div', { class: isNested ? 'nested' : null }, element('dt', {}, label), element('dd', {}, shown));
   });
   return element('dl', {}, rows);
 }
@@ -42,7 +57,7 @@ function listOf(object) {
 /** @param {readonly Record<string, unknown>[]} rows */
 function tableOf(rows) {
   const names = [...new Set(rows.flatMap((row) => Object.keys(row)))];
-  const head = names.map((name) => element('th', { scope: 'col' }, capital(named(name).label)));
+  const head = names.map((name) => element('th', { scope: 'col' }, keyOf(name, '').label));
   const body = rows.slice(0, MAX_ROWS).map((row) => {
     return element(
       'tr',
@@ -67,8 +82,10 @@ function text(name, value) {
   if (typeof value === 'string') return /^\d{4}-\d\d-\d\dT[\d:.]+Z$/.test(value) ? time(value) : value;
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   const within = Object.entries(value ?? {}).filter(([, one]) => one !== null && one !== false);
-  const words = within.map(([key, one]) =>
-    Array.isArray(value) ? text(name, one) : `${named(key).label} ${text(key, one)}`,
-  );
+  const words = within.map(([key, one]) => {
+    if (Array.isArray(value)) return text(name, one);
+    const shown = keyOf(key, name);
+    return `${shown.label} ${text(shown.name, one)}`;
+  });
   return words.join(', ') || '–';
 }
