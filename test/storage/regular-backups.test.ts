@@ -120,6 +120,19 @@ describe('regular backups', () => {
     expect(await backups.names()).toEqual(['2026-01-01T00-00-00.000Z', 'mine']);
   });
 
+  it('remove what interrupted ones left before they need room themselves', async () => {
+    const root = await temporaryDirectory();
+    await openForTest(join(root, 'journal'));
+    const before = await hourly({}, START, root);
+    await before.next();
+    await before.end();
+    await mkdir(join(root, 'backups', '2026-01-01T01-00-00.000Z'));
+    const after = await hourly({ check: () => Promise.reject(new Error('of no use')) }, START + 2 * HOUR, root);
+    await after.next();
+    await after.end();
+    expect(await after.names()).toEqual(['2026-01-01T00-00-00.000Z']);
+  });
+
   it('reject at once when the target cannot be made', async () => {
     const root = await temporaryDirectory();
     const running = backUpRegularly({

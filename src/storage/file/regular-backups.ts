@@ -38,7 +38,7 @@ export interface RegularBackupsOptions {
   readonly check?: (backup: JournalBackup) => Promise<unknown>;
   /** Told of each backup that is complete and checked. */
   readonly onBackup?: (report: JournalReport) => void;
-  /** Told why a backup failed. The next try is after a tenth of `everyMs`, and nothing is removed meanwhile. */
+  /** Told why a backup failed. The next try is after a tenth of `everyMs`, and no complete backup is removed meanwhile. */
   readonly onFailure: (error: unknown) => void;
   /** Ends it; a backup under way is completed. */
   readonly signal: AbortSignal;
@@ -90,6 +90,7 @@ interface Once extends Pick<RegularBackupsOptions, 'directory' | 'target'> {
 
 async function backUpOnce({ directory, target, keep, check, wall }: Once): Promise<JournalReport> {
   const last = timeOf((await backupsIn(target)).at(-1) ?? '');
+  await removeInterrupted(target);
   // Their names tell which are the newest, also after the clock was set back.
   const path = join(target, nameOf(Number.isNaN(last) ? wall : Math.max(wall, last + 1)));
   const report = await backupFileJournal(directory, path);
@@ -114,11 +115,24 @@ async function backupsIn(target: string): Promise<string[]> {
     await mkdir(target).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'EEXIST') throw error;
     });
-    const names = (await readdir(target)).filter((name) => !Number.isNaN(timeOf(name))).sort();
+    const names = await namesIn(target);
     const complete = await Promise.all(names.map((name) => isComplete(join(target, name))));
     return names.filter((_, i) => complete[i]);
   } catch (error) {
     throw openFailure(target, error);
+  }
+}
+
+/** The names of all backups, complete or not, the oldest first. */
+async function namesIn(target: string): Promise<string[]> {
+  return (await readdir(target)).filter((name) => !Number.isNaN(timeOf(name))).sort();
+}
+
+/** Before a backup, not after it: they may have filled the disk. One that cannot be read stays. */
+async function removeInterrupted(target: string): Promise<void> {
+  for (const name of await namesIn(target)) {
+    const files = await readdir(join(target, name)).catch(() => null);
+    if (files?.includes(BACKUP_NAME) === false) await rm(join(target, name), { recursive: true });
   }
 }
 
@@ -130,10 +144,10 @@ function isComplete(path: string): Promise<boolean> {
   );
 }
 
-/** Removes all but the newest, and what interrupted backups left before the oldest of these. */
+/** Removes all but the newest. */
 async function removeOld(target: string, keep: number): Promise<void> {
   const oldest = (await backupsIn(target)).slice(-keep)[0]!;
-  const names = (await readdir(target)).filter((name) => !Number.isNaN(timeOf(name)) && name < oldest);
+  const names = (await namesIn(target)).filter((name) => name < oldest);
   for (const name of names) await rm(join(target, name), { recursive: true });
 }
 
