@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { inspect } from '../../src/inspect/index.js';
-import { openAgent } from '../../src/supervisor/index.js';
+import { openAgent, type ProgramOptions } from '../../src/supervisor/index.js';
 import { Agents, leftOf, next, outputOf, shell, statusOf } from './agents.js';
 
 const agents = new Agents();
@@ -87,6 +87,54 @@ describe('an agent', () => {
     const agent = await agents.open({ programs: { a: program } });
     expect((await next(agent, 'program-exited')).message).toMatch(reason);
     expect(statusOf(agent, 'a')).toMatchObject({ state: 'waiting', lastEnd: { error: expect.stringMatching(reason) } });
+  });
+
+  it('says why the address of a program does not count as ready', async () => {
+    const server = createServer((_, response) => response.writeHead(302, { location: '/login' }).end());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const at = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const program = (ready: string): ProgramOptions => ({ command: shell(SLEEP), ready });
+    const agent = await agents.open({ programs: { a: program(`http://${at}/`), b: program(`http://me:word@${at}/`) } });
+    const says = (name: string) => expect.poll(() => statusOf(agent, name).says, { timeout: 5000 });
+    await says('a').toBe('its address for ready answers with 302, not with 200 to 299');
+    await says('b').toBe('its address for ready must not have a user or a password');
+    server.close().closeAllConnections();
+    await says('a').toBe('its address for ready does not answer: ECONNREFUSED');
+  });
+
+  it('does not take the exit code 125 of a program for a failure to start it', async () => {
+    const agent = await agents.open({ programs: { a: { command: shell('exit 125') } } });
+    expect((await next(agent, 'program-exited')).message).toBe('a ended with code 125');
+  });
+
+  it.each(['env', 'with=sign'])('passes on variables of any name to the program %s', async (name) => {
+    const program = join(agents.folder(), name);
+    writeFileSync(program, '#!/usr/bin/env -S cat /proc/self/environ\n', { mode: 0o700 });
+    const env = { 'db.url': `a b'"$X\\`, '-log-level': '', "it's\\": '#', boot: 'fast', stat: 'on' };
+    const directory = agents.folder();
+    const agent = await agents.open({ directory, programs: { a: { command: [program], env, restart: 'temporary' } } });
+    await next(agent, 'program-exited');
+    const [run] = readdirSync(join(directory, 'programs/a'));
+    const found = outputOf(join(directory, 'programs/a', run!)).split('\0');
+    expect(Object.entries(env).filter(([name, value]) => !found.includes(`${name}=${value}`))).toEqual([]);
+  });
+
+  it('stops a program by the stopMs that it was given last', async () => {
+    const command = shell(`trap '' TERM; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`);
+    const agent = await agents.open({ programs: { a: { command, ready: 'message', stopMs: 8000 } } });
+    await agent.ready();
+    agent.setPrograms({ a: { command, ready: 'message', stopMs: 0 } });
+    await expect.poll(() => statusOf(agent, 'a').lastEnd?.signal, { timeout: 4000 }).toBe('SIGKILL');
+  });
+
+  it('restarts what has other options than the agent before gave it, though later programs need it', async () => {
+    const options = { directory: agents.folder(), strategy: 'rest' } as const;
+    const command = shell(SLEEP);
+    const first = await agents.open({ ...options, programs: { a: { command }, b: { command } } });
+    await first.ready();
+    await first.leave();
+    const second = await agents.open({ ...options, programs: { a: { command, env: { X: '1' } }, b: { command } } });
+    await expect.poll(() => statusOf(second, 'a').run, { timeout: 5000 }).toMatch(/\/a\/2-/);
   });
 
   it('ends the children of a shell with it', async () => {

@@ -186,6 +186,13 @@ describe('a supervision', () => {
     expect(trial.supervision.endsOf('a')).toBe(0);
   });
 
+  it.each(['rest', 'all'] as const)('restarts those after a program with it on purpose, with %s', (strategy) => {
+    const trial = new Trial({ strategy });
+    trial.settle();
+    trial.supervision.restart('b', 0);
+    expect(trial.settle()).toBe('-c -b +b +c');
+  });
+
   it('stops programs that are not listed any longer, and forgets them', () => {
     const trial = new Trial();
     trial.settle();

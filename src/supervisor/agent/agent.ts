@@ -144,15 +144,17 @@ export class Agent implements AsyncDisposable {
     const all = [...this.#wanted, ...gone];
     this.#supervision.set(all, now);
     const isResumed = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
+    const outdated: string[] = [];
     for (const program of all) {
       const { name } = program;
       const supervised = this.#add(program);
       const found = await supervised.adopt(this.#versions.of(name));
       const { lastEnd } = supervised;
       if (found === 'running' || found === 'outdated') this.#supervision.adopted(name, now);
-      if (found === 'outdated') this.#supervision.restart(name, now);
+      if (found === 'outdated') outdated.push(name);
       if (found === 'ended' && isResumed && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
+    for (const name of outdated) this.#supervision.restart(name, now); // once it is known which others run
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
     this.#setWanted(this.#wanted);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#follow(name);
@@ -314,7 +316,7 @@ export class Agent implements AsyncDisposable {
         version: program.version ?? this.#versions.of(name),
         pid: program.run?.id?.pid ?? null,
         leader: program.notice.leader,
-        says: program.notice.status,
+        says: program.says,
         ends: this.#supervision.endsOf(name),
         lastEnd: program.lastEnd,
         run: program.run?.directory ?? null,

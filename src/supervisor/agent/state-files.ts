@@ -7,7 +7,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  writeSync,
+  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError, reasonOf } from '../../core/index.js';
@@ -16,7 +16,7 @@ import { QuorateError, reasonOf } from '../../core/index.js';
 export function writeJson(path: string, value: unknown): void {
   const file = openSync(`${path}.new`, 'w', 0o640);
   try {
-    writeSync(file, `${JSON.stringify(value)}\n`);
+    writeFileSync(file, `${JSON.stringify(value)}\n`); // `writeSync` may write only a part, and not fail
     fsyncSync(file);
   } finally {
     closeSync(file);

@@ -15,7 +15,7 @@ export interface ProgramStatus {
   readonly pid: number | null;
   /** Whether it says that it leads a group. */
   readonly leader: boolean;
-  /** What it says of itself. */
+  /** What it says of itself, or else why its HTTP address does not count as ready. */
   readonly says: string;
   /** How often it has ended by itself in a row. */
   readonly ends: number;

@@ -19,6 +19,7 @@ export interface EndedRun extends Exit {
 
 /** How often an HTTP address is asked whether a program is ready, in milliseconds. */
 const ASK_MS = 500;
+const ANSWER_MS = 5000;
 const MAX_NOTICE_BYTES = 1024;
 const UNREADY: Required<Notice> = { ready: false, leader: false, status: '' };
 
@@ -33,7 +34,8 @@ export class SupervisedProgram {
   #run: Run | null = null;
   #version: string | null = null;
   #notice = UNREADY;
-  #answersAt: string | null = null;
+  /** What its HTTP address answered last, and for which run. */
+  #answer: { readonly run: Run; readonly problem: string | null } | null = null;
   #askAt = 0;
   #ended: EndedRun | null = null;
 
@@ -65,9 +67,16 @@ export class SupervisedProgram {
     return this.#ended;
   }
 
-  /** Takes over other options, for the next start. */
+  /** What it says of itself, or else why its address does not count as ready. */
+  get says(): string {
+    const problem = this.#run !== null && this.#answer?.run === this.#run ? this.#answer.problem : null;
+    return this.#notice.status || (problem === null ? '' : `its address for ready ${problem}`);
+  }
+
+  /** Takes over other options, for the next stop and start. */
   set(program: Program): void {
     this.#program = program;
+    if (this.#run !== null) this.#run.stopMs = program.stopMs;
   }
 
   /**
@@ -96,7 +105,6 @@ export class SupervisedProgram {
     const { command, env, stopMs, name } = this.#program;
     const directory = this.#folders.add(this.#clock.wall(), keepRuns);
     this.#notice = UNREADY;
-    this.#answersAt = null;
     this.#version = version;
     writeFileSync(join(directory, FILES.spec), `${this.#specOf(version)}\n${version ?? ''}`);
     const home = version === null || versions === null ? process.cwd() : join(versions, version);
@@ -144,20 +152,13 @@ export class SupervisedProgram {
     if (ready === 'started') return text === '' || this.#notice.ready;
     if (ready === 'message') return this.#notice.ready;
     if (this.#clock.now() >= this.#askAt) void this.#ask(ready, run);
-    return this.#answersAt === run.directory;
+    return this.#answer?.run === run && this.#answer.problem === null;
   }
 
   async #ask(url: string, run: Run): Promise<void> {
     this.#askAt = Infinity;
-    const isGood = await fetch(url, { signal: AbortSignal.timeout(5000), redirect: 'manual' }).then(
-      async (response) => {
-        await response.body?.cancel();
-        return response.ok;
-      },
-      () => false,
-    );
+    this.#answer = { run, problem: await problemAt(url) };
     this.#askAt = this.#clock.now() + ASK_MS;
-    this.#answersAt = isGood ? run.directory : null;
   }
 
   /** Tells whether a run was started with the same options. A hash, since they may contain secrets. */
@@ -166,6 +167,20 @@ export class SupervisedProgram {
     return createHash('sha256')
       .update(JSON.stringify([command, cwd, env, version]))
       .digest('hex');
+  }
+}
+
+/** Why an address does not count as ready; `null` when it does. Never tells the address, which may have a password. */
+async function problemAt(url: string): Promise<string | null> {
+  try {
+    const response = await fetch(url, { signal: AbortSignal.timeout(ANSWER_MS), redirect: 'manual' });
+    await response.body?.cancel();
+    return response.ok ? null : `answers with ${response.status}, not with 200 to 299`;
+  } catch (error) {
+    const { name, cause } = error as Error & { readonly cause?: NodeJS.ErrnoException };
+    if (name === 'TimeoutError') return `does not answer within ${ANSWER_MS} ms`;
+    if (cause === undefined) return 'must not have a user or a password';
+    return `does not answer: ${cause.code ?? cause.message}`;
   }
 }
 

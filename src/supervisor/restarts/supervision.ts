@@ -111,11 +111,13 @@ export class Supervision {
     program.outcome = 'stopped';
   }
 
-  /** Restarts a program on purpose, which counts as no failure. */
+  /** Restarts a program on purpose, which counts as no failure. Those that need it start again, too. */
   restart(name: string, now: number): void {
     const program = this.#find(name);
     this.want(name, true, now);
     Object.assign(program, { mustStop: program.process === 'running', startAt: now, ends: 0 });
+    if (this.#rules.strategy === 'one') return;
+    this.#takeAlong(this.#after(program).filter(({ process }) => process === 'running'));
   }
 
   /** A process has ended, and nothing is left of it. */
@@ -141,7 +143,12 @@ export class Supervision {
     if (now - program.startedAt >= resetMs) program.ends = 0;
     program.startAt = now + waits(++program.ends);
     const from = strategy === 'all' ? 0 : this.#programs.indexOf(program);
-    for (const other of isAlone ? [] : this.#programs.slice(from)) {
+    if (!isAlone) this.#takeAlong(this.#programs.slice(from));
+  }
+
+  /** Stops programs with one that they need, and starts them again unless they are to run only once. */
+  #takeAlong(programs: readonly Program[]): void {
+    for (const other of programs) {
       if (other.restart === 'temporary') other.isWanted = false;
       else other.mustStop = other.process === 'running';
     }

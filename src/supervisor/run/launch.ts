@@ -3,6 +3,7 @@ import { accessSync, closeSync, constants, openSync, readFileSync, statSync, wri
 import { delimiter, join, resolve } from 'node:path';
 import { QuorateError } from '../../core/index.js';
 import { isArgumentOfAny, parseStat, type ProcessId } from './processes.js';
+import { throughShell } from './variables.js';
 
 /** What a process needs to start. */
 export interface Launch {
@@ -13,13 +14,16 @@ export interface Launch {
   readonly env: NodeJS.ProcessEnv;
 }
 
+/** The exit code of a launcher that could not write who it is. A program may end with it, too. */
+export const NOT_CLAIMED = 125;
+
 /**
  * Writes who it is to a file that must not exist yet, and becomes the program. An agent that wants to be sure that a run never starts creates
  * the file itself: only one of both can.
  */
 const LAUNCHER =
-  'read -r boot </proc/sys/kernel/random/boot_id; read -r stat </proc/$$/stat; ' +
-  'set -C; echo "$boot $stat" >"$0" || exit 125; set +C; exec "$@"';
+  'read -r quorate_boot </proc/sys/kernel/random/boot_id; read -r quorate_stat </proc/$$/stat; ' +
+  `set -C; echo "$quorate_boot $quorate_stat" >"$0" || exit ${NOT_CLAIMED}; set +C; exec "$@"`;
 
 /** The file of a run that says which process it is. */
 const CLAIM = 'process';
@@ -34,12 +38,12 @@ export const OUTPUT = 'output';
  */
 export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
   const [name = '', ...args] = command;
-  const program = findProgram(name, cwd, env.PATH);
+  const passed = throughShell(findProgram(name, cwd, env.PATH), env);
   const output = openSync(join(directory, OUTPUT), 'a', 0o640);
   try {
-    return spawn('/bin/sh', ['-c', LAUNCHER, join(directory, CLAIM), program, ...args], {
+    return spawn('/bin/sh', ['-c', LAUNCHER, join(directory, CLAIM), ...passed.command, ...args], {
       cwd,
-      env,
+      env: passed.env,
       detached: true,
       stdio: ['ignore', output, output],
     });

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { pause, reasonOf, type Clock } from '../../core/index.js';
 import type { Exit } from '../restarts/supervision.js';
-import { claimOf, launch, startedAs, type Launch } from './launch.js';
+import { claimOf, launch, NOT_CLAIMED, startedAs, type Launch } from './launch.js';
 import { isAlive, remainsOf, signalAll, type ProcessId } from './processes.js';
 
 /** The variable that names the folder of a run: all that it starts inherits it. */
@@ -17,8 +17,9 @@ const UNKNOWN: Exit = { code: null, signal: null };
 /** A program that runs, from its start until nothing is left of it. */
 export class Run {
   readonly directory: string;
+  /** How long it has to end after SIGTERM, in milliseconds. */
+  stopMs: number;
   readonly #clock: Clock;
-  readonly #stopMs: number;
   #wasStopped = false;
   #killAt = Infinity;
   #cleaning: Promise<void> | null = null;
@@ -28,7 +29,7 @@ export class Run {
   private constructor(directory: string, clock: Clock, stopMs: number) {
     this.directory = directory;
     this.#clock = clock;
-    this.#stopMs = stopMs;
+    this.stopMs = stopMs;
   }
 
   /** Starts one. Whatever keeps it from starting is told by {@link Run.ended}. */
@@ -59,6 +60,8 @@ export class Run {
   async ended(): Promise<Exit> {
     const exit = await (this.#child === null ? this.#untilGone() : exitOf(this.#child));
     if (this.id !== null) await this.#clean();
+    else if (exit.code === NOT_CLAIMED)
+      return { ...exit, error: 'was not started: the disk is full, or another agent has taken over its folder' };
     return exit;
   }
 
@@ -84,7 +87,7 @@ export class Run {
 
   /** Ends the process and all that it has started: first by asking, then by force. */
   #clean(): Promise<void> {
-    if (this.#killAt === Infinity) this.#killAt = this.#clock.now() + this.#stopMs;
+    if (this.#killAt === Infinity) this.#killAt = this.#clock.now() + this.stopMs;
     return (this.#cleaning ??= this.#endAll());
   }
 
@@ -111,7 +114,6 @@ export class Run {
 async function exitOf(child: ChildProcess): Promise<Exit> {
   try {
     const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
-    if (code === 125) return { code, signal, error: 'another agent has taken over its folder' };
     return { code, signal };
   } catch (error) {
     return { ...UNKNOWN, error: reasonOf(error) }; // the machine has no process or no file left for it
