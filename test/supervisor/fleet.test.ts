@@ -69,6 +69,24 @@ describe('a fleet', () => {
     expect(Object.values(hosts).map(({ agent }) => statusOf(agent, 'web').version)).toEqual(['2', '2', '2']);
   });
 
+  it('is upgraded with a job that ends', async () => {
+    const { fleet } = await open();
+    const job = { command: ['true'], restart: 'temporary', ready: 'message', hosts: ['h1'] } as const;
+    await fleet.set({ programs: { job, web: program }, version: '1' });
+    await fleet.deploy('2');
+    await expect.poll(() => phaseOf(fleet), { timeout: 20_000 }).toBe('done');
+  });
+
+  it('gives the deployed version to a host that gets a program later', async () => {
+    const { fleet, hosts } = await open();
+    await fleet.set({ programs: { web: { ...program, hosts: ['h1'] } }, version: '1' });
+    await expect.poll(() => hosts.h2!.agent.status().programs).toEqual([]);
+    await fleet.deploy('2');
+    await expect.poll(() => phaseOf(fleet), { timeout: 20_000 }).toBe('done');
+    await fleet.set({ programs: { web: program }, version: '1' });
+    await expect.poll(() => statusOf(hosts.h2!.agent, 'web')?.version).toBe('2');
+  });
+
   it('goes back on all hosts when the gate says that the version is bad', async () => {
     let measure: Measure = 'good';
     const { fleet, hosts } = await open({ gate: () => measure, rollout: { ...RULES.rollout, watchMs: 600_000 } });

@@ -1,6 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { judge, type Measure } from '../../src/supervisor/rollout/judge.js';
-import { checkRollout, moreMayFail, Rollout, type RolloutMember } from '../../src/supervisor/rollout/rollout.js';
+import {
+  checkRollout,
+  howManyAtOnce,
+  moreMayFail,
+  Rollout,
+  type RolloutMember,
+  type RolloutOptions,
+} from '../../src/supervisor/rollout/rollout.js';
 
 const LETTERS: Readonly<Record<string, Measure>> = { S: 'good', F: 'bad', E: 'error', I: 'unknown' };
 
@@ -39,19 +46,25 @@ class Trial {
   readonly members: Record<string, RolloutMember> = {};
   now = 0;
 
-  constructor(hasGate = false) {
+  constructor(hasGate = false, options: RolloutOptions = {}) {
     for (const name of ['a', 'b', 'c'])
       this.members[name] = {
         name,
         version: '1',
         isReady: true,
         isLeader: name === 'b',
+        isFinished: false,
         ends: 0,
         group: '',
         isAway: false,
       };
     const from = { a: '1', b: '1', c: '1' };
-    this.rollout = new Rollout({ to: '2', from, phase: 'forward', reason: null }, RULES, hasGate, 0);
+    this.rollout = new Rollout(
+      { to: '2', from, phase: 'forward', reason: null },
+      checkRollout({ ...RULES, ...options }),
+      hasGate,
+      0,
+    );
   }
 
   change(name: string, facts: Partial<RolloutMember>): void {
@@ -61,10 +74,10 @@ class Trial {
   /** Does what comes next after some time. A member that is changed is ready at once unless told otherwise. */
   after(seconds: number, isReady = true): string {
     this.now += seconds * 1000;
-    const action = this.rollout.next(Object.values(this.members), this.now);
-    if (action === null) return this.rollout.waitsFor ?? this.rollout.record.phase;
-    this.change(action.name, { version: action.version, isReady, ends: 0 });
-    return `${action.name}=${action.version}`;
+    const actions = this.rollout.next(Object.values(this.members), this.now);
+    if (actions.length === 0) return this.rollout.waitsFor ?? this.rollout.record.phase;
+    for (const { name, version } of actions) this.change(name, { version, isReady, ends: 0 });
+    return actions.map(({ name, version }) => `${name}=${version}`).join(' ');
   }
 }
 
@@ -137,6 +150,22 @@ describe('a rollout', () => {
     expect(trial.rollout.isStuckAt(trial.now)).toBe(true);
   });
 
+  it('is shown as stuck only ten minutes after a pause should have ended', () => {
+    const trial = new Trial();
+    for (const seconds of [0, 0, 60, 0, 10, 5, 599]) trial.after(seconds);
+    expect(trial.rollout.waitsFor).toBe('a, b, c to run well for 600000 ms');
+    expect(trial.rollout.isStuckAt(trial.now)).toBe(false);
+    expect(trial.rollout.isStuckAt(trial.now + 600_000)).toBe(true);
+  });
+
+  it('takes back a member that was added meanwhile, too', () => {
+    const trial = new Trial();
+    trial.change('d', { ...trial.members.a!, name: 'd', isReady: false });
+    expect(trial.after(0)).toBe('d=2');
+    trial.rollout.goBack('an operator aborted it', trial.now);
+    expect(trial.after(0)).toBe('d=1');
+  });
+
   it('goes back when a member does not get ready, without the pauses of the way forward', () => {
     const trial = new Trial();
     trial.after(0, true);
@@ -197,10 +226,83 @@ describe('a rollout', () => {
     expect(trial.rollout.isStuckAt(1e9)).toBe(false);
   });
 
+  it('does not take a finished job for the canary', () => {
+    const trial = new Trial();
+    trial.change('a', { isFinished: true });
+    expect([trial.after(0), trial.after(0), trial.after(0)]).toEqual(['a=2', 'c=2', 'c to run well for 60000 ms']);
+  });
+
+  it('does not count finished jobs towards a majority', () => {
+    const trial = new Trial();
+    for (const name of ['d', 'e']) trial.change(name, { ...trial.members.a!, name, version: '2', isFinished: true });
+    trial.change('a', { version: '2', isReady: false, isAway: true });
+    expect(trial.after(0)).toBe('a to be ready, since c must not fail meanwhile');
+  });
+
   it('goes on from its record', () => {
     const trial = new Trial();
     trial.after(0);
     const resumed = new Rollout(trial.rollout.record, checkRollout({ canaryMs: 0 }), false, 0);
-    expect(resumed.next(Object.values(trial.members), 0)).toEqual({ name: 'c', version: '2' });
+    expect(resumed.next(Object.values(trial.members), 0)).toEqual([{ name: 'c', version: '2' }]);
+  });
+});
+
+describe('maxUnavailable', () => {
+  /** Members a, b, c and more, of which b leads. */
+  function trialOf(more: string, maxUnavailable: Required<RolloutOptions>['maxUnavailable']): Trial {
+    const trial = new Trial(false, { maxUnavailable });
+    for (const name of more) trial.change(name, { ...trial.members.a!, name });
+    return trial;
+  }
+
+  /** The steps of ten minutes, each as the names of its members. */
+  function stepsOf(trial: Trial): string {
+    const all = Array.from({ length: 60 }, () => trial.after(10));
+    return all
+      .filter((step) => step.includes('='))
+      .map((step) => step.replace(/=\d ?/g, ''))
+      .join(' ');
+  }
+
+  it('rounds 25% of 1 3 4 5 10 down as Kubernetes does, and takes 1 for 0', () => {
+    expect([1, 3, 4, 5, 10].map((members) => howManyAtOnce('25%', members))).toEqual([1, 1, 1, 1, 2]);
+  });
+
+  it.each([
+    [1, 'a c d e f g b'],
+    [2, 'a cd ef g b'],
+    ['30%', 'a cd ef g b'],
+    ['100%', 'a cde fg b'],
+  ] as const)('of %s upgrades the canary and the leader alone, and keeps a majority: %s', (most, steps) => {
+    expect(stepsOf(trialOf('defg', most))).toBe(steps);
+  });
+
+  it('keeps a majority of each group', () => {
+    const trial = trialOf('defg', 4);
+    for (const name of 'efg') trial.change(name, { group: 'store' });
+    expect(stepsOf(trial)).toBe('a ce df g b');
+  });
+
+  it('counts members that are away', () => {
+    const trial = trialOf('defg', 2);
+    trial.change('g', { version: '2', isReady: false, isAway: true });
+    expect(stepsOf(trial)).toBe('a c d e f b');
+  });
+
+  it('limits members that do not work anyway, too', () => {
+    const trial = trialOf('defg', 2);
+    for (const name of 'cdef') trial.change(name, { isReady: false });
+    expect(stepsOf(trial)).toBe('c de fa g b');
+  });
+
+  it('holds on the way back', () => {
+    const trial = trialOf('defg', 2);
+    stepsOf(trial);
+    trial.rollout.goBack('an operator aborted it', trial.now);
+    expect(stepsOf(trial)).toBe('ac de fg b');
+  });
+
+  it.each([0, 1.5, '0%', '101%', '2', null])('must not be %j', (maxUnavailable) => {
+    expect(() => checkRollout({ maxUnavailable } as RolloutOptions)).toThrow('rollout.maxUnavailable is');
   });
 });

@@ -15,7 +15,13 @@ const top: OptionNames<AgentOptions & { readonly fleet: unknown }> = {
 const program: OptionNames<ProgramOptions> = {
   ...{ command: true, cwd: true, env: true, restart: true, ready: true, stopMs: true },
 };
-const rollout: OptionNames<RolloutOptions> = { canaryMs: true, settleMs: true, watchMs: true, readyMs: true };
+const rollout: OptionNames<RolloutOptions> = {
+  canaryMs: true,
+  settleMs: true,
+  watchMs: true,
+  readyMs: true,
+  maxUnavailable: true,
+};
 const waits: OptionNames<GrowingWaitsOptions> = { atOnce: true, firstMs: true, factor: true, maxMs: true };
 const giveUp: OptionNames<IntensityOptions> = { restarts: true, withinMs: true };
 const fleet: OptionNames<FleetChoice> = { name: true, host: true, store: true, members: true, secretFile: true };

@@ -32,7 +32,7 @@ import {
   type ProgramOptions,
 } from './options.js';
 import { Mailbox, readJson, writeJson } from './state-files.js';
-import { STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
+import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
 import { SupervisedProgram } from './supervised-program.js';
 import { Versions } from './versions.js';
 
@@ -152,7 +152,8 @@ export class Agent implements AsyncDisposable {
       const { lastEnd } = supervised;
       if (found === 'running' || found === 'outdated') this.#supervision.adopted(name, now);
       if (found === 'outdated') outdated.push(name);
-      if (found === 'ended' && isResumed && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
+      const isOver = found === 'ended' && isResumed && supervised.version === this.#versions.of(name);
+      if (isOver && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
     for (const name of outdated) this.#supervision.restart(name, now); // once it is known which others run
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
@@ -211,11 +212,14 @@ export class Agent implements AsyncDisposable {
     return this.#wanted.map(({ name }) => {
       const program = this.#programs.get(name);
       const version = this.#versions.of(name)!;
-      const isReady = this.#supervision.stateOf(name) === 'ready' && program?.version === version;
+      const state = this.#supervision.stateOf(name);
+      const isRight = program?.version === version;
+      const isFinished = isRight && hasFinished(state, program.lastEnd);
       return {
         name,
         version,
-        isReady,
+        isReady: (isRight && state === 'ready') || isFinished,
+        isFinished,
         isLeader: program?.notice.leader === true,
         ends: this.#supervision.endsOf(name),
         group: '',

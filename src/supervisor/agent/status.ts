@@ -25,6 +25,11 @@ export interface ProgramStatus {
   readonly run: string | null;
 }
 
+/** Whether a program is a job that has done its work. */
+export function hasFinished(state: ProgramState, lastEnd: EndedRun | null): boolean {
+  return state === 'exited' && lastEnd?.code === 0;
+}
+
 /** How an agent and its programs are. */
 export interface AgentStatus {
   readonly pid: number;

@@ -54,7 +54,7 @@ export class SupervisedProgram {
     return this.#run;
   }
 
-  /** What runs now. */
+  /** What runs now, or ran last. */
   get version(): string | null {
     return this.#version;
   }
@@ -86,6 +86,8 @@ export class SupervisedProgram {
   async adopt(version: string | null): Promise<'running' | 'outdated' | 'ended' | 'none'> {
     const [last] = this.#folders.list();
     if (last === undefined) return 'none';
+    const [spec, started = ''] = readText(join(last, FILES.spec)).split('\n');
+    this.#version = started === '' ? null : started;
     this.#ended = readJson(join(last, FILES.ended)) as EndedRun | null;
     if (this.#ended !== null) return 'ended';
     const run = await Run.adopt(last, this.#clock, this.#program.stopMs);
@@ -95,8 +97,6 @@ export class SupervisedProgram {
       return run;
     }
     this.#run = run;
-    const [spec, started = ''] = readText(join(last, FILES.spec)).split('\n');
-    this.#version = started === '' ? null : started;
     return spec === this.#specOf(version) ? 'running' : 'outdated';
   }
 

@@ -37,8 +37,8 @@ export class Versions {
     return this.#in(this.#record, program);
   }
 
-  #in({ versions }: VersionRecord, program: string): string | null {
-    return this.#settings.versions === null ? null : (versions[program] ?? this.#settings.version);
+  #in({ versions, deployed }: VersionRecord, program: string): string | null {
+    return this.#settings.versions === null ? null : (versions[program] ?? deployed ?? this.#settings.version);
   }
 
   /** Begins to upgrade programs. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
@@ -52,7 +52,8 @@ export class Versions {
     const folder = join(versions, checkVersion(version));
     if (!existsSync(folder))
       throw new QuorateError('no-such-version', `there is no folder ${folder}; put the version there first`);
-    this.#begin(withRollout(this.#record, version, Object.fromEntries(programs.map((name) => [name, this.of(name)!]))));
+    const members = Object.fromEntries(programs.map((name) => [name, this.of(name)!]));
+    this.#begin(withRollout(this.#record, version, members, this.status?.stuck === true));
   }
 
   /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout` */

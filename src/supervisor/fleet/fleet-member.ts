@@ -2,6 +2,7 @@ import { ClosedError, isQuorateError, pause, reasonOf } from '../../core/index.j
 import { Election, type CoordinationStore, type Entry } from '../../coordination/index.js';
 import type { PartCommand } from '../../inspect/index.js';
 import type { Agent } from '../agent/agent.js';
+import { hasFinished } from '../agent/status.js';
 import { Upgrades, type UpgradeRules } from '../rollout/upgrades.js';
 import type { Fleet } from './fleet.js';
 import {
@@ -133,7 +134,10 @@ export class FleetMember implements AsyncDisposable {
   #record(): HostRecord {
     const { programs } = this.#joined.agent.status();
     return {
-      programs: programs.map(({ name, state, version, leader, ends }) => ({ name, state, version, leader, ends })),
+      programs: programs.map(({ name, state, version, leader, ends, lastEnd }) => ({
+        ...{ name, state, version, leader, ends },
+        ...(hasFinished(state, lastEnd) && { finished: true }),
+      })),
       controls: this.#controls,
     };
   }

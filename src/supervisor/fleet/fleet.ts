@@ -74,6 +74,7 @@ export class Fleet {
         view.record,
         version,
         Object.fromEntries(members.map((member) => [member.name, member.version])),
+        statusOf(view).rollout?.stuck === true,
       );
     }, options);
   }

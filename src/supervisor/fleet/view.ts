@@ -24,6 +24,8 @@ export interface HostProgram {
   readonly version: string | null;
   readonly leader: boolean;
   readonly ends: number;
+  /** There for a job that has ended with code 0. */
+  readonly finished?: true;
 }
 
 /** What an agent tells the fleet. */
@@ -51,7 +53,7 @@ export function memberName(host: string, program: string): string {
 
 /** The version that a member should run; `null` when that is for its agent to say. */
 export function versionIn({ plan, record }: FleetView, member: string): string | null {
-  return record.versions[member] ?? plan.version ?? null;
+  return record.versions[member] ?? record.deployed ?? plan.version ?? null;
 }
 
 /** All members that should run. */
@@ -62,10 +64,12 @@ export function membersOf(view: FleetView): readonly RolloutMember[] {
       const found = view.hosts.get(host)?.programs.find((program) => program.name === group);
       const version = versionIn(view, name) ?? found?.version ?? '';
       const isRight = (found?.version ?? '') === version;
+      const isFinished = found?.finished === true && isRight;
       return {
         name,
         version,
-        isReady: found?.state === 'ready' && isRight,
+        isReady: (found?.state === 'ready' && isRight) || isFinished,
+        isFinished,
         isLeader: found?.leader === true,
         ends: isRight ? (found?.ends ?? 0) : 0,
         group,

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
 import { majoritySize } from '../../quorum/index.js';
 import { judge, TOO_MANY_ERRORS, type Measure } from './judge.js';
 
@@ -12,6 +12,13 @@ export interface RolloutOptions {
   readonly watchMs?: number;
   /** How long a member may take until it is ready. @defaultValue 60,000 */
   readonly readyMs?: number;
+  /**
+   * How many members are upgraded at a time after the canary: a number, or a share of all such as `'25%'`, rounded down and at least 1. Members that
+   * are not ready count towards it, and a majority stays ready whatever it says.
+   *
+   * @defaultValue 1
+   */
+  readonly maxUnavailable?: number | `${number}%`;
 }
 
 /** What is stored of an upgrade, so that another process can go on with it. */
@@ -32,6 +39,8 @@ export interface RolloutMember {
   /** The version that it runs, or starts. */
   readonly version: string;
   readonly isReady: boolean;
+  /** Whether it is a job that has ended well. It counts as ready, but is not a canary, and does not stand in for others. */
+  readonly isFinished: boolean;
   /** Whether it leads a group: leaders come last. */
   readonly isLeader: boolean;
   /** How often it has ended by itself in a row. */
@@ -55,7 +64,7 @@ const STUCK_MS = 600_000;
 const MAX_ENDS = 1;
 
 /**
- * Upgrades members one after the other, and goes back by itself when the new version is bad. It is asked again and again what to do next, and goes
+ * Upgrades members step by step, and goes back by itself when the new version is bad. It is asked again and again what to do next, and goes
  * by what members run now: so it can go on from its record after any interruption.
  */
 export class Rollout {
@@ -67,6 +76,10 @@ export class Rollout {
   #wellSince: number | null = null;
   #unreadySince: number | null = null;
   #progressAt: number;
+  /** How long the pause of this step is, once it has begun. */
+  #pauseMs = 0;
+  /** Whether the way back has waited for a member for longer than one may take. */
+  #isBlocked = false;
   #waitsFor: string | null = null;
 
   /** @param hasGate - whether {@link Rollout.measured} will be called */
@@ -91,9 +104,9 @@ export class Rollout {
     return this.#waitsFor;
   }
 
-  /** Whether nothing has changed for ten minutes, so that people should look at it. */
+  /** Whether people should look at it: a step is ten minutes late, or the way back cannot go on. */
   isStuckAt(now: number): boolean {
-    return !this.isOver && now - this.#progressAt >= STUCK_MS;
+    return !this.isOver && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#pauseMs);
   }
 
   /** Takes what the gate says of the members that run the new version. */
@@ -107,26 +120,34 @@ export class Rollout {
     if (this.isOver || this.#record.phase === 'back') return;
     this.#record = { ...this.#record, phase: 'back', reason };
     this.#progressAt = now;
+    this.#pauseMs = 0;
   }
 
-  /** What to do next, by how the members are now. `null`: to wait. */
-  next(members: readonly RolloutMember[], now: number): RolloutAction | null {
+  /** What to do next, by how the members are now. Nothing: to wait. */
+  next(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
     const upgraded = members.filter(({ version, isAway }) => version === this.#record.to && !isAway);
     if (this.#record.phase === 'forward') {
       const reason = this.#whyBack(upgraded, now);
       if (reason !== null) this.goBack(reason, now);
     }
-    const action = this.isOver
-      ? null
+    const actions = this.isOver
+      ? []
       : this.#record.phase === 'back'
         ? this.#back(members, now)
         : this.#forward(members, upgraded, now);
     if (this.isOver) this.#waitsFor = null;
-    if (action === null) return null;
+    this.#isBlocked = this.#record.phase === 'back' && actions.length === 0 && this.#isLate(now);
+    if (actions.length === 0) return actions;
     this.#progressAt = now;
+    this.#pauseMs = 0;
     this.#measures = [];
     this.#wellSince = this.#unreadySince = null;
-    return action;
+    return actions;
+  }
+
+  /** Whether those that were changed last have had their time to get ready. */
+  #isLate(now: number): boolean {
+    return now - this.#progressAt >= this.#rules.readyMs;
   }
 
   #whyBack(upgraded: readonly RolloutMember[], now: number): string | null {
@@ -142,12 +163,24 @@ export class Rollout {
       : `the gate failed ${TOO_MANY_ERRORS} times in a row`;
   }
 
-  #forward(members: readonly RolloutMember[], upgraded: readonly RolloutMember[], now: number): RolloutAction | null {
-    const left = members.filter(({ version }) => version !== this.#record.to);
-    if (upgraded.length > 0 && !this.#isWell(upgraded, left.length === 0, now)) return null;
-    if (left.length > 0) return this.#change(members, left, () => this.#record.to, now);
-    this.#record = { ...this.#record, phase: 'done' };
-    return null;
+  #forward(
+    members: readonly RolloutMember[],
+    upgraded: readonly RolloutMember[],
+    now: number,
+  ): readonly RolloutAction[] {
+    const { to, from } = this.#record;
+    const left = members.filter(({ version }) => version !== to);
+    const running = upgraded.filter(({ isFinished }) => !isFinished);
+    if (running.length > 0 && !this.#isWell(running, left.length === 0, now)) return [];
+    if (left.length === 0) {
+      this.#record = { ...this.#record, phase: 'done' };
+      return [];
+    }
+    const chosen = this.#choose(members, left, now).slice(0, running.length === 0 ? 1 : undefined);
+    // Members that came after the beginning need a way back, too.
+    for (const { name, version } of chosen.filter(({ name }) => !Object.hasOwn(from, name)))
+      this.#record = { ...this.#record, from: { ...this.#record.from, [name]: version } };
+    return chosen.map(({ name }) => ({ name, version: to }));
   }
 
   /** Whether the members that are upgraded have run well for long enough. */
@@ -161,40 +194,60 @@ export class Rollout {
     if (this.#hasGate && judge(this.#measures) !== 'on')
       return this.#waits('the gate, which cannot say yet whether it is good');
     this.#wellSince ??= now;
-    const neededMs = isLast ? watchMs : upgraded.length === 1 ? canaryMs : settleMs;
-    if (now - this.#wellSince >= neededMs) return true;
-    return this.#waits(`${upgraded.map(({ name }) => name).join(', ')} to run well for ${neededMs} ms`);
+    this.#pauseMs = isLast ? watchMs : upgraded.length === 1 ? canaryMs : settleMs;
+    if (now - this.#wellSince >= this.#pauseMs) return true;
+    return this.#waits(`${upgraded.map(({ name }) => name).join(', ')} to run well for ${this.#pauseMs} ms`);
   }
 
-  #back(members: readonly RolloutMember[], now: number): RolloutAction | null {
+  #back(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
     const { from } = this.#record;
     const left = members.filter(({ name, version }) => Object.hasOwn(from, name) && version !== from[name]);
-    if (left.length > 0) return this.#change(members, left, (name) => from[name]!, now);
+    if (left.length > 0) return this.#choose(members, left, now).map(({ name }) => ({ name, version: from[name]! }));
     const unready = members.find(({ isReady, isAway }) => !isReady && !isAway);
-    if (unready !== undefined) this.#waits(`${unready.name} to be ready`);
+    // The old version may be broken, too: then the next upgrade must be able to begin.
+    if (unready !== undefined && !this.#isLate(now)) this.#waits(`${unready.name} to be ready`);
     else this.#record = { ...this.#record, phase: 'reverted' };
-    return null;
+    return [];
+  }
+
+  /** The members of the next step: those that do not work come first, and leaders last, in a step without others. */
+  #choose(members: readonly RolloutMember[], left: readonly RolloutMember[], now: number): readonly RolloutMember[] {
+    const most = howManyAtOnce(this.#rules.maxUnavailable, members.length);
+    const rank = ({ isReady, isLeader }: RolloutMember): number => (!isReady ? 0 : isLeader ? 2 : 1);
+    const chosen: RolloutMember[] = [];
+    for (const next of left.toSorted((a, b) => rank(a) - rank(b))) {
+      const [first] = chosen;
+      const unavailable = members.filter((member) => !member.isReady || chosen.includes(member));
+      const isFull = (next.isReady ? unavailable : chosen).length >= most;
+      if (first !== undefined && (isFull || (rank(next) === 2 && rank(first) !== 2))) break;
+      const other = this.#inTheWayOf(next, members, chosen, now);
+      if (other === undefined) chosen.push(next);
+      else if (first === undefined) {
+        this.#waits(`${other.name} to be ready, since ${next.name} must not fail meanwhile`);
+        break;
+      }
+    }
+    return chosen;
   }
 
   /**
-   * Changes the version of one member: of those that do not work first, and of leaders last. All others should be ready; when one of them has
-   * had its time, a majority is enough.
+   * The member that must be ready before this one may stop. All others should be ready; when one of them has had its time, a majority is enough.
+   *
+   * @param chosen - those that stop in the same step
    */
-  #change(
+  #inTheWayOf(
+    next: RolloutMember,
     members: readonly RolloutMember[],
-    left: readonly RolloutMember[],
-    versionOf: (name: string) => string,
+    chosen: readonly RolloutMember[],
     now: number,
-  ): RolloutAction | null {
-    const next = left.find(({ isReady }) => !isReady) ?? left.find(({ isLeader }) => !isLeader) ?? left[0]!;
-    const unready = members.find(({ isReady, isAway }) => !isReady && !isAway);
-    const isLate = now - this.#progressAt >= this.#rules.readyMs;
-    const canSpare = moreMayFail(members.filter(({ group }) => group === next.group)) > 0;
-    if (!next.isReady || (canSpare && (unready === undefined || isLate)))
-      return { name: next.name, version: versionOf(next.name) };
-    const other = unready ?? members.find(({ isReady, group }) => !isReady && group === next.group);
-    this.#waits(`${other?.name} to be ready, since ${next.name} must not fail meanwhile`);
-    return null;
+  ): RolloutMember | undefined {
+    if (!next.isReady || next.isFinished) return undefined;
+    const unready = members.find((member) => !member.isReady && !member.isAway && !chosen.includes(member));
+    const group = members
+      .filter(({ group, isFinished }) => group === next.group && !isFinished)
+      .map((member) => (chosen.includes(member) ? { ...member, isReady: false } : member));
+    if (moreMayFail(group) === 0) return unready ?? group.find(({ isReady }) => !isReady);
+    return this.#isLate(now) ? undefined : unready;
   }
 
   #waits(what: string): false {
@@ -213,6 +266,11 @@ export function moreMayFail(members: readonly Pick<RolloutMember, 'isReady'>[]):
   return members.length < 3 && ready === members.length ? 1 : Math.max(0, spare);
 }
 
+/** How many of so many members are upgraded at a time. A share is rounded down, as in Kubernetes. */
+export function howManyAtOnce(most: Required<RolloutOptions>['maxUnavailable'], members: number): number {
+  return typeof most === 'number' ? most : Math.max(1, Math.floor((Number.parseInt(most, 10) * members) / 100));
+}
+
 /** @throws InvalidOptionError */
 export function checkRollout(options: RolloutOptions = {}): Required<RolloutOptions> {
   const {
@@ -220,8 +278,18 @@ export function checkRollout(options: RolloutOptions = {}): Required<RolloutOpti
     settleMs = 10_000,
     watchMs = 600_000,
     readyMs = 60_000,
+    maxUnavailable = 1,
   } = checkOptions('rollout', options);
   const given = { canaryMs, settleMs, watchMs, readyMs };
   for (const [name, ms] of Object.entries(given)) checkNumber(`rollout.${name}`, ms, { min: 0 });
-  return given;
+  const isRight =
+    typeof maxUnavailable === 'string'
+      ? /^([1-9]\d?|100)%$/.test(maxUnavailable)
+      : Number.isInteger(maxUnavailable) && maxUnavailable >= 1;
+  if (isRight) return { ...given, maxUnavailable };
+  throw new InvalidOptionError(
+    'rollout.maxUnavailable',
+    maxUnavailable,
+    'a whole number of at least 1, or from "1%" to "100%"',
+  );
 }

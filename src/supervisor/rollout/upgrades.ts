@@ -9,13 +9,15 @@ export type Gate = (version: string, signal: AbortSignal) => Measure | Promise<M
 export interface VersionRecord {
   readonly versions: Readonly<Record<string, string>>;
   readonly rollout: RolloutRecord | null;
+  /** The version of the last upgrade that is done: members that come later run it. */
+  readonly deployed?: string;
 }
 
 /** How an upgrade is. */
 export interface RolloutStatus extends RolloutRecord {
   /** What it waits for; `null` when it is over. */
   readonly waitsFor: string | null;
-  /** Whether nothing has changed for ten minutes, so that people should look at it. */
+  /** Whether people should look at it: a step is ten minutes late, or the way back cannot go on. */
   readonly stuck: boolean;
 }
 
@@ -33,14 +35,18 @@ const GATE_DEADLINE_MS = 30_000;
  * A record with an upgrade that begins.
  *
  * @param members - the version that each member should run now
+ * @param isStuck - whether the last upgrade is: a way back that is stuck gives way, since only another version may help
  * @throws QuorateError with code `rollout-running`
  */
 export function withRollout(
   record: VersionRecord,
   to: string,
   members: Readonly<Record<string, string>>,
+  isStuck: boolean,
 ): VersionRecord {
   const { rollout } = record;
+  if (rollout?.phase === 'back' && isStuck)
+    return { ...record, rollout: { to, from: { ...members, ...rollout.from }, phase: 'forward', reason: null } };
   if (rollout !== null && isUnderWay(rollout)) {
     if (rollout.to === to && rollout.phase === 'forward') return record; // it was asked for twice
     const message = `the upgrade to ${rollout.to} is not over; wait for its end, or abort it first`;
@@ -84,12 +90,15 @@ export class Upgrades {
     const rollout = this.#rollout;
     if (rollout === null || rollout.isOver) return this.#record;
     this.#ask(rollout, members);
-    const action = rollout.next(members, this.#clock.now());
-    if (action !== null || this.#record.rollout !== rollout.record) {
-      const { versions } = this.#record;
-      const changed = action === null ? versions : { ...versions, [action.name]: action.version };
-      this.#record = { versions: changed, rollout: rollout.record };
-    }
+    const actions = rollout.next(members, this.#clock.now());
+    if (actions.length === 0 && this.#record.rollout === rollout.record) return this.#record;
+    const { phase, to } = rollout.record;
+    const isDone = phase === 'done';
+    // At the end also those that were taken off the list: they may come again.
+    const changes = isDone ? Object.keys(this.#record.versions).map((name) => ({ name, version: to })) : actions;
+    const versions = { ...this.#record.versions };
+    for (const { name, version } of changes) versions[name] = version;
+    this.#record = { ...this.#record, versions, rollout: rollout.record, ...(isDone && { deployed: to }) };
     return this.#record;
   }
 
@@ -112,9 +121,11 @@ export class Upgrades {
   #ask(rollout: Rollout, members: readonly RolloutMember[]): void {
     const { gate, gateMs } = this.#rules;
     const { phase, to } = rollout.record;
-    const isNew = members.some(({ version, isReady }) => version === to && isReady);
+    const upgraded = members.filter(({ version, isAway, isFinished }) => version === to && !isAway && !isFinished);
+    const isNew = upgraded.some(({ isReady }) => isReady);
     if (gate === null || phase !== 'forward' || !isNew || this.#clock.now() < this.#askAt) return;
     this.#askAt = Infinity;
+    const askedOf = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
     const over = new AbortController();
     const late = pause(this.#clock, GATE_DEADLINE_MS, this.#closed.signal).then(() => 'error' as const);
     const answer = Promise.resolve().then(() => gate(to, over.signal));
@@ -122,7 +133,9 @@ export class Upgrades {
       .catch(() => 'error' as const)
       .then((measure) => {
         over.abort();
-        rollout.measured(['good', 'bad', 'unknown'].includes(measure) ? measure : 'error');
+        // `good` says nothing of members that got ready after the question.
+        if (measure === 'good' && askedOf !== this.#record) rollout.measured('unknown');
+        else rollout.measured(['good', 'bad', 'unknown'].includes(measure) ? measure : 'error');
         this.#askAt = this.#clock.now() + gateMs;
       });
   }

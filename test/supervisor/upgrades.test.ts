@@ -1,0 +1,179 @@
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { Agent, AgentOptions, Measure, ProgramOptions } from '../../src/supervisor/index.js';
+import { checkRollout, type RolloutMember } from '../../src/supervisor/rollout/rollout.js';
+import { Upgrades } from '../../src/supervisor/rollout/upgrades.js';
+import { VirtualClock } from '../../src/testing/index.js';
+import { Agents, shell, statusOf } from './agents.js';
+
+const agents = new Agents();
+const server: ProgramOptions = { command: ['sleep', '1000'] };
+const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
+const LONG = { timeout: 10_000 };
+
+/** A server that gets ready in these versions only. */
+function readyIn(versions: string): ProgramOptions {
+  const script = `case $QUORATE_VERSION in ${versions}) echo READY=1 >"$QUORATE_NOTIFY";; esac; exec sleep 1000`;
+  return { command: shell(script), ready: 'message' };
+}
+
+function versioned(options: Partial<AgentOptions>): Partial<AgentOptions> {
+  const versions = agents.folder();
+  for (const version of ['1', '2', '3']) mkdirSync(join(versions, version));
+  return { directory: agents.folder(), versions, version: '1', rollout: QUICK, ...options };
+}
+
+async function deploy(agent: Agent, version: string, phase = 'done'): Promise<void> {
+  agent.deploy(version);
+  await expect.poll(() => agent.status().rollout?.phase, LONG).toBe(phase);
+}
+
+describe('an upgrade by an agent', () => {
+  it('runs a job in the new version, and takes its end with code 0 for success', async () => {
+    const log = join(agents.folder(), 'log');
+    const job = { command: shell(`echo $QUORATE_VERSION >>${log}`), restart: 'temporary', ready: 'message' } as const;
+    const agent = await agents.open(versioned({ programs: { job, a: server } }));
+    await agent.ready();
+    await deploy(agent, '2');
+    expect(readFileSync(log, 'utf8')).toBe('1\n2\n');
+  });
+
+  it('goes back when a job fails in the new version', async () => {
+    const job = { command: shell('[ $QUORATE_VERSION = 1 ]'), restart: 'temporary', ready: 'message' } as const;
+    const agent = await agents.open(versioned({ programs: { job, a: server }, rollout: { ...QUICK, readyMs: 300 } }));
+    await agent.ready();
+    await deploy(agent, '2', 'reverted');
+  });
+
+  it('knows in which version a job has ended under the agent before', async () => {
+    const job = { command: ['true'], restart: 'temporary', ready: 'message' } as const;
+    const options = versioned({ programs: { job, a: server } });
+    const first = await agents.open({ ...options, gate: () => 'unknown' });
+    await first.ready();
+    first.deploy('2');
+    await expect.poll(() => first.status().rollout?.waitsFor, LONG).toContain('the gate');
+    await first.leave();
+    const second = await agents.open(options);
+    await expect.poll(() => second.status().rollout?.phase, LONG).toBe('done');
+  });
+
+  it('ends its way back when the old version does not get ready either', async () => {
+    const agent = await agents.open(versioned({ programs: { a: readyIn('3') }, rollout: { ...QUICK, readyMs: 300 } }));
+    await deploy(agent, '2', 'reverted');
+  });
+
+  it('takes a repaired version while its way back is stuck', async () => {
+    const marks = agents.folder();
+    // Version 1 cannot read what version 2 has written.
+    const script = `f=${marks}/$QUORATE_PROGRAM; [ $QUORATE_VERSION = 1 ] || touch $f
+      [ $QUORATE_VERSION = 1 -a -e $f ] || echo READY=1 >"$QUORATE_NOTIFY"; exec sleep 1000`;
+    const a = { command: shell(script), ready: 'message' };
+    const options = versioned({ programs: { a, b: a, c: a } });
+    const first = await agents.open({ ...options, rollout: { ...QUICK, watchMs: 600_000 } });
+    await first.ready();
+    first.deploy('2');
+    await expect.poll(() => first.status().rollout?.waitsFor, LONG).toContain('a, b, c to run well');
+    first.abort();
+    await first.leave();
+    const second = await agents.open({ ...options, rollout: { ...QUICK, readyMs: 300 } });
+    await expect.poll(() => second.status().rollout?.stuck, LONG).toBe(true);
+    second.deploy('3');
+    expect(second.status().rollout).toMatchObject({ to: '3', phase: 'forward', from: { a: '1', b: '1', c: '1' } });
+  });
+
+  it('takes no other version while its way back goes on', async () => {
+    const agent = await agents.open(versioned({ programs: { a: server } }));
+    agent.deploy('2');
+    agent.abort();
+    expect(() => agent.deploy('3')).toThrow('the upgrade to 2 is not over');
+  });
+
+  it('gives its version to programs that are added later, or again', async () => {
+    const agent = await agents.open(versioned({ programs: { a: server, b: server } }));
+    await deploy(agent, '2');
+    agent.setPrograms({ a: server });
+    await deploy(agent, '3');
+    agent.setPrograms({ a: server, b: server, c: server });
+    await agent.ready();
+    expect(['b', 'c'].map((name) => statusOf(agent, name).version)).toEqual(['3', '3']);
+  });
+
+  it.each(['rest', 'all'] as const)('works with the strategy %s', async (strategy) => {
+    const agent = await agents.open(versioned({ strategy, programs: { a: server, b: server } }));
+    await agent.ready();
+    await deploy(agent, '2');
+  });
+
+  it('restarts maxUnavailable programs at a time, after the canary', async () => {
+    const programs = Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((name) => [name, server]));
+    const agent = await agents.open(versioned({ programs, rollout: { ...QUICK, maxUnavailable: 2 } }));
+    await agent.ready();
+    const away = new Set<number>();
+    agent.events(() => away.add(agent.status().programs.filter(({ state }) => state !== 'ready').length));
+    await deploy(agent, '2');
+    expect(Math.max(...away)).toBe(2);
+  });
+});
+
+describe('the answer of a gate', () => {
+  /** An upgrade of a, b and c without pauses, whose gate answers when the test says so. */
+  function begin() {
+    const clock = new VirtualClock();
+    const questions: ((measure: Measure) => void)[] = [];
+    const gate = (): Promise<Measure> => new Promise((resolve) => questions.push(resolve));
+    const from = { a: '1', b: '1', c: '1' };
+    const record = { versions: from, rollout: { to: '2', from, phase: 'forward', reason: null } } as const;
+    const upgrades = new Upgrades(record, { rollout: checkRollout(QUICK), gate, gateMs: 1 }, clock);
+    const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+    return {
+      /** Lets it go on; returns the versions of a, b and c. */
+      async look(unready = ''): Promise<string> {
+        clock.advance(1);
+        const members = Object.entries(upgrades.record.versions).map(([name, version]): RolloutMember => {
+          const isReady = name !== unready;
+          return { name, version, isReady, isLeader: false, isFinished: false, ends: 0, group: '', isAway: false };
+        });
+        const { versions } = upgrades.next(members);
+        await settle();
+        return Object.values(versions).join('');
+      },
+      answer(measure: Measure): Promise<void> {
+        questions.shift()!(measure);
+        return settle();
+      },
+    };
+  }
+
+  /** Up to where b has the new version, and a question from before is open. */
+  async function afterCanary(): Promise<ReturnType<typeof begin>> {
+    const upgrade = begin();
+    await upgrade.look();
+    await upgrade.look();
+    await upgrade.answer('good');
+    expect(await upgrade.look()).toBe('221');
+    return upgrade;
+  }
+
+  it('does not vouch for a member that was upgraded after the question', async () => {
+    const { look, answer } = await afterCanary();
+    await answer('good');
+    expect(await look()).toBe('221');
+    await answer('good');
+    expect(await look()).toBe('222');
+  });
+
+  it('does not vouch for a member that was not ready at the question', async () => {
+    const { look, answer } = await afterCanary();
+    await answer('unknown');
+    await look('b');
+    await answer('good');
+    expect(await look()).toBe('221');
+  });
+
+  it('counts when it is bad, however old the question is', async () => {
+    const { look, answer } = await afterCanary();
+    await answer('bad');
+    expect(await look()).toBe('121');
+  });
+});
