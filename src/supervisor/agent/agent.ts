@@ -32,7 +32,7 @@ import {
   type ProgramOptions,
 } from './options.js';
 import { Mailbox, readJson, writeJson } from './state-files.js';
-import { STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
+import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
 import { SupervisedProgram } from './supervised-program.js';
 import { Versions } from './versions.js';
 
@@ -144,15 +144,18 @@ export class Agent implements AsyncDisposable {
     const all = [...this.#wanted, ...gone];
     this.#supervision.set(all, now);
     const isResumed = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
+    const outdated: string[] = [];
     for (const program of all) {
       const { name } = program;
       const supervised = this.#add(program);
       const found = await supervised.adopt(this.#versions.of(name));
       const { lastEnd } = supervised;
       if (found === 'running' || found === 'outdated') this.#supervision.adopted(name, now);
-      if (found === 'outdated') this.#supervision.restart(name, now);
-      if (found === 'ended' && isResumed && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
+      if (found === 'outdated') outdated.push(name);
+      const isOver = found === 'ended' && isResumed && supervised.version === this.#versions.of(name);
+      if (isOver && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
     }
+    for (const name of outdated) this.#supervision.restart(name, now); // once it is known which others run
     writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
     this.#setWanted(this.#wanted);
     for (const [name, { run }] of this.#programs) if (run !== null) void this.#follow(name);
@@ -209,11 +212,14 @@ export class Agent implements AsyncDisposable {
     return this.#wanted.map(({ name }) => {
       const program = this.#programs.get(name);
       const version = this.#versions.of(name)!;
-      const isReady = this.#supervision.stateOf(name) === 'ready' && program?.version === version;
+      const state = this.#supervision.stateOf(name);
+      const isRight = program?.version === version;
+      const isFinished = isRight && hasFinished(state, program.lastEnd);
       return {
         name,
         version,
-        isReady,
+        isReady: (isRight && state === 'ready') || isFinished,
+        isFinished,
         isLeader: program?.notice.leader === true,
         ends: this.#supervision.endsOf(name),
         group: '',
@@ -314,7 +320,7 @@ export class Agent implements AsyncDisposable {
         version: program.version ?? this.#versions.of(name),
         pid: program.run?.id?.pid ?? null,
         leader: program.notice.leader,
-        says: program.notice.status,
+        says: program.says,
         ends: this.#supervision.endsOf(name),
         lastEnd: program.lastEnd,
         run: program.run?.directory ?? null,

@@ -15,7 +15,7 @@ export interface ProgramStatus {
   readonly pid: number | null;
   /** Whether it says that it leads a group. */
   readonly leader: boolean;
-  /** What it says of itself. */
+  /** What it says of itself, or else why its HTTP address does not count as ready. */
   readonly says: string;
   /** How often it has ended by itself in a row. */
   readonly ends: number;
@@ -23,6 +23,11 @@ export interface ProgramStatus {
   readonly lastEnd: EndedRun | null;
   /** The folder of its run, with the file `output`; `null` when it does not run. */
   readonly run: string | null;
+}
+
+/** Whether a program is a job that has done its work. */
+export function hasFinished(state: ProgramState, lastEnd: EndedRun | null): boolean {
+  return state === 'exited' && lastEnd?.code === 0;
 }
 
 /** How an agent and its programs are. */
