@@ -10,6 +10,8 @@ export class NumberMap<Value extends object> {
   /** The value of each key; `undefined` where there is none. A key stands at its lowest bits, or in the next free place behind. */
   #values: (Value | undefined)[] = new Array<undefined>(FIRST_SLOTS).fill(undefined);
   #size = 0;
+  /** No key stands further behind its lowest bits. Without it, to delete the first of many keys in a row would look at all others. */
+  #farthest = 0;
 
   /** How many there are. */
   get size(): number {
@@ -26,6 +28,7 @@ export class NumberMap<Value extends object> {
     if (2 * this.#size >= this.#keys.length) this.#grow();
     const place = this.#placeOf(key);
     if (this.#values[place] === undefined) this.#size++;
+    this.#farthest = Math.max(this.#farthest, (place - key) & (this.#keys.length - 1));
     this.#keys[place] = key;
     this.#values[place] = value;
   }
@@ -35,9 +38,11 @@ export class NumberMap<Value extends object> {
     const [keys, values, mask] = [this.#keys, this.#values, this.#keys.length - 1];
     let free = this.#placeOf(key);
     if (values[free] === undefined) return false;
-    this.#size--;
+    if (--this.#size === 0) this.#farthest = 0;
     for (let place = (free + 1) & mask; values[place] !== undefined; place = (place + 1) & mask) {
-      if (((place - keys[place]!) & mask) < ((place - free) & mask)) continue; // it would stand before its lowest bits
+      const back = (place - free) & mask;
+      if (back > this.#farthest) break;
+      if (((place - keys[place]!) & mask) < back) continue; // it would stand before its lowest bits
       keys[free] = keys[place]!;
       values[free] = values[place];
       free = place;
@@ -63,7 +68,7 @@ export class NumberMap<Value extends object> {
     const [keys, values] = [this.#keys, this.#values];
     this.#keys = new Array<number>(2 * keys.length).fill(0);
     this.#values = new Array<undefined>(2 * keys.length).fill(undefined);
-    this.#size = 0;
+    this.#size = this.#farthest = 0;
     for (const [place, value] of values.entries()) if (value !== undefined) this.set(keys[place]!, value);
   }
 }

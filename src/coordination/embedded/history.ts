@@ -1,3 +1,4 @@
+import { NumberMap } from '../../core/index.js';
 import type { CollectionKind } from '../../state/index.js';
 import type { Row } from './rows.js';
 
@@ -35,6 +36,7 @@ type ChangeLog = Parameters<CollectionKind['create']>[0];
 type Collection = ReturnType<CollectionKind['create']>;
 
 interface Revision {
+  readonly revision: number;
   readonly changes: Changes;
   /** Counted once: to look at old rows again would take longer than all else. */
   readonly bytes: number;
@@ -42,7 +44,7 @@ interface Revision {
 
 class RecentChanges implements History, Collection {
   readonly #log: ChangeLog;
-  readonly #revisions = new Map<number, Revision>();
+  readonly #revisions = new NumberMap<Revision>();
 
   constructor(log: ChangeLog) {
     this.#log = log;
@@ -60,7 +62,7 @@ class RecentChanges implements History, Collection {
     this.#log.requireOpen();
     this.#log.note(this, revision, undefined);
     const bytes = bytesOf(changes);
-    this.#revisions.set(revision, { changes, bytes });
+    this.#revisions.set(revision, { revision, changes, bytes });
     return bytes;
   }
 
@@ -84,17 +86,17 @@ class RecentChanges implements History, Collection {
 
   /** In the order of the revisions, whatever was taken back. */
   records(): Iterable<readonly unknown[]> {
-    return recordsOf([...this.#revisions].sort(([a], [b]) => a - b));
+    return recordsOf(this.#revisions.values());
   }
 
   load([revision, parts]: [number, StoredChanges]): void {
     const changes = restored(parts);
-    this.#revisions.set(revision, { changes, bytes: bytesOf(changes) });
+    this.#revisions.set(revision, { revision, changes, bytes: bytesOf(changes) });
   }
 }
 
-function* recordsOf(revisions: readonly (readonly [number, Revision])[]): Generator<readonly unknown[]> {
-  for (const [revision, { changes }] of revisions) yield [revision, stored(changes)];
+function* recordsOf(revisions: readonly Revision[]): Generator<readonly unknown[]> {
+  for (const { revision, changes } of revisions) yield [revision, stored(changes)];
 }
 
 function bytesOf(changes: Changes): number {
