@@ -7,6 +7,9 @@ export const CLIENTS = [1, 16, 64, 256];
 const CONNECTIONS = 8;
 const VALUE_BYTES = 128;
 
+/** Each load first runs for so many rounds that do not count: four processes on two cores take seconds to compile their code. */
+const WARM_UP_ROUNDS = 3;
+
 /** What clients do, and what the cases of it are called. */
 const names = { put: '', lock: 'lock and unlock, ' };
 
@@ -33,7 +36,9 @@ export function casesOf(
   const common = peer === null ? {} : { peer };
   const measure = async (seconds: number): Promise<number> => {
     const connections = Math.min(CONNECTIONS, clients);
-    last = await subject.load({ does, clients, connections, valueBytes: VALUE_BYTES, seconds });
+    const load = { does, clients, connections, valueBytes: VALUE_BYTES };
+    if (last === null) await subject.load({ ...load, seconds: WARM_UP_ROUNDS * seconds });
+    last = await subject.load({ ...load, seconds });
     return last.opsPerSecond;
   };
   return [
