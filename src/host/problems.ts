@@ -19,6 +19,7 @@ import type { Member } from './replicated-log.js';
  * - `not-a-member`: this node was removed, or waits to be added;
  * - `journal-lost`: the others know this node with another journal;
  * - `disk-stalled`: the disk of this node finishes no write;
+ * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;
  * - `failed`: this node is over, for another reason.
  */
 export type MemberProblemReason =
@@ -32,6 +33,7 @@ export type MemberProblemReason =
   | 'not-a-member'
   | 'journal-lost'
   | 'disk-stalled'
+  | 'clock-differs'
   | 'failed';
 
 /** Something that keeps a member, or the whole cluster, from its work. Plain data, for people; programs compare `reason`. */

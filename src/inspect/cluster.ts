@@ -85,12 +85,14 @@ const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, own: LogStatus | null): MemberView {
   const peer = seen.peers.get(id);
   const problems = [...(own?.problems ?? []), ...seen.problems];
-  const problem = problems.find(({ member, reason }) => member === id && !ofAll.includes(reason)) ?? null;
+  const its = problems.filter(({ member, reason }) => member === id && !ofAll.includes(reason));
+  const stopping = its.find(({ reason }) => reason !== 'clock-differs');
+  const problem = stopping ?? its[0] ?? null;
   return {
     id,
     address: seen.addresses[id] ?? null,
     role: id === leader ? 'leader' : seen.learners.includes(id) ? 'learner' : 'follower',
-    state: problem !== null ? 'away' : peer?.getsSnapshot === true ? 'behind' : 'well',
+    state: stopping !== undefined ? 'away' : peer?.getsSnapshot === true ? 'behind' : 'well',
     lag: id === leader ? 0 : (peer?.lag ?? null),
     problem: problem && { message: problem.message, remedy: problem.remedy },
     parts: own?.parts ?? null,
@@ -118,6 +120,8 @@ function judge({ leader, seen, well, mayFail, members }: Findings): Verdict {
     const rest = mayFail === 0 ? 'but stands still if one more fails' : `and ${left}`;
     return { level: 'warning', verdict: `The cluster works without ${names}, ${rest}.` };
   }
+  if (members.some(({ problem }) => problem !== null))
+    return { level: 'warning', verdict: 'The cluster works, but the clocks of its members differ.' };
   if (total === 1) return { level: 'well', verdict: 'All is well, but there is only one voting member.' };
   if (mayFail === 0)
     return { level: 'well', verdict: 'All is well, but the cluster stands still if one member fails.' };

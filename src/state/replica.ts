@@ -15,10 +15,11 @@ import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import { checkClientSettings, type ClientSettings } from './client.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
+import { ClockCheck } from './clock-check.js';
 import { Comparison } from './comparison.js';
 import { Housekeeping } from './housekeeping.js';
 import { createStateMachine, type CollectionMachine } from './machine.js';
-import { openStateRequests, StateService, type OnRequest, type ServiceRequest } from './service.js';
+import { openStateRequests, StateService, TIME_OF_DAY, type OnRequest, type ServiceRequest } from './service.js';
 import type { Warn } from './store.js';
 
 /** Options of {@link openReplica}: those of a `RaftNode`, with a state in the place of a state machine. */
@@ -87,7 +88,7 @@ export interface Replica<
   applied<Value>(call: () => Value | Promise<Value>): Promise<Value>;
   /** Asks the `onRequest` of the member that leads, once, as `ask` of a client does. */
   ask(body: unknown, options?: RequestOptions): Promise<unknown>;
-  /** Where the node stands, and the sessions of clients. */
+  /** Where the node stands, and the sessions of clients. Its `problems` also name members whose clocks differ from this one. */
   status(): ReturnType<Node['status']> & { readonly sessions: SessionMachineStatus };
   /** Resolves when this member takes part in a working cluster. @throws QuorateError with code `not-ready`, which says why not */
   ready(options?: ReadyOptions): Promise<void>;
@@ -197,6 +198,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   readonly #caller: Caller;
   readonly #housekeeping: Housekeeping;
   readonly #comparison: Comparison | null;
+  readonly #clocks: ClockCheck;
   /** One for each transport on which clients are served. */
   readonly #served: Requests[] = [];
 
@@ -232,6 +234,8 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     const { effects } = machine;
     this.#comparison =
       warn === undefined ? null : new Comparison({ effects, clock, warn, others: () => this.#others(), effectsOf });
+    const timeOf = (member: NodeId): Promise<unknown> => requests.request(member, TIME_OF_DAY);
+    this.#clocks = new ClockCheck({ id: transport.id, clock, others: () => this.#others(), timeOf });
     this.#serve(requests, true);
     this.#keepHouse();
     node.on('members', () => this.#keepHouse());
@@ -285,6 +289,10 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
 
   status(): ReturnType<Replica<State, Node>['status']> {
     const status = this.node.status() as ReturnType<Node['status']>;
+    const { problems } = this.#clocks;
+    if (problems.length > 0 && 'problems' in status) {
+      Object.defineProperty(status, 'problems', { value: [...(status.problems as unknown[]), ...problems] });
+    }
     return Object.assign(status, { sessions: this.#machine.sessions() });
   }
 
@@ -307,6 +315,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   async close(): Promise<void> {
     this.#housekeeping.close();
     this.#comparison?.close();
+    this.#clocks.close();
     await this.node.close();
     await this.#caller.close();
     await Promise.all(this.#served.map((requests) => requests.close()));

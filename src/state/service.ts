@@ -23,6 +23,9 @@ export type ServiceRequest =
   /** A query; `local` asks for what the member has by now. Answered with a {@link CallResult}. */
   | { readonly query: Uint8Array; readonly local: boolean };
 
+/** Asks a member for its wall clock. */
+export const TIME_OF_DAY = '$time';
+
 /** The channel on which members serve the clients of a group. */
 function channelOf(group: string): string {
   return `${group}/calls`;
@@ -77,6 +80,7 @@ export class StateService {
   answer(body: unknown, tellsAddresses: boolean, context: Pick<RequestContext, 'signal'>): unknown {
     if (isBytes(body)) return this.#propose(body); // without the signal, which takes a tenth of the time of a leader
     if (body === 'members') return this.#members(tellsAddresses);
+    if (body === TIME_OF_DAY) return this.#options.clock.wall();
     if (body === 'effects') return this.#options.machine.effects.all;
     const { query, local } = Object(body) as Record<string, unknown>;
     if (isBytes(query)) return this.ask({ query, local: local === true }, context.signal);

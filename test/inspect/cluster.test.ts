@@ -32,6 +32,13 @@ it('says that all is well', () => {
   expect(view.verdict).toBe('All is well, and 1 more member may fail.');
 });
 
+it('warns of a clock that differs, and counts its member as well', () => {
+  const problems = [{ member: 'c', reason: 'clock-differs', message: 'its clock is ahead', remedy: 'set it' }];
+  const view = viewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
+  expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
+  expect(view.members[2]).toMatchObject({ state: 'well', problem: { message: 'its clock is ahead' } });
+});
+
 it('says of two members that both are needed', () => {
   const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
   const view = viewOf('log', says('a', 'a', two), [says('b', 'a', two)]);

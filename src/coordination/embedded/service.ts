@@ -85,7 +85,7 @@ export class StoreService {
 
   #status(): StoreStatus {
     this.#requireLeading();
-    const status: ReplicatedLogStatus & { readonly peers?: readonly Lag[] } = this.#replica.node.status();
+    const status: ReplicatedLogStatus & { readonly peers?: readonly Lag[] } = this.#replica.status();
     const { id, members: voters, addresses, peers = [], problems = [] } = status;
     const members = Object.entries(addresses).map(([member, address]): MemberStatus => {
       const { lag = 0, silentMs = 0 } = peers.find((peer) => peer.id === member) ?? {};

@@ -63,8 +63,9 @@ export function refusalByTls(error: NodeJS.ErrnoException | null): StreamRefusal
 }
 
 function describeProblem(code: string): string {
-  if (code === 'CERT_HAS_EXPIRED') return `its certificate has expired (${code})`;
-  if (code === 'CERT_NOT_YET_VALID') return `its certificate is not valid yet (${code})`;
+  if (code === 'CERT_HAS_EXPIRED') return `its certificate has expired (${code}), or the clock of this node is ahead`;
+  if (code === 'CERT_NOT_YET_VALID')
+    return `its certificate is not valid yet (${code}), or the clock of this node is behind`;
   if (/SELF_SIGNED|UNABLE_TO|SIGNATURE/.test(code)) {
     return `its certificate was not made by an authority in tls.ca (${code})`;
   }

@@ -1,0 +1,63 @@
+import type { Cancel, Clock, NodeId } from '../core/index.js';
+import type { MemberProblem } from '../host/index.js';
+
+/** What a {@link ClockCheck} needs. */
+export interface ClockCheckOptions {
+  readonly id: NodeId;
+  readonly clock: Clock;
+  /** The other members. */
+  readonly others: () => readonly NodeId[];
+  /** Asks one of them for its time of day. */
+  readonly timeOf: (member: NodeId) => Promise<unknown>;
+}
+
+/** When members first compare their clocks, and how often from then on, in milliseconds. */
+const FIRST_MS = 2000;
+const EVERY_MS = 30_000;
+
+/** A larger difference is a problem, in milliseconds, as in etcd. */
+const TOLERATED_MS = 1000;
+
+/** Finds members whose clocks differ from this one. The time of a state jumps or stands still when one of them begins to lead. */
+export class ClockCheck {
+  readonly #options: ClockCheckOptions;
+  #problems: readonly MemberProblem[] = [];
+  #cancel: Cancel = () => {};
+
+  constructor(options: ClockCheckOptions) {
+    this.#options = options;
+    this.#checkAfter(FIRST_MS);
+  }
+
+  /** What the last comparison found. */
+  get problems(): readonly MemberProblem[] {
+    return this.#problems;
+  }
+
+  #checkAfter(ms: number): void {
+    this.#cancel = this.#options.clock.after(ms, () => {
+      this.#checkAfter(EVERY_MS);
+      const all = this.#options.others().map((member) => this.#compare(member));
+      void Promise.all(all).then((found) => (this.#problems = found.flat()));
+    });
+  }
+
+  /** The member read its clock between question and answer, so a slow answer is never taken for a wrong clock. */
+  async #compare(member: NodeId): Promise<MemberProblem[]> {
+    const { id, clock, timeOf } = this.#options;
+    const askedAt = clock.wall();
+    const theirs = await timeOf(member).catch(() => null); // it may be away, or of an older version
+    if (typeof theirs !== 'number') return [];
+    const [aheadMs, behindMs] = [theirs - clock.wall(), askedAt - theirs];
+    if (Math.max(aheadMs, behindMs) <= TOLERATED_MS) return [];
+    const seconds = (Math.max(aheadMs, behindMs) / 1000).toFixed(1);
+    const message = `its clock is ${seconds} s ${aheadMs > behindMs ? 'ahead of' : 'behind'} that of ${id}`;
+    const remedy = 'set the clocks of all members, as by NTP: context.time comes from the one that leads';
+    return [{ member, reason: 'clock-differs', message, remedy }];
+  }
+
+  close(): void {
+    this.#cancel();
+    this.#problems = [];
+  }
+}
