@@ -73,6 +73,7 @@ const budgets = {
   './transport/udp': 14_800,
   './transport/gossip': 20_500,
   './transport/worker': 14_500,
+  './transport/custom': 13_000,
   './storage/memory': 2_500,
   './storage/file': 17_200,
   './storage/encrypted': 5_000,

@@ -40,6 +40,7 @@ export * as state from './state/index.js';
 export * as memoryStorage from './storage/memory.js';
 export * as transaction from './transaction/index.js';
 export * as commit from './transaction/commit.js';
+export * as customTransport from './transport/custom.js';
 export * as memoryTransport from './transport/memory.js';
 export * as webSocketTransport from './transport/websocket.js';
 export * as workerTransport from './transport/worker.js';

@@ -1,0 +1,69 @@
+import type { Codec } from '../../codec/index.js';
+import {
+  checkFunction,
+  checkNodeId,
+  checkNumber,
+  checkOptions,
+  InvalidOptionError,
+  type NodeId,
+} from '../../core/index.js';
+import type { Codecs } from '../codec-port.js';
+import { checkAddresses, checkCodecs } from '../options.js';
+
+/** Where a packet goes. */
+export interface Destination {
+  readonly id: NodeId;
+  /** What `addresses` or `setAddress` said, or else the last packet of that node; empty where nodes have no `address`. */
+  readonly address: string;
+}
+
+/** Options of {@link createTransport}. */
+export interface CustomTransportOptions {
+  /** The node at this end. */
+  readonly id: NodeId;
+  /**
+   * Takes a packet to the `receive` of another node. It may lose, repeat or reorder packets, but not change them. A packet counts as queued until
+   * the promise that it returns is settled, so give that a time limit. What it throws shows in `status()`.
+   */
+  readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
+  /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
+  readonly address?: string;
+  /** Where the others are; nodes of clusters add their members. @defaultValue none */
+  readonly addresses?: Readonly<Record<NodeId, string>>;
+  /** Frees what carries the packets, when the transport closes. @defaultValue nothing */
+  readonly close?: () => unknown;
+  /** The largest message, in bytes; a packet has up to 600 more. @defaultValue 8 MiB */
+  readonly maxMessageBytes?: number;
+  /** How much may be queued for each peer, in bytes; a packet counts at least 4 KiB. @defaultValue 16 MiB */
+  readonly maxQueuedBytes?: number;
+  /** Turns messages into bytes. @defaultValue `messagePackCodec()` */
+  readonly codec?: Codec;
+}
+
+/** {@link CustomTransportOptions}, checked and complete. */
+export interface CheckedOptions extends Codecs, Required<Omit<CustomTransportOptions, 'address' | 'addresses'>> {
+  readonly address: string | null;
+  readonly addresses: ReadonlyMap<NodeId, string>;
+}
+
+/** @throws InvalidOptionError */
+export function checkCustomOptions(options: CustomTransportOptions): CheckedOptions {
+  const { send, address, close = () => {} } = checkOptions('options', options);
+  const id = checkNodeId('id', options.id);
+  return {
+    ...checkCodecs(options),
+    id,
+    send: checkFunction('send', send),
+    close: checkFunction('close', close),
+    address: address === undefined ? null : checkAddress('address', address),
+    addresses: checkAddresses(id, options.addresses, checkAddress),
+    maxMessageBytes: checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, { min: 1 }),
+    maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? 16 << 20, { min: 1 }),
+  };
+}
+
+/** @throws InvalidOptionError */
+export function checkAddress(option: string, address: unknown): string {
+  if (typeof address === 'string' && /^[\x20-\x7e]{1,255}$/.test(address)) return address;
+  throw new InvalidOptionError(option, address, '1 to 255 printable ASCII characters that send understands');
+}
