@@ -20,6 +20,7 @@ import type { Member } from './replicated-log.js';
  * - `journal-lost`: the others know this node with another journal;
  * - `disk-stalled`: the disk of this node finishes no write;
  * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;
+ * - `state-differs`: a command had a different effect there; only members of a state compare, in development;
  * - `failed`: this node is over, for another reason.
  */
 export type MemberProblemReason =
@@ -34,6 +35,7 @@ export type MemberProblemReason =
   | 'journal-lost'
   | 'disk-stalled'
   | 'clock-differs'
+  | 'state-differs'
   | 'failed';
 
 /** Something that keeps a member, or the whole cluster, from its work. Plain data, for people; programs compare `reason`. */

@@ -82,11 +82,14 @@ function leaderOf(all: readonly LogStatus[]): NodeId | null {
 /** What a member says of itself, and means the cluster by. */
 const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 
+/** A member with these problems takes part all the same. */
+const differences: readonly string[] = ['clock-differs', 'state-differs'];
+
 function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, own: LogStatus | null): MemberView {
   const peer = seen.peers.get(id);
   const problems = [...(own?.problems ?? []), ...seen.problems];
   const its = problems.filter(({ member, reason }) => member === id && !ofAll.includes(reason));
-  const stopping = its.find(({ reason }) => reason !== 'clock-differs');
+  const stopping = its.find(({ reason }) => !differences.includes(reason));
   const problem = stopping ?? its[0] ?? null;
   return {
     id,
@@ -121,7 +124,7 @@ function judge({ leader, seen, well, mayFail, members }: Findings): Verdict {
     return { level: 'warning', verdict: `The cluster works without ${names}, ${rest}.` };
   }
   if (members.some(({ problem }) => problem !== null))
-    return { level: 'warning', verdict: 'The cluster works, but the clocks of its members differ.' };
+    return { level: 'warning', verdict: 'The cluster works, but its members differ.' };
   if (total === 1) return { level: 'well', verdict: 'All is well, but there is only one voting member.' };
   if (mayFail === 0)
     return { level: 'well', verdict: 'All is well, but the cluster stands still if one member fails.' };

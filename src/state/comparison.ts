@@ -1,4 +1,5 @@
 import { QuorateError, type Cancel, type Clock, type NodeId } from '../core/index.js';
+import type { MemberProblem } from '../host/index.js';
 import type { Effects } from './effects.js';
 import type { Warn } from './store.js';
 
@@ -22,13 +23,19 @@ const EVERY_MS = 2000;
  */
 export class Comparison {
   readonly #options: ComparisonOptions;
-  readonly #told = new Set<string>();
+  /** By the name of the command. */
+  readonly #told = new Map<string, MemberProblem>();
   #comparedTo = 0;
   #cancel: Cancel = () => {};
 
   constructor(options: ComparisonOptions) {
     this.#options = options;
     this.#later();
+  }
+
+  /** What was found since this member started. */
+  get problems(): MemberProblem[] {
+    return [...this.#told.values()];
   }
 
   #later(): void {
@@ -50,10 +57,11 @@ export class Comparison {
 
   #tell(name: string, member: NodeId): void {
     if (this.#told.has(name)) return;
-    this.#told.add(name);
-    const why =
-      'its program differs there, or it depends on something else than the state, its arguments and its context: the members differ now';
-    this.#options.warn(new QuorateError('not-deterministic', `${name} did something else on member ${member}; ${why}`));
+    const message = `${name} had a different effect on member ${member}, so the members differ now`;
+    const remedy =
+      'run the same program everywhere, and let it depend on the state, its arguments and its context only';
+    this.#told.set(name, { member, reason: 'state-differs', message, remedy });
+    this.#options.warn(new QuorateError('not-deterministic', `${message}; ${remedy}`));
   }
 
   close(): void {

@@ -5,6 +5,6 @@
  */
 export { connect } from './node/connect.js';
 export type { ConnectOptions } from './node/connect.js';
-export { openMember } from './node/member.js';
+export { openMember, openMemberOn } from './node/member.js';
 export type { Member, MemberOptions } from './node/member.js';
 export { stopOnSignals } from '../host/signals.js';

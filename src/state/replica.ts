@@ -88,7 +88,7 @@ export interface Replica<
   applied<Value>(call: () => Value | Promise<Value>): Promise<Value>;
   /** Asks the `onRequest` of the member that leads, once, as `ask` of a client does. */
   ask(body: unknown, options?: RequestOptions): Promise<unknown>;
-  /** Where the node stands, and the sessions of clients. Its `problems` also name members whose clocks differ from this one. */
+  /** Where the node stands, and the sessions of clients. Its `problems` also name members whose clocks or states differ from this one's. */
   status(): ReturnType<Node['status']> & { readonly sessions: SessionMachineStatus };
   /** Resolves when this member takes part in a working cluster. @throws QuorateError with code `not-ready`, which says why not */
   ready(options?: ReadyOptions): Promise<void>;
@@ -146,7 +146,8 @@ export function openReplicaOn<State extends AnyState, Node extends ReplicaNode>(
   return openLogReplica(options, openNode, async () => {});
 }
 
-async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
+/** As {@link openReplicaOn}. @param closeOthers - closes what belongs to the replica, after it */
+export async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
   closeOthers: () => Promise<void>,
@@ -289,7 +290,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
 
   status(): ReturnType<Replica<State, Node>['status']> {
     const status = this.node.status() as ReturnType<Node['status']>;
-    const { problems } = this.#clocks;
+    const problems = [...this.#clocks.problems, ...(this.#comparison?.problems ?? [])];
     if (problems.length > 0 && 'problems' in status) {
       Object.defineProperty(status, 'problems', { value: [...(status.problems as unknown[]), ...problems] });
     }

@@ -73,11 +73,13 @@ export class Store {
     const [used, second] = [takeUsed(), this.#effectOf(result)];
     this.#effects.note(index, name, second);
     if (used !== null) {
-      this.#warnOf(name, `${name} uses ${used}, which is the same on all members only in a command; use its context`);
+      this.#warnOf(
+        name,
+        `${name} calls ${used}, and got the time or randomness of the log; use context.time or context.random()`,
+      );
     } else if (!sameBytes(first, second)) {
-      const why =
-        'so it depends on something else than the state, its arguments and its context, and members will differ';
-      this.#warnOf(name, `${name} did something else when it was run a second time, ${why}`);
+      const why = 'so members will differ; let it depend on the state, its arguments and its context only';
+      this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
     }
     return result;
   }

@@ -164,7 +164,7 @@ describe('in development, with onWarning', () => {
   it('a command that counts in a variable of the program is told of once', () => {
     let runs = 0;
     const warnings = warningsOf((values) => values.set('a', ++runs));
-    expect(warnings).toMatchObject([{ code: 'not-deterministic', message: /^run did something else/ }]);
+    expect(warnings).toMatchObject([{ code: 'not-deterministic', message: /^run had a different effect/ }]);
   });
 
   it('a command that returns something else is told of', () => {
@@ -193,7 +193,7 @@ describe('in development, with onWarning', () => {
     ['new Date()', () => new Date().getTime()],
     ['Math.random()', () => Math.random()],
   ])('%s is told of by name', (name, command) => {
-    expect(warningsOf(command)).toMatchObject([{ message: expect.stringContaining(`run uses ${name}`) }]);
+    expect(warningsOf(command)).toMatchObject([{ message: expect.stringContaining(`run calls ${name}`) }]);
   });
 
   it('a command that does the same each time is not, whatever it changes', () => {

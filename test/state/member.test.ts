@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { openRequests } from '../../src/host/index.js';
+import { MultiPaxosNode } from '../../src/paxos/index.js';
 import { defineState, map } from '../../src/state/index.js';
-import { connect, openMember, type MemberOptions } from '../../src/state/node.js';
+import { connect, openMember, openMemberOn, type MemberOptions } from '../../src/state/node.js';
 import { openTcpTransport } from '../../src/transport/tcp.js';
 import { freePorts } from '../process/free-ports.js';
 
@@ -42,6 +43,19 @@ async function isFree(port: number): Promise<boolean> {
   server.close();
   return isSo;
 }
+
+describe('openMemberOn', () => {
+  it('replicates a state by Multi-Paxos, serves clients, and has it again after a restart', async () => {
+    const all = { ...options(), directory: join(folder, 'paxos') };
+    const open = () => openMemberOn(all, (parts) => MultiPaxosNode.open(parts));
+    const first = await open();
+    await using client = await connect({ members: all.members, state });
+    await client.state.put('k', 1);
+    await first.stop();
+    await using second = await open();
+    expect([second.node instanceof MultiPaxosNode, await client.state.get('k')]).toEqual([true, 1]);
+  });
+});
 
 describe('connect', () => {
   it('says in the error of a call what keeps it from the members', async () => {

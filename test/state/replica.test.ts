@@ -102,8 +102,10 @@ describe('members in development', () => {
     await cluster.clock.run(5000);
     expect(warnings).not.toEqual([]);
     for (const warning of warnings)
-      expect(warning).toMatch(/^not-deterministic first did something else on member [abc]/);
+      expect(warning).toMatch(/^not-deterministic first had a different effect on member [abc]/);
     expect([...cluster.replicas.values()].map(({ node }) => node.status().failed)).toEqual([null, null, null]);
+    const problems = [...cluster.replicas.values()].flatMap((replica) => replica.status().problems);
+    expect(problems.map(({ reason }) => reason)).toEqual(warnings.map(() => 'state-differs'));
   });
 });
 

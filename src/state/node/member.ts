@@ -14,7 +14,14 @@ import { openFileJournal, type FileJournal } from '../../storage/file.js';
 import { openTcpTransport, type TcpTransport } from '../../transport/tcp.js';
 import { checkClientSettings } from '../client.js';
 import type { AnyState } from '../define.js';
-import { openReplicaOf, type Replica, type ReplicaOptions } from '../replica.js';
+import {
+  openLogReplica,
+  openReplicaOf,
+  type NodeParts,
+  type Replica,
+  type ReplicaNode,
+  type ReplicaOptions,
+} from '../replica.js';
 import { CLUSTER, type ConnectionOptions } from './connection.js';
 import { memberNames } from './option-names.js';
 
@@ -65,7 +72,10 @@ export interface MemberOptions<State extends AnyState = AnyState>
 }
 
 /** A member of a cluster that replicates a state. Made by {@link openMember}. */
-export interface Member<State extends AnyState = AnyState> extends Replica<State> {
+export interface Member<State extends AnyState = AnyState, Node extends ReplicaNode = Replica['node']> extends Replica<
+  State,
+  Node
+> {
   /** Open until the member closes. */
   readonly transport: TcpTransport;
   /** Open until the member closes. */
@@ -80,7 +90,30 @@ export interface Member<State extends AnyState = AnyState> extends Replica<State
  * @throws QuorateError with code `unknown-option`
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
-export async function openMember<State extends AnyState>(options: MemberOptions<State>): Promise<Member<State>> {
+export function openMember<State extends AnyState>(options: MemberOptions<State>): Promise<Member<State>> {
+  return openMemberBy(options, openReplicaOf);
+}
+
+/**
+ * As {@link openMember}, on any replicated log: `openMemberOn(options, (parts) => MultiPaxosNode.open(parts))`.
+ *
+ * @param openNode - opens the node with the parts that it gets, which have the other options, too
+ * @throws as {@link openMember}, and whatever `openNode` throws
+ */
+export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
+  options: MemberOptions<State>,
+  openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
+): Promise<Member<State, Node>> {
+  return openMemberBy(options, (all, closeAll) => {
+    const { callTimeoutMs: _, ...others } = all;
+    return openLogReplica(all, (parts) => openNode({ ...others, ...parts }), closeAll);
+  });
+}
+
+async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
+  options: MemberOptions<State>,
+  open: (options: ReplicaOptions<State>, closeAll: () => Promise<void>) => Promise<Replica<State, Node>>,
+): Promise<Member<State, Node>> {
   const { members, cluster, listen } = checkMemberOptions(options);
   const { directory, join = false, members: _, encryption, ...others } = options;
   const file = await openFileJournal({ directory, cluster, node: options.id });
@@ -95,12 +128,12 @@ export async function openMember<State extends AnyState>(options: MemberOptions<
     const transport = await openTcpTransport({ ...others, cluster, listen, addresses: members });
     opened.push(transport);
     const parts = { transport, journal, ...(onWarning && { onWarning }), ...(!join && { members }) };
-    const replica = await openReplicaOf<State>({ ...others, ...parts }, closeAll);
+    const replica = await open({ ...others, ...parts }, closeAll);
     if (options.stopOnSignals === true) {
       const release = stopOnSignals(() => replica.stop());
       opened.push({ close: async () => release() });
     }
-    return replica as Member<State>;
+    return replica as Member<State, Node>;
   } catch (error) {
     await closeAll();
     throw error;
