@@ -20,7 +20,7 @@ export class QuorumNotReachedError extends QuorateError implements Gathered<unkn
   /** @param cause - the TimeoutError, when the time was up */
   constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
     const { yes, no, unknown, pending } = gathered;
-    const said = `${yes.size} did, ${no.size} refused, ${unknown.size} did not answer, ${pending.length} were still open`;
+    const said = `${yes.size} did, ${no.size} refused or could not be reached, ${unknown.size} did not answer, ${pending.length} were still open`;
     const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
     super('quorum-not-reached', `${formatNeed(system)} must agree: ${said}`, { cause, outcome });
     Object.assign(this, gathered);

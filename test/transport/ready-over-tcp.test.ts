@@ -153,7 +153,7 @@ describe('why a member cannot be reached over TCP:', () => {
       'other-cluster',
       {},
       { cluster: 'other' },
-      /give all nodes the same option cluster/,
+      /give all nodes and clients the same option cluster/,
     ],
     [
       'it has another secret',

@@ -8,7 +8,7 @@ const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
   'unknown-host': 'correct the host name in its address',
   unreachable: 'check that it runs, and its address',
   'hung-up': 'check that it runs, and that all nodes have the option tls, or none',
-  'other-cluster': 'give all nodes the same option cluster',
+  'other-cluster': 'give all nodes and clients the same option cluster',
   'other-secret': 'give all nodes the same option secret',
   certificate: 'give each node a certificate for its id, signed by an authority in tls.ca of all others',
   tls: 'give all nodes the option tls, or none',
