@@ -12,6 +12,7 @@ import type { CallOptions } from '../host/index.js';
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
+import { linkAbort } from './link-abort.js';
 import { persist } from './retry.js';
 import { checkTtl, keepSession, loseSession, type Session, type SessionOptions } from './session.js';
 import type {
@@ -139,7 +140,21 @@ class EngineStore implements CoordinationStore {
 
   watch(prefix: string, options: CallOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
-    const signal = this.#beginLasting(options);
+    const signal = this.#begin(options);
+    return signal === undefined ? this.#watch(prefix, this.#over.signal) : this.#watchUntil(prefix, signal);
+  }
+
+  async *#watchUntil(prefix: string, signal: AbortSignal): AsyncGenerator<WatchEvent, void, undefined> {
+    const over = new AbortController();
+    const unlink = linkAbort(over, [signal, this.#over.signal]);
+    try {
+      yield* this.#watch(prefix, over.signal);
+    } finally {
+      unlink();
+    }
+  }
+
+  #watch(prefix: string, signal: AbortSignal): AsyncIterable<WatchEvent> {
     const engine = this.#engine;
     const common = { clock: engine.clock, signal, list: (until?: AbortSignal) => engine.list(prefix, until) };
     if (engine.changesAfter !== undefined) {
@@ -166,12 +181,6 @@ class EngineStore implements CoordinationStore {
       if (event.type === 'delete' && event.key === key) return;
       if (event.type === 'resync' && !event.entries.some((entry) => entry.key === key)) return;
     }
-  }
-
-  /** The signal of a call that lasts until it is ended, at the latest by closing. @throws as `#begin` */
-  #beginLasting(options: CallOptions): AbortSignal {
-    const signal = this.#begin(options);
-    return signal === undefined ? this.#over.signal : AbortSignal.any([signal, this.#over.signal]);
   }
 
   /** The signal of a call that may begin. @throws its reason; ClosedError */

@@ -1,4 +1,5 @@
 import { pause, type Clock } from '../../core/index.js';
+import { linkAbort } from '../link-abort.js';
 import { persist } from '../retry.js';
 import { revisionOf, type StoreChange } from '../watch-feed.js';
 import { refusedWatchError, type WatchAnswer } from './answers.js';
@@ -50,6 +51,7 @@ async function follow(watch: RangeWatch, first: Stream, over: AbortSignal): Prom
         // What was cut goes on where it was.
       } finally {
         cancel();
+        stream.end();
       }
       await pause(clock, PAUSE_MS, over);
     }
@@ -95,7 +97,15 @@ async function open({ client, keys, prefix }: RangeWatch, revision: bigint, over
     const last = changes.at(-1);
     return { changes, revision: last === undefined ? BigInt(header.revision ?? 0) : revisionOf(last), isOver };
   };
-  const signal = AbortSignal.any([over, connection.signal]);
-  const stream = await client.open({ path: 'watch', body: { create_request }, decode }, signal);
-  return { ...stream, end: () => connection.abort() };
+  const unlink = linkAbort(connection, [over]);
+  const end = (): void => {
+    unlink();
+    connection.abort();
+  };
+  try {
+    return { ...(await client.open({ path: 'watch', body: { create_request }, decode }, connection.signal)), end };
+  } catch (error) {
+    end();
+    throw error;
+  }
 }

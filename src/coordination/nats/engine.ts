@@ -3,6 +3,7 @@ import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, SessionLostError, unavailableError } from '../errors.js';
+import { linkAbort } from '../link-abort.js';
 import { Lookout } from '../lookout.js';
 import type { Listing, StoreCapabilities } from '../store.js';
 import { Bucket } from './bucket.js';
@@ -210,12 +211,14 @@ export class NatsEngine implements StoreEngine {
     if (!this.#isHearing) this.#options.link.hear(this.#hints, (message) => this.#lookout.hint(message));
     this.#isHearing = true;
     const over = new AbortController();
-    const until = AbortSignal.any([signal, over.signal]);
+    const until = over.signal;
+    const unlink = linkAbort(over, [signal]);
     const sessions = new Set(entries.map((entry) => (entry as OwnedEntry).session));
     sessions.delete('');
     try {
       await Promise.race([this.#lookout.changed(prefix, revision, until), this.#untilOneEnds(sessions, until)]);
     } finally {
+      unlink();
       over.abort();
     }
   }

@@ -2,6 +2,7 @@ import { checkList, InvalidOptionError, isQuorateError, withAnySignal } from '..
 import type { Grant } from './grant.js';
 import type { QueueLock } from './queue-lock.js';
 import { withDeadline, type LockOptions } from '../deadline.js';
+import { linkAbort } from '../link-abort.js';
 
 /** Several locks that are held together. */
 export class HeldLocks implements AsyncDisposable {
@@ -9,10 +10,14 @@ export class HeldLocks implements AsyncDisposable {
   readonly grants: readonly Grant[];
   /** Aborts when one of them is lost. */
   readonly signal: AbortSignal;
+  readonly #unlink: () => void;
 
   constructor(grants: readonly Grant[]) {
     this.grants = grants;
-    this.signal = AbortSignal.any(grants.map(({ signal }) => signal));
+    const lost = new AbortController();
+    const signals = grants.map(({ signal }) => signal);
+    this.#unlink = linkAbort(lost, signals);
+    this.signal = lost.signal;
   }
 
   /** As of `Grant`, for all of them. */
@@ -22,6 +27,7 @@ export class HeldLocks implements AsyncDisposable {
 
   /** Gives all of them back. */
   async release(): Promise<void> {
+    this.#unlink();
     await Promise.all(this.grants.map((grant) => grant.release()));
   }
 
@@ -49,9 +55,8 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
           const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
           held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any })));
         }
-        const all = new HeldLocks(given.map((lock) => held.get(lock)!));
-        all.requireHeld();
-        return all;
+        for (const grant of held.values()) grant.requireHeld();
+        return new HeldLocks(given.map((lock) => held.get(lock)!));
       } catch (error) {
         for (const grant of held.values()) void grant.release();
         if (!isQuorateError(error, 'session-lost')) throw error; // one was lost while another one was waited for

@@ -1,4 +1,11 @@
-import { checkNumber, checkOptions, holdProcess, isQuorateError, OverloadedError } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptions,
+  holdProcess,
+  isQuorateError,
+  OverloadedError,
+  withAnySignal,
+} from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkName, requireFencing } from '../checks.js';
 import { leave, Place, type Grant } from './grant.js';
@@ -69,9 +76,8 @@ export class NodeNumbers {
     try {
       for (;;) {
         const session = await sharedSession(this.#store, this.#ttlMs, given);
-        const signal = given === undefined ? session.signal : AbortSignal.any([given, session.signal]);
         try {
-          return await this.#takeWith(session, signal);
+          return await withAnySignal([given, session.signal], (signal) => this.#takeWith(session, signal));
         } catch (error) {
           if (!isQuorateError(error, 'session-lost')) throw error;
         }

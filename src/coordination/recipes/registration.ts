@@ -1,4 +1,4 @@
-import { ClosedError, holdProcess, onAbort } from '../../core/index.js';
+import { ClosedError, holdProcess, onAbort, withAnySignal } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkValue } from '../checks.js';
 import { Condition } from './condition.js';
@@ -100,7 +100,7 @@ export class Registration implements AsyncDisposable {
     try {
       // Later changes have this one in them.
       const isWritten = (): boolean => this.isRegistered && this.#written === this.#instance;
-      await this.#condition.until(isWritten, signal === undefined ? over : AbortSignal.any([signal, over]));
+      await withAnySignal([signal, over], (either) => this.#condition.until(isWritten, either));
     } finally {
       release();
     }

@@ -1,4 +1,5 @@
 import { checkSignal, ClosedError } from '../../core/index.js';
+import { linkAbort } from '../link-abort.js';
 
 /** Values that end at once when their reader stops, also while the next one is awaited: a generator alone would go on until it comes. */
 export function stoppable<Value>(
@@ -6,11 +7,12 @@ export function stoppable<Value>(
   start: (signal: AbortSignal) => AsyncGenerator<Value, void>,
 ): AsyncIterableIterator<Value> {
   const over = new AbortController();
-  const outer = checkSignal(given);
-  const values = start(outer === undefined ? over.signal : AbortSignal.any([outer, over.signal]));
+  const unlink = linkAbort(over, [checkSignal(given)]);
+  const values = start(over.signal);
   return {
     next: () => values.next(),
     return: () => {
+      unlink();
       over.abort(new ClosedError('what was followed'));
       return values.return();
     },

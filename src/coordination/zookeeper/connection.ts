@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { once } from 'node:events';
-import { ClosedError, isQuorateError, onAbort, QuorateError, reasonOf } from '../../core/index.js';
+import { ClosedError, isQuorateError, onAbort, QuorateError, reasonOf, withAnySignal } from '../../core/index.js';
 import type { User } from '../check-user.js';
 import { SessionLostError, unavailableError } from '../errors.js';
 import type { Client, ConnectionManager, Done, Failure, ZooKeeperPackage } from './load.js';
@@ -98,11 +98,12 @@ export class Connection {
 
   /** Waits for a connection. What is sent without one would wait in the package, and perhaps happen long after the call has ended. */
   async connected(signal: AbortSignal): Promise<void> {
-    const either = AbortSignal.any([signal, this.over]);
     for (;;) {
-      either.throwIfAborted();
+      signal.throwIfAborted();
+      this.over.throwIfAborted();
       if (this.#isConnected) return;
-      await once(this.#client, 'state', { signal: either }).catch(() => {});
+      const untilChanged = (either: AbortSignal): Promise<unknown> => once(this.#client, 'state', { signal: either });
+      await withAnySignal([signal, this.over], untilChanged).catch(() => {});
     }
   }
 

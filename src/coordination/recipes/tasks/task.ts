@@ -1,5 +1,6 @@
 import { checkList, checkNumber, QuorateError } from '../../../core/index.js';
 import { notHeldError } from '../../errors.js';
+import { linkAbort } from '../../link-abort.js';
 import { toJson } from '../json.js';
 import { persist } from '../../retry.js';
 import type { Fenced } from '../fence.js';
@@ -60,6 +61,8 @@ export class RunningTask implements Task {
   readonly token: bigint;
   readonly lastCheckpoint: unknown;
   readonly signal: AbortSignal;
+  /** To be called when the attempt is over. */
+  readonly end: () => void;
   /** How many parts it was split into by this attempt. */
   parts: number | null = null;
   readonly #table: TaskTable;
@@ -77,7 +80,9 @@ export class RunningTask implements Task {
     this.#stored = claimed;
     this.token = claimed.revision;
     this.lastCheckpoint = claimed.record.checkpoint;
-    this.signal = AbortSignal.any([stop, worker.session.signal, this.#lost.signal]);
+    const over = new AbortController();
+    this.end = linkAbort(over, [stop, worker.session.signal, this.#lost.signal]);
+    this.signal = over.signal;
   }
 
   get id(): string {

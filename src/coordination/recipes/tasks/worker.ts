@@ -178,6 +178,7 @@ export class TaskWorker {
       const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, over);
       await insist(table.clock, over, onError, fail).catch(() => {});
     } finally {
+      task.end();
       this.#leave();
     }
   }
