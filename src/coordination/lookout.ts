@@ -9,8 +9,13 @@ export interface LookoutOptions {
   readonly look: () => Promise<bigint>;
 }
 
+interface Hint {
+  readonly key: string;
+  readonly revision: bigint;
+}
+
 interface Waiter {
-  readonly prefix: string;
+  readonly isMeant: (hint: Hint) => boolean;
   readonly revision: bigint;
   readonly resolve: () => void;
   readonly reject: (reason: unknown) => void;
@@ -26,7 +31,7 @@ const MOST_HINTS = 100;
 export class Lookout {
   readonly #options: LookoutOptions;
   readonly #waiters = new Set<Waiter>();
-  #hints: { readonly key: string; readonly revision: bigint }[] = [];
+  #hints: Hint[] = [];
   #isPolling = false;
 
   constructor(options: LookoutOptions) {
@@ -37,17 +42,23 @@ export class Lookout {
   hint(message: string): void {
     const [, digits, key] = /^(\d+) (.+)$/su.exec(message) ?? [];
     if (digits === undefined || key === undefined) return;
-    const revision = BigInt(digits);
-    this.#hints = [...this.#hints.slice(1 - MOST_HINTS), { key, revision }];
-    this.#wake((waiter) => revision > waiter.revision && key.startsWith(waiter.prefix));
+    const hint = { key, revision: BigInt(digits) };
+    this.#hints = [...this.#hints.slice(1 - MOST_HINTS), hint];
+    this.#wake((waiter) => waiter.isMeant(hint));
   }
 
-  /** Resolves when keys under a prefix may have changed since a revision, or when the signal aborts. Rejects when a look fails. */
-  async changed(prefix: string, since: bigint, signal: AbortSignal): Promise<void> {
-    const isHinted = this.#hints.some(({ key, revision }) => revision > since && key.startsWith(prefix));
-    if (isHinted || signal.aborted) return;
+  /**
+   * Resolves when keys under a prefix may have changed since a revision, or when the signal aborts. Rejects when a look fails.
+   *
+   * @param isWhole - whether the prefix is a whole key, and longer ones do not matter
+   */
+  async changed(prefix: string, since: bigint, signal: AbortSignal, isWhole = false): Promise<void> {
+    const isMeant = ({ key, revision }: Hint): boolean =>
+      revision > since && (isWhole ? key === prefix : key.startsWith(prefix));
+    if (this.#hints.some(isMeant)) await this.#dropFalseHints();
+    if (this.#hints.some(isMeant) || signal.aborted) return;
     let waiter!: Waiter;
-    const woken = new Promise<void>((resolve, reject) => (waiter = { prefix, revision: since, resolve, reject }));
+    const woken = new Promise<void>((resolve, reject) => (waiter = { isMeant, revision: since, resolve, reject }));
     const unwatch = onAbort(signal, waiter.resolve);
     this.#waiters.add(waiter);
     if (!this.#isPolling) void this.#poll();
@@ -57,6 +68,16 @@ export class Lookout {
       unwatch();
       this.#waiters.delete(waiter);
     }
+  }
+
+  /**
+   * Forgets hints that are ahead of the engine: no listing would catch up with them, so watches would list without a pause. They come from
+   * another database of the same server, or from before it lost data.
+   */
+  async #dropFalseHints(): Promise<void> {
+    const earlier = new Set(this.#hints);
+    const latest = await this.#options.look();
+    this.#hints = this.#hints.filter((hint) => hint.revision <= latest || !earlier.has(hint));
   }
 
   async #poll(): Promise<void> {

@@ -38,11 +38,28 @@ describe('a lookout', () => {
   });
 
   it('remembers hints for those who begin to wait after them', async () => {
-    const { clock, lookout, told, wait } = start(async () => 1n);
+    const { clock, lookout, told, wait } = start(async () => 2n);
     lookout.hint('2 a/1');
     wait('a');
     await clock.run(0);
     expect(told).toEqual(['a changed']);
+  });
+
+  it('forgets hints of revisions that the engine does not have, as from another database of the server', async () => {
+    const { clock, lookout, told, wait } = start(async () => 1n);
+    lookout.hint('7 a/1');
+    wait('a');
+    await clock.run(1000);
+    expect(told).toEqual([]);
+  });
+
+  it('does not tell those who wait for one key of longer keys', async () => {
+    const { clock, lookout } = start(async () => 2n);
+    let isTold = false;
+    lookout.hint('2 ab');
+    void lookout.changed('a', 1n, new AbortController().signal, true).then(() => (isTold = true));
+    await clock.run(0);
+    expect(isTold).toBe(false);
   });
 
   it('says when a look fails, and goes on', async () => {

@@ -207,7 +207,7 @@ export class NatsEngine implements StoreEngine {
     this.#calls.run(undefined, action).catch(() => {});
   }
 
-  async changed(prefix: string, { entries, revision }: Listing, signal: AbortSignal): Promise<void> {
+  async changed(prefix: string, { entries, revision }: Listing, signal: AbortSignal, isWhole = false): Promise<void> {
     if (!this.#isHearing) this.#options.link.hear(this.#hints, (message) => this.#lookout.hint(message));
     this.#isHearing = true;
     const over = new AbortController();
@@ -216,7 +216,10 @@ export class NatsEngine implements StoreEngine {
     const sessions = new Set(entries.map((entry) => (entry as OwnedEntry).session));
     sessions.delete('');
     try {
-      await Promise.race([this.#lookout.changed(prefix, revision, until), this.#untilOneEnds(sessions, until)]);
+      await Promise.race([
+        this.#lookout.changed(prefix, revision, until, isWhole),
+        this.#untilOneEnds(sessions, until),
+      ]);
     } finally {
       unlink();
       over.abort();
@@ -237,7 +240,7 @@ export class NatsEngine implements StoreEngine {
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
     for (let entry = await this.get(key, signal); entry !== null; entry = await this.get(key, signal)) {
-      await this.changed(key, { entries: [entry], revision: entry.revision }, signal);
+      await this.changed(key, { entries: [entry], revision: entry.revision }, signal, true);
     }
   }
 
