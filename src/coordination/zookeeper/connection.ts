@@ -107,6 +107,12 @@ export class Connection {
     }
   }
 
+  /** Gives up a session that finds no server: one that has lost data refuses for ever those that have seen more than it has. */
+  abandon(): void {
+    if (this.#isConnected || /^0*$/.test(this.id)) return; // one that never began is refused by none
+    this.#end(this.#error(SESSION_EXPIRED));
+  }
+
   /** The package notices a little later that a connection has ended. */
   get #isConnected(): boolean {
     const { socket } = this.#client.connectionManager;

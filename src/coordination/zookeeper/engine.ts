@@ -94,6 +94,7 @@ export class ZooKeeperEngine implements StoreEngine {
         await this.#connection.connected(signal);
         return this.#connection;
       } catch (error) {
+        if (isQuorateError(signal.reason, 'timeout')) this.#connection.abandon();
         if (signal.aborted || !isQuorateError(error, 'unavailable')) throw error;
       }
     }
@@ -101,9 +102,13 @@ export class ZooKeeperEngine implements StoreEngine {
 
   /** Creates the nodes that all stores need. */
   prepare(): Promise<void> {
+    return this.#run(undefined, (connection, signal) => this.#prepare(connection, signal));
+  }
+
+  #prepare(connection: Connection, signal: AbortSignal): Promise<void> {
     const { root, now } = this.#paths;
     const above = root.split('/').map((_, index, names) => names.slice(0, index + 1).join('/'));
-    return this.#run(undefined, (connection, signal) => this.#create(connection, signal, [...above.slice(1), now]));
+    return this.#create(connection, signal, [...above.slice(1), now]);
   }
 
   async #create(connection: Connection, signal: AbortSignal, paths: readonly string[]): Promise<void> {
@@ -149,7 +154,9 @@ export class ZooKeeperEngine implements StoreEngine {
   async #sync(connection: Connection, signal: AbortSignal): Promise<bigint> {
     const { now } = this.#paths;
     const answer = await connection.ask<[Stat]>(signal, (client, done) => client.setData(now, EMPTY, -1, done));
-    return revisionOf(answer?.[0]);
+    if (answer !== null) return revisionOf(answer[0]);
+    await this.#prepare(connection, signal); // ZooKeeper has lost its data
+    return this.#sync(connection, signal);
   }
 
   async #read(connection: Connection, signal: AbortSignal, key: string, waiter?: Waiter): Promise<Entry | null> {

@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createStore } from '../../../src/coordination/create-store.js';
 import type { CoordinationStore } from '../../../src/coordination/index.js';
@@ -9,6 +10,7 @@ import { systemClock, type Clock } from '../../../src/core/index.js';
 import { Follower } from '../../../src/testing/conformance/store-bench.js';
 import { layCable, type Cable } from '../../engines/cable.js';
 import { isInstalled } from '../../engines/installed.js';
+import { until } from '../../engines/until.js';
 import { startZooKeeper } from '../../engines/zookeeper.js';
 
 describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
@@ -121,6 +123,17 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     await follower.until(() => follower.state.has('b'), 'a change after the start');
     expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['a', 'b']);
   });
+
+  it('goes on when the server has lost its data, and refuses sessions that have seen more', async () => {
+    const servers = `127.0.0.1:${server.port}`;
+    const store = await connectZooKeeper({ servers, root: '/lost/data', callTimeoutMs: 3000 });
+    stores.push(store);
+    await store.put('a', '1');
+    await rm(`${server.folder}/version-2`, { recursive: true });
+    await server.restart();
+    await until(async () => (await store.put('b', '2')) > 0n);
+    expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['b']);
+  }, 40_000);
 });
 
 /** The package, with something that happens before each transaction. */
