@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { isQuorateError, onAbort } from '../../core/index.js';
+import { urlError } from '../checks.js';
 import { storeError } from './errors.js';
 import type { RedisClient } from './load.js';
 import { KEYS, SCRIPT } from './script.js';
@@ -70,23 +71,38 @@ export class RedisConnections {
     ready.then(() => client.subscribe(channel)).catch(() => this.#drop(connection));
   }
 
+  #newClient(): Connection['client'] {
+    try {
+      return new this.#Redis(this.#options.url, {
+        lazyConnect: true,
+        // A call is sent once, or not at all: what comes later than its answer was wanted does harm.
+        enableOfflineQueue: false,
+        autoResendUnfulfilledCommands: false,
+        maxRetriesPerRequest: null,
+        retryStrategy: null,
+        keepAlive: KEEP_ALIVE_MS,
+        scripts: { quorate: { lua: SCRIPT, numberOfKeys: KEYS.length } },
+      });
+    } catch {
+      throw urlError(this.#options.url, 'redis'); // the cause has the password in it
+    }
+  }
+
   #connect(): Connection {
-    const client = new this.#Redis(this.#options.url, {
-      lazyConnect: true,
-      // A call is sent once, or not at all: what comes later than its answer was wanted does harm.
-      enableOfflineQueue: false,
-      autoResendUnfulfilledCommands: false,
-      maxRetriesPerRequest: null,
-      retryStrategy: null,
-      keepAlive: KEEP_ALIVE_MS,
-      scripts: { quorate: { lua: SCRIPT, numberOfKeys: KEYS.length } },
-    });
+    const client = this.#newClient();
     let reason: unknown = null;
     client.on('error', (error) => (reason = error));
     client.on('end', () => this.#drop(connection));
-    const ready = client.connect().catch((error: unknown) => {
-      throw storeError(reason ?? error, 'failed');
-    });
+    const ready = client.connect().then(
+      () => {
+        if (reason === null) return;
+        this.#drop(connection); // the client would go on in database 0 when the server refuses that of the url
+        throw storeError(reason, 'failed');
+      },
+      (error: unknown) => {
+        throw storeError(reason ?? error, 'failed');
+      },
+    );
     const connection: Connection = { client, ready };
     return connection;
   }

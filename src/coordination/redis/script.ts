@@ -61,7 +61,8 @@ function operations.open_session(id, ttl)
 end
 
 function operations.renew_session(id, ttl)
-  if not redis.call('ZSCORE', SESSIONS, id) then return { 'session-lost' } end
+  -- A server that is full lets a script write on once it has removed something.
+  if redis.call('ZREM', SESSIONS, id) == 0 then return { 'session-lost' } end
   return operations.open_session(id, ttl)
 end
 

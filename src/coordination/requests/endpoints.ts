@@ -1,4 +1,5 @@
 import { checkList, InvalidOptionError, isQuorateError } from '../../core/index.js';
+import { withoutPassword } from '../checks.js';
 
 /** The servers of an engine: requests go to the one that answered last, and to the next when it does not. */
 export class Endpoints {
@@ -48,7 +49,8 @@ export function checkEndpoints(endpoints: string | readonly string[], example: s
   return list.map((endpoint) => {
     const url = parse(/^https?:\/\//i.test(endpoint) ? endpoint : `http://${endpoint}`);
     if (url === null || url.username !== '' || url.search !== '' || url.hash !== '') {
-      throw new InvalidOptionError('endpoints', endpoint, `a URL without user, query and fragment, such as ${example}`);
+      const allowed = `a URL without user, query and fragment, such as ${example}`;
+      throw new InvalidOptionError('endpoints', withoutPassword(endpoint), allowed);
     }
     return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
   });

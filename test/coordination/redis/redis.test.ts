@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Mutex } from '../../../src/coordination/index.js';
@@ -70,6 +71,31 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     await expect(wrong).rejects.toMatchObject({ code: 'invalid-option', option: 'url' });
     await expect(wrong).rejects.not.toThrow(/secret/);
     await expect(open({ keyPrefix: 5 as never })).rejects.toMatchObject({ option: 'keyPrefix' });
+  });
+
+  it.concurrent.each(['sec/ret', 'sec#ret', 'sec?ret', 'sec%ret'])(
+    'refuses the password %s in a url, and does not show it',
+    async (password) => {
+      const error = await open({ url: `redis://me:${password}@127.0.0.1:${server.port}` }).catch((e: unknown) => e);
+      expect(error).toMatchObject({ code: 'invalid-option', option: 'url' });
+      expect(inspect(error)).not.toContain(password);
+    },
+  );
+
+  it.concurrent('refuses a database that the server does not have, and does not use another', async () => {
+    await expect(open({ url: `${urlOf(server.port)}/99` })).rejects.toMatchObject({ code: 'wrong-server' });
+  });
+
+  it('keeps sessions alive while the server is full', async () => {
+    await using store = await open({ keyPrefix: newPrefix() });
+    const session = await store.openSession({ ttlMs: 3000 });
+    const admin = new Redis(server.port, '127.0.0.1');
+    await admin.config('SET', 'maxmemory', '1');
+    const { validUntil } = session;
+    await until(async () => session.validUntil > validUntil || session.signal.aborted);
+    await admin.config('SET', 'maxmemory', '0');
+    admin.disconnect();
+    expect(session.signal.aborted).toBe(false);
   });
 
   it('notices that a server lost everything when it restarted, and gives higher revisions than before', async () => {
