@@ -1,4 +1,4 @@
-import { ClosedError, holdProcess, onAbort, withAnySignal } from '../../core/index.js';
+import { ClosedError, holdProcess, isQuorateError, onAbort, pause, withAnySignal } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkValue } from '../checks.js';
 import { Condition } from './condition.js';
@@ -16,8 +16,8 @@ interface RegistrationOptions {
 }
 
 /**
- * An instance in a registry, for as long as its process lives. It registers again by itself when its session was lost, so others find it after
- * each outage of the store.
+ * An instance in a registry, for as long as its process lives. It registers again by itself when its session was lost or its key
+ * deleted, so others find it after each outage of the store.
  */
 export class Registration implements AsyncDisposable {
   readonly #store: CoordinationStore;
@@ -51,6 +51,7 @@ export class Registration implements AsyncDisposable {
     try {
       await persist(store.clock, registration.#over.signal, () => registration.#write());
       void registration.#keep();
+      void registration.#check();
       return registration;
     } catch (error) {
       await registration.deregister();
@@ -120,10 +121,29 @@ export class Registration implements AsyncDisposable {
     }
   }
 
+  /** Looks for its key once in `ttlMs`: renewals succeed also when that was deleted. */
+  async #check(): Promise<void> {
+    const { signal } = this.#over;
+    while (!signal.aborted) {
+      await pause(this.#store.clock, this.#options.ttlMs, signal);
+      try {
+        if ((await this.#store.get(this.#keyOf(this.#session!), { signal })) !== null) continue;
+        this.#written = null;
+        this.#condition.changed();
+      } catch (error) {
+        if (isQuorateError(error, 'closed')) return;
+      }
+    }
+  }
+
+  #keyOf(session: Session): string {
+    return this.#options.prefix + encodeURIComponent(session.id);
+  }
+
   async #write(): Promise<void> {
     const session = await this.#openSession();
     const instance = this.#instance;
-    const key = this.#options.prefix + encodeURIComponent(session.id);
+    const key = this.#keyOf(session);
     await this.#store.put(key, JSON.stringify(instance), { session, signal: this.#over.signal });
     this.#written = instance;
     this.#condition.changed();
@@ -156,7 +176,7 @@ export class Registration implements AsyncDisposable {
 
   /** Tells that it leaves on purpose: who is only gone stays in the lists of balancers for a while. */
   async #sayGoodbye(session: Session): Promise<void> {
-    const key = this.#options.prefix + encodeURIComponent(session.id);
+    const key = this.#keyOf(session);
     const value = JSON.stringify({ ...this.#instance, isDraining: true });
     await this.#store.put(key, value, { session }).catch(() => {});
   }

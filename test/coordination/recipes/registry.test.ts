@@ -69,6 +69,15 @@ describe('a registry', () => {
     expect(await new Registry(owners.open()).list('api')).toMatchObject([{ address: 'a:1', weight: 3 }]);
   });
 
+  it('has an instance again after its key was deleted', async () => {
+    const owners = new Owners();
+    await new Registry(owners.open(), { ttlMs: 1000 }).register('api', { address: 'a:1' });
+    const other = owners.open();
+    await other.delete((await other.list('')).entries[0]!.key);
+    await owners.run(1100);
+    expect(await new Registry(other).list('api')).toMatchObject([{ address: 'a:1' }]);
+  });
+
   it('has an instance again after its process was paused', async () => {
     const owners = new Owners();
     const { store, pause, resume } = owners.openPausing();
