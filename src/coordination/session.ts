@@ -138,7 +138,9 @@ class KeptSession implements Session {
     const sentAt = clock.now();
     let pauseMs = intervalMs / 10;
     const late = new AbortController();
-    const cancel = clock.after(intervalMs, () => late.abort(new TimeoutError('a renewal of the session', intervalMs)));
+    const cancel = onDeadline(clock, intervalMs, () =>
+      late.abort(new TimeoutError('a renewal of the session', intervalMs)),
+    );
     try {
       const isAlive = await this.#session.renew(late.signal);
       if (this.#over.signal.aborted) return;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { pause } from '../../src/core/index.js';
+import { busyClock } from '../busy-clock.js';
 import { Owners } from './owners.js';
 
 describe('a session', () => {
@@ -36,5 +37,22 @@ describe('a session', () => {
     const session = await owners.settled(store.openSession({ ttlMs: 3000 }));
     await owners.clock.run(2000);
     expect(session.signal.aborted).toBe(false);
+  });
+
+  it('does not give up a renewal whose answer the process was too busy to read', async () => {
+    const owners = new Owners();
+    let read = (): void => {};
+    const signals: AbortSignal[] = [];
+    const renew = (signal: AbortSignal): Promise<boolean> => {
+      signals.push(signal);
+      return new Promise((resolve) => (read = () => resolve(true)));
+    };
+    const store = owners.open({
+      clock: busyClock(owners.clock, () => read()),
+      openSession: async (ttlMs) => ({ id: 'a', ttlMs, renew, end: async () => {} }),
+    });
+    await store.openSession({ ttlMs: 3000 });
+    await owners.clock.run(2000);
+    expect(signals[0]!.aborted).toBe(false);
   });
 });

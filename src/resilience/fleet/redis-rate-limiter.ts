@@ -4,6 +4,7 @@ import {
   checkOptions,
   checkSignal,
   InvalidOptionError,
+  onDeadline,
   type Clock,
 } from '../../core/index.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
@@ -185,7 +186,7 @@ export class RedisRateLimiter implements Policy {
 
   #inTime<T>(answer: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#timer.after(this.#timeoutMs, () =>
+      const cancel = onDeadline(this.#timer, this.#timeoutMs, () =>
         reject(new RefusedError('limit-unavailable', `Redis had no answer within ${this.#timeoutMs} ms`)),
       );
       answer.finally(cancel).then(resolve, reject);

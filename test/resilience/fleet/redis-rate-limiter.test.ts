@@ -2,6 +2,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
+import { busyClock } from '../../busy-clock.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startRedis } from '../../engines/redis.js';
 
@@ -115,5 +116,16 @@ describe('RedisRateLimiter', () => {
     expect(limiter.status().isAway).toBe(true);
     expect(() => fake.make({ redis: {} as never })).toThrow('redis is an object; it must be a client of Redis');
     expect(() => fake.make({ whenAway: 'wait' as 'share' })).toThrow('whenAway is "wait"');
+  });
+
+  it('takes an answer that came in time, though the process was too busy to read it', async () => {
+    const time = new VirtualClock();
+    let read = (): void => {};
+    const redis = { eval: () => new Promise((resolve) => (read = () => resolve(0))) };
+    const clock = busyClock(time, () => read());
+    const limiter = new RedisRateLimiter({ redis, limit: 1, windowMs: 1000, whenAway: 'refuse', clock });
+    const allowed = limiter.allow().catch(() => false);
+    await time.run(50);
+    expect(await allowed).toBe(true);
   });
 });
