@@ -93,4 +93,11 @@ describe('wrap', () => {
   it('refuses what is not a policy', () => {
     expect(() => wrap(retry, 5 as never)).toThrow('policy 2 is 5; it must be a policy');
   });
+
+  it.each(all.map((policy: Policy) => [policy.kind, policy] as const))(
+    'begins no task for a caller that has given up: %s',
+    async (_, policy) => {
+      await expect(policy.run(() => 1, { signal: AbortSignal.abort('gone') })).rejects.toBe('gone');
+    },
+  );
 });

@@ -1,4 +1,4 @@
-import { checkFunction, checkNumber, checkOptions, OverloadedError } from '../../core/index.js';
+import { checkFunction, checkNumber, checkOptions, checkSignal, OverloadedError } from '../../core/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import { isSameEverywhere } from '../verdict.js';
@@ -50,6 +50,7 @@ export class Fallback<Result> implements Policy {
    * @throws what the task throws when there is no fallback for it; what the fallback throws
    */
   async run<T>(task: Task<T>, { signal }: CallOptions = {}): Promise<T> {
+    checkSignal(signal);
     try {
       return await task(signal);
     } catch (error) {

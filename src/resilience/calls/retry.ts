@@ -1,4 +1,12 @@
-import { checkClock, checkFunction, checkNumber, checkOptions, systemRandom, type Clock } from '../../core/index.js';
+import {
+  checkClock,
+  checkFunction,
+  checkNumber,
+  checkOptions,
+  checkSignal,
+  systemRandom,
+  type Clock,
+} from '../../core/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import { RetryBudget } from '../retry-budget.js';
@@ -62,6 +70,7 @@ export class Retry implements Policy {
    * @throws what the last attempt throws; the reason of the signal
    */
   async run<T>(task: Task<T>, { signal }: CallOptions = {}): Promise<T> {
+    checkSignal(signal);
     this.#budget.deposit();
     for (let attempt = 1; ; attempt++) {
       let leastMs = 0;

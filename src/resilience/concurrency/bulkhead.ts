@@ -52,9 +52,10 @@ export class Bulkhead implements Policy {
     return true;
   }
 
-  /** Ends a call. */
+  /** Ends a call. Does nothing when the key has none. */
   leave(key = ''): void {
-    const left = this.#perKey.get(key)! - 1;
+    const left = (this.#perKey.get(key) ?? 0) - 1;
+    if (left < 0) return;
     if (left === 0) this.#perKey.delete(key);
     else this.#perKey.set(key, left);
     this.#inFlight--;

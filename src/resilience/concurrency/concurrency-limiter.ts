@@ -93,6 +93,7 @@ export class ConcurrencyLimiter implements Policy {
    * @param result - `ignored` when its time says nothing, as that of a call that failed at once
    */
   leave(rttMs: number, result: 'succeeded' | 'dropped' | 'ignored', now = this.#clock.now()): void {
+    if (this.#inFlight === 0) return; // ended twice
     this.#inFlight--;
     if (result === 'ignored') return;
     this.#calls++;

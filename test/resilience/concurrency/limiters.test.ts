@@ -60,3 +60,21 @@ describe('Bulkhead', () => {
     for (let i = 0; i < 2; i++) await expect(bulkhead.run(task)).rejects.toThrow('no');
   });
 });
+
+describe('a call that is ended twice', () => {
+  it('gives a Bulkhead no more room', () => {
+    const bulkhead = new Bulkhead({ maxConcurrent: 1 });
+    bulkhead.enter();
+    bulkhead.leave();
+    bulkhead.leave();
+    expect([bulkhead.enter(), bulkhead.enter()]).toEqual([true, false]);
+  });
+
+  it('gives a ConcurrencyLimiter no more room', () => {
+    const limiter = new ConcurrencyLimiter();
+    limiter.enter();
+    limiter.leave(1, 'succeeded');
+    limiter.leave(1, 'succeeded');
+    expect(limiter.status().inFlight).toBe(0);
+  });
+});
