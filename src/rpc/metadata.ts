@@ -59,10 +59,15 @@ export function parseMetadata(text: string): Metadata {
   return metadata;
 }
 
-/** Adds what goes on from a call to those that its handler makes, unless it is there already. */
+/**
+ * Adds what goes on from a call to those that its handler makes, unless it is there already. Header fields of HTTP may have what metadata
+ * may not: that is left out, or each of those calls would fail.
+ */
 export function passOn(from: Readonly<Metadata>, to: Metadata): void {
   for (const name in from) {
     const goesOn = name.startsWith('global-') || name === 'traceparent' || name === 'tracestate';
-    if (goesOn) to[name] ??= from[name]!;
+    if (!goesOn || !NAME.test(name)) continue;
+    const value = String(from[name]).replaceAll('\t', ' ');
+    if (VALUE.test(value)) to[name] ??= value;
   }
 }

@@ -196,3 +196,22 @@ describe('over a socket', () => {
     expect(await httpClient({ fetch: api.fetch }).service(stock).count()).toBe(7);
   });
 });
+
+describe('header fields that cannot be metadata of further calls', () => {
+  const onward = async (metadata: Record<string, string>): Promise<unknown> => {
+    const client = httpClient({ fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)) });
+    await client.service(stock).reserve({ item: 'a' }, { within: { metadata } });
+    return context.metadata;
+  };
+
+  it.each([
+    ['global-user', 'René'],
+    ['global-a+b', '1'],
+  ])('end at the server, and do not make those calls fail: %s', async (name, value) => {
+    expect(await onward({ [name]: value })).not.toHaveProperty([name]);
+  });
+
+  it('go on with spaces in place of tabs', async () => {
+    expect(await onward({ tracestate: 'a=1,\tb=2' })).toMatchObject({ tracestate: 'a=1, b=2' });
+  });
+});

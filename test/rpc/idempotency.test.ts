@@ -23,6 +23,13 @@ async function scene(options = {}) {
   return { time, client, keyed };
 }
 
+/** The middleware alone, around a handler that counts its calls. */
+function direct(options = {}): (key: string, input: unknown) => Promise<unknown> {
+  let calls = 0;
+  const handle = idempotencyKeys(options)((input) => (++calls && input === 'hangs' ? new Promise(() => {}) : calls));
+  return async (key, input) => handle(input, { metadata: { 'idempotency-key': key } } as never);
+}
+
 describe('a call with an idempotency key', () => {
   it('has the same answer when it is repeated, while it is under way and afterwards', async () => {
     const { time, keyed } = await scene();
@@ -67,5 +74,29 @@ describe('a call with an idempotency key', () => {
     await time.settled(first);
     expect(await time.settled(keyed(5, 'c'))).toBe(3);
     expect(await time.settled(keyed(5, 'b'))).toBe(2);
+  });
+
+  it('makes room behind an older one that is under way', async () => {
+    const run = direct({ maxKeys: 2 });
+    void run('a', 'hangs');
+    await run('b', 1);
+    expect(await run('c', 1)).toBe(3);
+  });
+
+  it('has the same input when only the order of its fields differs', async () => {
+    const run = direct();
+    await run('k', { a: 1, list: [{ b: 2, c: 3 }] });
+    expect(await run('k', { list: [{ c: 3, b: 2 }], a: 1 })).toBe(1);
+  });
+
+  it('has another input when the order of a list differs', async () => {
+    const run = direct();
+    await run('k', [1, 2]);
+    await expect(run('k', [2, 1])).rejects.toMatchObject({ code: 'key-reused' });
+  });
+
+  it('has no key when that is empty', async () => {
+    const run = direct();
+    expect([await run('', 1), await run('', 1)]).toEqual([1, 2]);
   });
 });

@@ -4,6 +4,7 @@ import {
   checkNumber,
   checkOptions,
   crc32,
+  isPlain,
   isQuorateError,
   LinkedMap,
   OverloadedError,
@@ -41,6 +42,14 @@ function ownerOf({ metadata, from }: CallContext): string {
   return `${from} ${metadata.authorization ?? ''}`;
 }
 
+/** A value with its fields in one order: clients in other languages may write them in another one each time. */
+function ordered(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(ordered);
+  if (typeof value !== 'object' || value === null || !isPlain(value)) return value;
+  const fields = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(fields.map(([name, field]) => [name, ordered(field)]));
+}
+
 /**
  * Lets a client repeat a call without doing it twice: calls with the same metadata `idempotency-key` have one answer, also while the first is
  * under way. A call that failed without an effect runs again. The key with another input is refused with the code `key-reused`.
@@ -59,18 +68,18 @@ export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middlewar
 
   const makeRoom = (now: number): void => {
     for (const { name, until, isOver } of calls.values()) {
-      if (until > now && !(isOver && calls.size >= maxKeys)) break;
-      calls.delete(name);
+      if (until > now && calls.size < maxKeys) break;
+      if (until <= now || isOver) calls.delete(name);
     }
     if (calls.size >= maxKeys) throw new OverloadedError('calls with an idempotency key', maxKeys);
   };
 
   return (next) => (input, context) => {
     const key = context.metadata['idempotency-key'];
-    if (key === undefined) return next(input, context);
+    if (key === undefined || key === '') return next(input, context);
     const now = clock.now();
     const name = JSON.stringify([context.service, context.method, owner(context), key]); // texts alone could run into each other
-    const inputSum = crc32(codec.encode(input ?? null));
+    const inputSum = crc32(codec.encode(ordered(input ?? null)));
     const known = calls.get(name);
     if (known !== undefined && known.until > now) {
       if (known.inputSum === inputSum) return known.answer;
