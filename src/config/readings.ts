@@ -49,9 +49,14 @@ function mostTelling({ readings, complaints }: Trial): unknown {
   return isAboutType && readings.length > 2 ? readings[1] : readings[0];
 }
 
+/** Texts and numbers in JSON. */
+const LITERAL = /"(?:[^"\\]|\\.)*"?|[\d.e+-]+/gi;
+
+/** Whole numbers that would be rounded, such as ids, become texts. */
 function jsonOf(text: string): unknown[] {
+  const isRounded = (literal: string): boolean => /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal));
   try {
-    return [JSON.parse(text)];
+    return [JSON.parse(text.replace(LITERAL, (literal) => (isRounded(literal) ? `"${literal}"` : literal)))];
   } catch {
     return [];
   }

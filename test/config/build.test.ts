@@ -21,6 +21,14 @@ function refusing(message: (value: unknown) => string, path: readonly string[] =
   return { '~standard': { version: 1, vendor: 'test', validate } };
 }
 
+describe('JSON in a text', () => {
+  it('keeps all digits of whole numbers that are too long to be exact', async () => {
+    const schema = z.object({ ids: z.array(z.coerce.string()) });
+    const ids = '[918756876419824312, "a\\"918756876419824312", 0.5000000000000000001]';
+    expect(await read(schema, { ids })).toEqual({ ids: ['918756876419824312', 'a"918756876419824312', '0.5'] });
+  });
+});
+
 describe('traps of settings', () => {
   it('20: a changed source stays below higher ones, loses what it deleted, and references follow it', async () => {
     const low = new ChangingSource({ host: 'a', port: 1, old: true });
@@ -77,6 +85,10 @@ describe('references', () => {
     expect(await read(anything, values)).toEqual({ a: '1', b: '', c: '12', d: '{"x":1}', e: '3', empty: null });
   });
 
+  it('have a negative number for a default after a space', async () => {
+    expect(await read(z.object({ a: z.number() }), { a: '${none: -1}' })).toEqual({ a: -1 });
+  });
+
   it('can be written as text', async () => {
     expect(await read(anything, { a: 'pa$${ss}', b: '$x $$ {y}', c: '$$${a}' })).toMatchObject({
       a: 'pa${ss}',
@@ -86,6 +98,7 @@ describe('references', () => {
 
   it.each([
     ['a setting that is not there', { a: '${passw0rd}' }, 'a (layer 0): refers to a setting that is not there'],
+    ['a default as shells write it', { a: '${HOST:-localhost}' }, 'write ${name:default}'],
     ['itself', { a: '${b}', b: 'x${a}' }, 'refers to itself'],
     ['the group that it is in', { a: { b: '${a}' } }, 'refers to itself'],
     ['nothing, without an end', { a: 'x${b' }, 'without its }'],
