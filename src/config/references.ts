@@ -6,8 +6,8 @@ const MAX_WEIGHT = 10_000_000;
 /** How many references may lead from one to the next. */
 const MAX_STEPS = 100;
 
-/** In a shell `${wait:-30}` is 30; here it would be -30. */
-const SHELL_DEFAULT = 'has :- in a reference; write ${name:default}, or ${name: -1} for a negative number';
+/** In a shell `${host:-db}` is `db`; here it would be `-db`. Before a digit the minus is a sign. */
+const SHELL_DEFAULT = 'has :- in a reference; write ${name:default}';
 
 /** A reference that was followed. */
 export interface Reference {
@@ -108,7 +108,7 @@ export class References {
       return this.#at(to, setting);
     }
     if (isVariable) return { value: this.#variables[name], weight: 1 };
-    if (colon >= 0 && reference[colon + 1] === '-') return this.#mistake(from, SHELL_DEFAULT);
+    if (colon >= 0 && /^:-(?!\d)/.test(reference.slice(colon))) return this.#mistake(from, SHELL_DEFAULT);
     if (colon >= 0) return this.#text(reference.slice(colon + 1), from);
     // Without the name: in a password, `${` may be by chance.
     return this.#mistake(from, 'refers to a setting that is not there; write $${ for the text ${');

@@ -85,8 +85,8 @@ describe('references', () => {
     expect(await read(anything, values)).toEqual({ a: '1', b: '', c: '12', d: '{"x":1}', e: '3', empty: null });
   });
 
-  it('have a negative number for a default after a space', async () => {
-    expect(await read(z.object({ a: z.number() }), { a: '${none: -1}' })).toEqual({ a: -1 });
+  it('have a negative number for a default', async () => {
+    expect(await read(z.object({ a: z.number() }), { a: '${none:-1}' })).toEqual({ a: -1 });
   });
 
   it('can be written as text', async () => {
