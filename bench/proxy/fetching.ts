@@ -1,10 +1,11 @@
 import { balancedFetch } from 'quorate/http';
-import { fetch } from 'undici';
+import { fetch, Response } from 'undici';
 import { answer } from '../child.js';
+import { keep } from '../harness.js';
 
 /** What is asked of the process. */
 export interface Question {
-  readonly by: 'quorate' | 'undici';
+  readonly by: 'quorate' | 'undici' | 'floor';
   readonly url: string;
   readonly requests: number;
 }
@@ -13,11 +14,32 @@ const CONCURRENT = 16;
 
 const balanced = new Map<string, (path: string) => Promise<{ text(): Promise<string> }>>();
 
+/** A response that tells when its body was read. */
+const listening = Object.create(Response.prototype) as { text(this: Response): Promise<string> };
+listening.text = function () {
+  const text = Response.prototype.text.call(this);
+  text.then(keep, keep);
+  return text;
+};
+
+/** The least that a balancer must do around `fetch`: be able to give up, know the time, and learn when the server is free again. */
+function watchedFetch(url: string): Promise<Response> {
+  keep(performance.now());
+  return new Promise((resolve, reject) => {
+    fetch(url).then((response) => {
+      keep(performance.now());
+      if (response.status < 500 && response.body !== null) Object.setPrototypeOf(response, listening);
+      resolve(response);
+    }, reject);
+  });
+}
+
 /** Processor time of a request, in nanoseconds. */
 async function measure({ by, url, requests }: Question): Promise<number> {
   if (!balanced.has(url)) balanced.set(url, balancedFetch({ servers: [url], fetch: fetch as never }).fetch);
   const ours = balanced.get(url)!;
-  const send = by === 'quorate' ? () => ours('/users/1') : () => fetch(`${url}/users/1`);
+  const plain = by === 'floor' ? watchedFetch : fetch;
+  const send = by === 'quorate' ? () => ours('/users/1') : () => plain(`${url}/users/1`);
   let left = requests;
   const client = async (): Promise<void> => {
     while (left-- > 0) await (await send()).text();

@@ -9,7 +9,7 @@ import { nginxVersion, startNginx, startNode, type Listening } from '../proxy/pr
  * Reverse proxies in front of one server with small answers: 64 connections, each with one request at a time. Each proxy is one process,
  * and what counts is the requests that it passes on in a second of processor time, so that what else the machine does matters little. The
  * memory is the most that a proxy has had; one of ours has a young generation of 1 MB. What bounds them: a proxy on `node:http` that copies
- * heads and checks nothing, and a server of `node:http` that answers by itself. Then `fetch` by undici, alone and balanced over one server,
+ * heads and checks nothing, and a server of `node:http` that answers by itself. Then `fetch` by undici, alone, with the least that a balancer must do, and balanced over one server,
  * in turns of 200 requests. Of all times the quarter that was disturbed least counts. Linux only.
  */
 const CONNECTIONS = 64;
@@ -55,13 +55,13 @@ function proxyCases(proxy: Listening, by: string | undefined, what = 'proxy'): C
 
 function fetchCases(url: string): Case[] {
   const child = new Child<Question, number>(new URL('../proxy/fetching.ts', import.meta.url));
-  const times = { quorate: [] as number[], undici: [] as number[] };
-  const lowest = (by: 'quorate' | 'undici'): number => leastDisturbed(times[by]);
-  const measure = (by: 'quorate' | 'undici') => async (seconds: number) => {
+  const times = { quorate: [] as number[], undici: [] as number[], floor: [] as number[] };
+  const lowest = (by: Question['by']): number => leastDisturbed(times[by]);
+  const measure = (by: Question['by']) => async (seconds: number) => {
     const until = performance.now() + 1000 * seconds;
     do {
-      // Both in turns, whichever is asked for.
-      for (const one of ['quorate', 'undici'] as const)
+      // All in turns, whichever is asked for.
+      for (const one of ['quorate', 'undici', 'floor'] as const)
         times[one].push(await child.ask({ by: one, url, requests: REQUESTS }));
     } while (performance.now() < until);
     return lowest(by);
@@ -70,6 +70,13 @@ function fetchCases(url: string): Case[] {
   return [
     { name, unit: 'ns/op', measure: measure('quorate'), total: () => lowest('quorate'), close: () => child.close() },
     { name, unit: 'ns/op', peer: peer('undici'), measure: measure('undici'), total: () => lowest('undici') },
+    {
+      name,
+      unit: 'ns/op',
+      peer: `${peer('undici')}, only watched`,
+      measure: measure('floor'),
+      total: () => lowest('floor'),
+    },
   ];
 }
 
