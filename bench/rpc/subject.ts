@@ -24,12 +24,17 @@ export type Question =
 export interface Load {
   readonly perSecond: number;
   readonly count: number;
+  /** Of calls. */
+  readonly p99Ms: number;
 }
 
 const text = 'x'.repeat(128);
 const PIECES = 1000;
 /** Whichever comes first. */
 const WARM_UP = { calls: 50_000, ms: 5000 };
+
+/** Of the last calls, in milliseconds. */
+const latencies = new Float64Array(1 << 19);
 
 let connection: Promise<Connection> | undefined;
 
@@ -62,9 +67,16 @@ answer<Question>(async (question) => {
   const end = start + 1000 * seconds;
   let count = 0;
   const caller = async (): Promise<void> => {
-    for (; performance.now() < end; count++) await call!(text);
+    for (let sentAt = performance.now(); sentAt < end; count++) {
+      await call!(text);
+      const now = performance.now();
+      latencies[count % latencies.length] = now - sentAt;
+      sentAt = now;
+    }
   };
   if (calls !== 'stream') await Promise.all(Array.from({ length: calls }, caller));
   else for (; performance.now() < end; count += PIECES) await read!(PIECES);
-  return { perSecond: (1000 * count) / (performance.now() - start), count } satisfies Load;
+  const perSecond = (1000 * count) / (performance.now() - start);
+  const sorted = latencies.subarray(0, count).sort();
+  return { perSecond, count, p99Ms: sorted[Math.floor(0.99 * sorted.length)]! } satisfies Load;
 });

@@ -13,6 +13,7 @@ class Pair {
   #address: Promise<string> | undefined;
   /** Processor time of both processes for one call of the last load, in nanoseconds. */
   costNs = 0;
+  p99Ms = 0;
 
   constructor(name: Name) {
     this.#name = name;
@@ -21,8 +22,9 @@ class Pair {
   async load(calls: number | 'stream', seconds: number): Promise<number> {
     const address = await (this.#address ??= this.#server.ask({ serve: this.#name }) as Promise<string>);
     const before = await this.#cpuNs();
-    const { perSecond, count } = (await this.#client.ask({ load: this.#name, address, calls, seconds })) as Load;
+    const { perSecond, count, p99Ms } = (await this.#client.ask({ load: this.#name, address, calls, seconds })) as Load;
     this.costNs = ((await this.#cpuNs()) - before) / count;
+    this.p99Ms = p99Ms;
     return perSecond;
   }
 
@@ -55,6 +57,7 @@ const suite: Suite = () => {
   const cases = [1, 64, 1000].flatMap((calls) =>
     pairs.flatMap(({ pair, by }): Case[] => [
       { ...by, name: `${calls} at a time`, unit: 'ops/s', measure: (seconds) => pair.load(calls, seconds) },
+      { ...by, name: `${calls} at a time, p99`, unit: 'ms', measure: () => pair.p99Ms },
       { ...by, name: `${calls} at a time, processor time`, unit: 'ns/op', measure: () => pair.costNs },
     ]),
   );
