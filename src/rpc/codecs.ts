@@ -29,7 +29,7 @@ export const JSON_TYPE = 'application/json';
 const json: Codec = {
   encode(value) {
     try {
-      const text = JSON.stringify(value, refuseBytes) as string | undefined;
+      const text = JSON.stringify(value, refuseLoss) as string | undefined;
       return new TextEncoder().encode(text ?? 'null');
     } catch (cause) {
       if (isQuorateError(cause)) throw cause;
@@ -45,10 +45,18 @@ const json: Codec = {
   },
 };
 
-/** They would become an object with a field for each byte. */
-function refuseBytes(_: string, value: unknown): unknown {
-  if (!isBytes(value)) return value;
-  throw new QuorateError('not-encodable', 'JSON has no bytes: send them as base64, or use MessagePack');
+/** Refuses what would arrive as another object. `value` is what `toJSON` has returned, so a `Buffer` shows only in its holder. */
+function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const isBuffer = (value as { readonly type?: unknown }).type === 'Buffer' && isBytes(this[key]);
+  if (!isBuffer && value.constructor === Object) return value; // as most are
+  if (isBuffer || ArrayBuffer.isView(value) || value instanceof ArrayBuffer) {
+    const remedy = "send base64, or use MessagePack (httpClient: type: 'application/msgpack', except in streams)";
+    throw new QuorateError('not-encodable', `JSON has no bytes: ${remedy}`);
+  }
+  if (value instanceof Map || value instanceof Set)
+    throw new QuorateError('not-encodable', 'JSON has no Map or Set: send an array or a plain object');
+  return value;
 }
 
 const jsonCodecs: MethodCodecs = { input: json, output: json };

@@ -283,3 +283,28 @@ describe('over HTTP', () => {
     expect(await client.plain('a')).toBe('a');
   });
 });
+
+describe('jsonCodec', () => {
+  const { input: json } = jsonCodec().of('stock', 'echo')!;
+
+  it.each([
+    ['a Uint8Array', new Uint8Array(1)],
+    ['a Buffer', Buffer.from([1])],
+    ['a Buffer in a list in an object', { parts: [Buffer.from([1])] }],
+    ['a Buffer in what toJSON returns', { toJSON: () => ({ data: Buffer.from([1]) }) }],
+    ['bytes that toJSON returns', { toJSON: () => Buffer.from([1]) }],
+    ['an ArrayBuffer', new ArrayBuffer(1)],
+    ['a Float32Array', new Float32Array(1)],
+  ])('refuses %s, and says how to send bytes', (_, value) => {
+    expect(() => json.encode(value)).toThrow(/JSON has no bytes.*application\/msgpack/);
+  });
+
+  it.each([new Map([['a', 1]]), new Set(['a'])])('refuses %o, which would arrive empty', (value) => {
+    expect(() => json.encode({ value })).toThrow('JSON has no Map or Set');
+  });
+
+  it('sends what toJSON makes of other values', () => {
+    const value = { at: new Date(0), price: { toJSON: () => ({ cents: 5 }) } };
+    expect(json.decode(json.encode(value))).toEqual({ at: '1970-01-01T00:00:00.000Z', price: { cents: 5 } });
+  });
+});
