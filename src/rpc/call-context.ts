@@ -1,6 +1,7 @@
 import { isQuorateError, onAbort, TimeoutError, type Clock } from '../core/index.js';
 import { RequestError } from '../host/index.js';
 import { Deadlines } from '../host/internal.js';
+import { isCallError } from './errors.js';
 import { parseMetadata, type Metadata } from './metadata.js';
 import type { Call } from './middleware.js';
 
@@ -70,6 +71,9 @@ export class Signals {
   }
 }
 
+/** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
+const EARLY_MS = 5;
+
 /** The context of one call while it is served. */
 export class ServedCall implements CallContext {
   readonly service: string;
@@ -127,15 +131,23 @@ export class ServedCall implements CallContext {
 
   /** The deadline has passed. The server ends the call by itself, since the message by which the caller cancels can be lost. */
   expire(): void {
-    this.abort(new TimeoutError(`${this.service}/${this.method}`, this.#call.timeoutMs));
+    this.abort(this.#timeout());
+  }
+
+  #timeout(cause?: unknown): TimeoutError {
+    return new TimeoutError(`${this.service}/${this.method}`, this.#call.timeoutMs, { cause });
   }
 
   abort(reason: unknown): void {
     this.#controller?.abort(reason);
   }
 
-  /** What the caller is told of an error of the handler: when it stopped since its signal aborted, the reason of that. */
+  /**
+   * What the caller is told of an error of the handler: when it stopped since its signal aborted, the reason of that. A further call that
+   * shares the deadline ends at the same moment as this one, so its timeout is that of this call, whichever timer fires first.
+   */
   causeOf(error: unknown): unknown {
+    if (isCallError(error, 'timeout') && this.timeLeftMs < EARLY_MS) return this.#timeout(error);
     const signal = this.#controller?.signal;
     const hasStopped = signal?.aborted === true && (error as Partial<Error> | null | undefined)?.name === 'AbortError';
     if (!hasStopped) return error;

@@ -9,6 +9,11 @@ export function noteCallError(error: unknown): void {
   if (typeof error === 'object' && error !== null) ofCalls.add(error);
 }
 
+/** Whether a call of this process has ended with this error, and it has this code. */
+export function isCallError(error: unknown, code: string): boolean {
+  return isQuorateError(error, code) && ofCalls.has(error);
+}
+
 /**
  * What the caller is told of an error after the handler was called. Only a `RequestError` that the handler made itself says what has
  * happened. One that came of a further call does not: the handler may have done other things before. Callers do not repeat it either,
