@@ -82,11 +82,12 @@ export class NoNodeError extends QuorateError {
   /** How many servers there are. */
   readonly nodes: number;
 
-  constructor(nodes: number) {
+  /** @param whenNone - the message when there are no servers at all */
+  constructor(nodes: number, whenNone = 'there are no servers; add some') {
     super(
       'no-node',
       nodes === 0
-        ? 'there are no servers; add some'
+        ? whenNone
         : `all ${nodes} servers are down or have weight 0; add another one, or call setAvailable(node, true)`,
     );
     this.nodes = nodes;

@@ -1,4 +1,4 @@
-import type { Balancer, Lease, RequestResult } from '../balancer/index.js';
+import { NoNodeError, type Balancer, type Lease, type RequestResult } from '../balancer/index.js';
 import { hedged, pickExcept, type RetryBudget, type Send } from '../balancer/layers.js';
 import { holdProcess, isQuorateError, pause, type Clock, type NodeId } from '../core/index.js';
 import { decodeOutput, encodeValue } from './coded-values.js';
@@ -119,8 +119,9 @@ export class Attempts {
       if (!isWorthRepeating(error, call)) throw error;
       return await new Repetition(this, this.#options, call, start).run(input, error, node);
     } catch (last) {
-      noteCallError(last);
-      throw last;
+      const told = last instanceof NoNodeError && last.nodes === 0 ? noServers(call) : last;
+      noteCallError(told);
+      throw told;
     }
   }
 
@@ -233,6 +234,12 @@ class Repetition {
       this.#tried.clear();
     }
   }
+}
+
+function noServers({ service }: OutgoingCall): NoNodeError {
+  const remedy =
+    'check the option servers: the name in registry.endpoints(name) must be one that a server has registered';
+  return new NoNodeError(0, `the service ${service} has no servers; ${remedy}`);
 }
 
 function isNotTaken(error: unknown): boolean {

@@ -43,6 +43,11 @@ describe('httpHandler', () => {
     expect(await ask('/stock/reserve', { body: '{"item":"a"}' })).toEqual([200, { left: 4 }]);
   });
 
+  it('names the limit and its option when a body is too large', async () => {
+    const [, error] = await ask('/stock/echo', { body: ' '.repeat(1001) });
+    expect(error).toMatchObject({ message: expect.stringMatching(/1000 bytes.*maxBodyBytes/) });
+  });
+
   it('takes header fields for metadata, and timeout-ms for the time that is left', async () => {
     const headers = { 'content-type': 'application/json; charset=utf-8', 'X-User': 'a', 'timeout-ms': '60000' };
     await ask('/stock/reserve', { body: '{"item":"a"}', headers });

@@ -249,3 +249,19 @@ describe('a server that stops', () => {
     expect(await time.settled(call)).toBe('new');
   });
 });
+
+describe('a client without servers', () => {
+  it.each([
+    ['plain', {}],
+    ['hedged', { hedgeMs: 10 }],
+  ])('names the service of a %s call', async (_, options) => {
+    const time = new Scene();
+    const { look } = (await time.client([], options)).service(names);
+    expect(await time.rejection(look())).toMatchObject({
+      name: 'NoNodeError',
+      code: 'no-node',
+      nodes: 0,
+      message: expect.stringMatching(/the service names has no servers.*registry\.endpoints/),
+    });
+  });
+});

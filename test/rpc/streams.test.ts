@@ -242,3 +242,23 @@ describe('a peer that breaks the rules of streams', () => {
     expect(await send(messages)).toMatchObject({ code });
   });
 });
+
+describe('an item that is too large for a message', () => {
+  async function errorOfSending(): Promise<unknown> {
+    const { time } = await scene();
+    const transport = time.network.transport('small', { maxMessageBytes: 1000 });
+    const { sum } = (await time.client(['server'], { transport })).service(numbers);
+    return time.rejection(sum([1, new Uint8Array(2000) as never]));
+  }
+
+  it('is refused with its size, the limit and the option', async () => {
+    expect(await errorOfSending()).toMatchObject({
+      code: 'too-large',
+      message: expect.stringMatching(/2000 bytes.*1000.*maxFrameBytes/),
+    });
+  });
+
+  it('leaves the outcome unknown, since the handler has begun', async () => {
+    expect(await errorOfSending()).toMatchObject({ outcome: 'unknown' });
+  });
+});

@@ -40,7 +40,10 @@ export async function readBody(body: ReadableStream<Uint8Array> | null, maxBytes
       const { done, value } = await reader.read();
       if (done) return gathered.take();
       if (gathered.length + value.length > maxBytes)
-        throw new QuorateError('too-large', `the body has more than ${maxBytes} bytes`);
+        throw new QuorateError(
+          'too-large',
+          `the body has more than ${maxBytes} bytes; send less, or raise maxBodyBytes of httpHandler`,
+        );
       gathered.add(value);
     }
   } catch (error) {

@@ -138,7 +138,8 @@ export class LineReader implements AsyncIterable<unknown> {
 
   #gather(line: Gathered, piece: Uint8Array): void {
     if (line.length + piece.length > this.#maxBytes) {
-      const message = `an item of the stream has more than ${this.#maxBytes} bytes`;
+      const remedy = 'send smaller items, or for those of clients raise maxBodyBytes of httpHandler';
+      const message = `an item of the stream has more than ${this.#maxBytes} bytes; ${remedy}`;
       throw new QuorateError('too-large', message, { outcome: 'unknown' });
     }
     line.add(piece);

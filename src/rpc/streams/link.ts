@@ -90,7 +90,7 @@ export class Link implements ServedStreams {
       if (this.#failure !== null) throw this.#failure.reason;
       const reason = trySend(channel, this.peer, message);
       if (reason === null) break;
-      if (reason === 'too-large') throw new QuorateError(reason, 'an item of the stream does not fit into a message');
+      if (reason === 'too-large') throw tooLarge(item.length, channel, this.peer);
       if (reason !== 'queue-full') throw lost(this.peer);
       await pause(clock, FULL_MS);
     }
@@ -194,4 +194,12 @@ export class Link implements ServedStreams {
 
 function lost(peer: NodeId): QuorateError {
   return new QuorateError('connection-lost', `a part of a stream with ${peer} was lost`, { outcome: 'unknown' });
+}
+
+/** The outcome is unknown, since the handler has begun. */
+function tooLarge(bytes: number, channel: Channel, peer: NodeId): QuorateError {
+  const maxBytes = channel.maxBytesTo?.(peer) ?? channel.supports.maxBytes;
+  const found = `an item of the stream has ${bytes} bytes, and a message to ${peer} at most ${maxBytes} with its header`;
+  const remedy = 'send smaller items, or raise maxFrameBytes (TCP, WebSocket) or maxMessageBytes of both transports';
+  return new QuorateError('too-large', `${found}; ${remedy}`, { outcome: 'unknown' });
 }
