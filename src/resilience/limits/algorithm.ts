@@ -25,6 +25,13 @@ export interface LimitAlgorithm {
   remaining(numbers: Float64Array, at: number, now: number): number;
   /** After how long all may pass that ever may. */
   resetMs(numbers: Float64Array, at: number, now: number): number;
+  /**
+   * The calls that still count, each with its time, the oldest first: `setLimit` counts them again by the new rule. Without it, all that
+   * a key has used counts as of now.
+   *
+   * @param most - the new `burst`; earlier calls beyond that may be left out
+   */
+  history?(numbers: Float64Array, at: number, now: number, most: number): (readonly [calls: number, time: number])[];
 }
 
 /** For algorithms that allow the whole limit at once. @throws InvalidOptionError */

@@ -62,6 +62,13 @@ export class KeyedNumbers {
     return new Float64Array(this.#width);
   }
 
+  /** Shows each key once with its numbers, those that were not used for longest first. O(keys). */
+  forEach(visit: (key: string, numbers: Float64Array, at: number) => void): void {
+    const { places, numbers } = this.#newer;
+    for (const [key, at] of this.#older.places) if (!places.has(key)) visit(key, this.#older.numbers, at);
+    for (const [key, at] of places) visit(key, numbers, at);
+  }
+
   #add(key: string, now: number): number {
     if (this.#newer.places.size >= this.#maxPerGeneration) {
       this.#forgotten += this.#older.places.size;

@@ -55,24 +55,58 @@ export interface RateLimiterStatus {
  */
 export class RateLimiter implements Policy {
   readonly kind = 'rate-limit';
-  readonly #burst: number;
-  readonly #algorithm: LimitAlgorithm;
-  readonly #keys: KeyedNumbers;
+  readonly #algorithmOf: (rule: RateRule) => LimitAlgorithm;
+  readonly #maxKeys: number;
   readonly #clock: Clock;
+  #rule: RateRule;
+  #algorithm: LimitAlgorithm;
+  #keys: KeyedNumbers;
+  /** By the tables of former limits. */
+  #forgotten = 0;
   #allowed = 0;
   #refused = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: RateLimiterOptions) {
-    checkOptions('options', options, 'an object with limit and windowMs');
+    this.#rule = ruleOf(options);
     const { algorithm = gcra, maxKeys = 1_000_000 } = options;
-    const limit = checkNumber('limit', options.limit, { min: 1 });
-    const windowMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false });
-    this.#burst = checkNumber('burst', options.burst ?? limit, { min: 1 });
-    this.#algorithm = checkFunction('algorithm', algorithm)({ limit, windowMs, burst: this.#burst });
-    checkNumber('maxKeys', maxKeys, { min: 1 });
+    this.#algorithmOf = checkFunction('algorithm', algorithm);
+    this.#algorithm = algorithm(this.#rule);
+    this.#maxKeys = checkNumber('maxKeys', maxKeys, { min: 1 });
     this.#keys = new KeyedNumbers(this.#algorithm.width, this.#algorithm.keepMs, maxKeys);
     this.#clock = checkClock(options.clock);
+  }
+
+  /**
+   * Changes the limit, and keeps what each key has used: one that has used 4 of 10 calls has 16 left of 20, and none of 3. As in the
+   * constructor, `burst` is `limit` when it is left out.
+   *
+   * O(keys), and O(1) when the limit is the same as before.
+   *
+   * @throws InvalidOptionError, and then changes nothing
+   */
+  setLimit(options: Pick<RateLimiterOptions, 'limit' | 'windowMs' | 'burst'>): void {
+    const rule = ruleOf(options);
+    const { limit, windowMs, burst } = this.#rule;
+    if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;
+    const former = this.#algorithm;
+    const algorithm = this.#algorithmOf(rule);
+    const keys = new KeyedNumbers(algorithm.width, algorithm.keepMs, this.#maxKeys);
+    const now = this.#clock.now();
+    this.#keys.forEach((key, numbers, at) => {
+      const history = former.history?.(numbers, at, now, rule.burst) ?? [
+        [Math.min(burst - former.remaining(numbers, at, now), rule.burst), now],
+      ];
+      for (const [calls, time] of history) {
+        if (calls <= 0) continue;
+        const place = keys.placeOf(key, now);
+        algorithm.count(keys.numbers, place, calls, time);
+      }
+    });
+    this.#forgotten += this.#keys.forgotten;
+    this.#rule = rule;
+    this.#algorithm = algorithm;
+    this.#keys = keys;
   }
 
   /**
@@ -83,7 +117,8 @@ export class RateLimiter implements Policy {
    * @throws InvalidOptionError when so many can never pass
    */
   allow(key = '', calls = 1, now = this.#clock.now()): boolean {
-    if (!(calls >= 0 && calls <= this.#burst)) checkNumber('calls', calls, { min: 0, max: this.#burst });
+    const { burst } = this.#rule;
+    if (!(calls >= 0 && calls <= burst)) checkNumber('calls', calls, { min: 0, max: burst });
     const at = this.#keys.placeOf(key, now);
     const { numbers } = this.#keys;
     if (this.#algorithm.waitMs(numbers, at, calls, now) > 0) {
@@ -99,7 +134,7 @@ export class RateLimiter implements Policy {
   look(key = '', now = this.#clock.now()): RateLimitState {
     const numbers = this.#keys.copyOf(key);
     return {
-      limit: this.#burst,
+      limit: this.#rule.burst,
       remaining: Math.max(0, Math.floor(this.#algorithm.remaining(numbers, 0, now))),
       resetMs: this.#algorithm.resetMs(numbers, 0, now),
       retryAfterMs: this.#algorithm.waitMs(numbers, 0, 1, now),
@@ -121,6 +156,14 @@ export class RateLimiter implements Policy {
   /** Counts since the limiter was made. */
   status(): RateLimiterStatus {
     const { size: keys, forgotten } = this.#keys;
-    return { allowed: this.#allowed, refused: this.#refused, keys, forgotten };
+    return { allowed: this.#allowed, refused: this.#refused, keys, forgotten: this.#forgotten + forgotten };
   }
+}
+
+/** @throws InvalidOptionError */
+function ruleOf(options: RateLimiterOptions): RateRule {
+  checkOptions('options', options, 'an object with limit and windowMs');
+  const limit = checkNumber('limit', options.limit, { min: 1 });
+  const windowMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false });
+  return { limit, windowMs, burst: checkNumber('burst', options.burst ?? limit, { min: 1 }) };
 }

@@ -47,5 +47,12 @@ export function slidingCounter(rule: RateRule): LimitAlgorithm {
       if (numbers[at + CURRENT]! > 0) return 2 * windowMs - over;
       return numbers[at + PREVIOUS]! > 0 ? windowMs - over : 0;
     },
+    history(numbers, at, now) {
+      const endOfPrevious = now - enter(numbers, at, now) - 0.5;
+      return [
+        [numbers[at + PREVIOUS]!, endOfPrevious],
+        [numbers[at + CURRENT]!, now],
+      ];
+    },
   };
 }

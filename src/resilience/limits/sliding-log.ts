@@ -39,5 +39,10 @@ export function slidingLog(rule: RateRule): LimitAlgorithm {
       const count = forget(numbers, at, now);
       return count === 0 ? 0 : numbers[place(numbers, at, count - 1)]! + windowMs - now;
     },
+    history(numbers, at, now, most) {
+      const count = forget(numbers, at, now);
+      const length = Math.min(count, most);
+      return Array.from({ length }, (_, i) => [1, numbers[place(numbers, at, count - length + i)]!]);
+    },
   };
 }

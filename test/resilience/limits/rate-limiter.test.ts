@@ -185,3 +185,74 @@ describe('traps of limits', () => {
     expect([limiter.allow('', 1000, 0), limiter.allow('', 1, 0)]).toEqual([true, false]);
   });
 });
+
+describe.each([
+  ['gcra', gcra],
+  ['slidingCounter', slidingCounter],
+  ['slidingLog', slidingLog],
+] as const)('setLimit with %s', (_, algorithm) => {
+  function setUp(options: Partial<RateLimiterOptions> = {}) {
+    const time = new VirtualClock(5000);
+    return { time, limiter: make({ algorithm, clock: time, ...options }) };
+  }
+
+  it.each([
+    [{ limit: 20, windowMs: 1000 }, [16, 12, 20]],
+    [{ limit: 6, windowMs: 1000 }, [2, 0, 6]],
+    [{ limit: 10, windowMs: 60_000 }, [6, 2, 10]],
+  ])('keeps what each key has used under %o', (rule, remaining) => {
+    const { limiter } = setUp();
+    limiter.allow('a', 4);
+    limiter.allow('b', 8);
+    limiter.setLimit(rule);
+    expect(['a', 'b', 'c'].map((key) => limiter.look(key).remaining)).toEqual(remaining);
+  });
+
+  it('allows the new limit, and no more, after a pause', () => {
+    const { time, limiter } = setUp();
+    limiter.allow('', 10);
+    limiter.setLimit({ limit: 3, windowMs: 1000 });
+    time.advance(2000);
+    expect([limiter.allow('', 3), limiter.allow()]).toEqual([true, false]);
+  });
+
+  it('remembers keys for as long as a longer window needs', () => {
+    const { time, limiter } = setUp();
+    limiter.allow('a', 10);
+    limiter.setLimit({ limit: 10, windowMs: 600_000 });
+    for (let i = 0; i < 3; i++) {
+      time.advance(3000);
+      limiter.allow('b');
+    }
+    expect(limiter.allow('a')).toBe(false);
+  });
+
+  it('holds no key back for longer, however often the limit changes', () => {
+    const [changed, steady] = [setUp(), setUp()];
+    for (let i = 0; i < 100; i++) {
+      for (const { time, limiter } of [changed, steady]) {
+        time.advance(130);
+        if (i % 10 === 0) limiter.allow('', 6);
+      }
+      changed.limiter.setLimit({ limit: 20, windowMs: 1000 });
+      changed.limiter.setLimit({ limit: 10, windowMs: 1000 });
+      expect(changed.limiter.look().resetMs).toBeLessThanOrEqual(steady.limiter.look().resetMs + 1e-6);
+      expect(changed.limiter.look().remaining).toBeLessThanOrEqual(steady.limiter.look().remaining + 1);
+    }
+  });
+
+  it('keeps its counters, and all keys of a full table', () => {
+    const { limiter } = setUp({ maxKeys: 4 });
+    for (const key of 'abcdef') limiter.allow(key);
+    const before = limiter.status();
+    limiter.setLimit({ limit: 20, windowMs: 1000 });
+    expect(limiter.status()).toEqual(before);
+  });
+
+  it('changes nothing when the limit is wrong', () => {
+    const { limiter } = setUp();
+    limiter.allow('', 4);
+    expect(() => limiter.setLimit({ limit: 20, windowMs: -1 })).toThrow('windowMs is -1');
+    expect(limiter.look()).toMatchObject({ limit: 10, remaining: 6 });
+  });
+});
