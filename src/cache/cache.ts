@@ -27,6 +27,7 @@ export class Cache<Key, Value> {
   #hits = 0;
   #staleHits = 0;
   #misses = 0;
+  #staleOnError = 0;
   #evictions = 0;
 
   /** @throws InvalidOptionError */
@@ -81,6 +82,7 @@ export class Cache<Key, Value> {
     } catch (error) {
       const old = this.#entries.get(key); // not one that was deleted meanwhile
       if (old === undefined || signal?.aborted || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs) throw error;
+      this.#staleOnError++;
       return old.value as Value | undefined;
     }
   }
@@ -116,6 +118,7 @@ export class Cache<Key, Value> {
       hits: this.#hits,
       staleHits: this.#staleHits,
       misses: this.#misses,
+      staleOnError: this.#staleOnError,
       evictions: this.#evictions,
       loading: this.#loads?.size ?? 0,
       loads: this.#loads?.begun ?? 0,

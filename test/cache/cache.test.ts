@@ -194,6 +194,16 @@ describe('values that have expired', () => {
     await expect(fetchAndFail()).rejects.toThrow('down');
   });
 
+  it('are counted for each caller that gets one in place of an error', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
+    await fill('a', 'old');
+    clock.advance(100);
+    const fetched = Promise.allSettled([cache.fetch('a'), cache.fetch('a'), cache.fetch('b')]);
+    for (const load of loads) load.reject(new Error('down'));
+    await fetched;
+    expect(cache.status()).toMatchObject({ staleOnError: 2, staleHits: 0 });
+  });
+
   it('are not returned on error once the key was deleted', async () => {
     const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
     await fill('a', 'old');

@@ -61,6 +61,11 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
       counter('quorate_cache_stale_hits_total', 'Calls that got an expired value.', ({ staleHits }) => staleHits),
       counter('quorate_cache_misses_total', 'Calls that found nothing.', ({ misses }) => misses),
       counter(
+        'quorate_cache_stale_on_error_total',
+        'Expired values returned in place of errors.',
+        ({ staleOnError }) => staleOnError,
+      ),
+      counter(
         'quorate_cache_evictions_total',
         'Entries given up because the cache was full.',
         ({ evictions }) => evictions,
