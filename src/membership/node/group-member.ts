@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, checkSignal, ClosedError, QuorateError } from '../../core/index.js';
+import { checkNumber, checkOptions, checkSignal, ClosedError, QuorateError, withAnySignal } from '../../core/index.js';
 import { stopOnSignals } from '../../host/signals.js';
 import type { GossipTransport, Secret } from '../../transport/gossip.js';
 import type { QueryOptions } from '../broadcasts.js';
@@ -50,9 +50,8 @@ export class GroupMember extends Membership {
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, max: 0x7fff_ffff });
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(noSeed(this.#addresses, timeoutMs)), timeoutMs);
-    const signals = [late.signal, this.#closed.signal, ...(given === undefined ? [] : [given])];
     try {
-      await this.#seeds.ready(AbortSignal.any(signals));
+      await withAnySignal([late.signal, this.#closed.signal, given], (signal) => this.#seeds.ready(signal));
     } finally {
       clearTimeout(timer);
     }

@@ -1,4 +1,4 @@
-import { checkList, isQuorateError, parseAddress, pause, systemClock } from '../../core/index.js';
+import { checkList, isQuorateError, parseAddress, pause, systemClock, withAnySignal } from '../../core/index.js';
 import type { NodeId, QuorateError } from '../../core/index.js';
 import type { GossipTransport } from '../../transport/gossip.js';
 import { isLiving } from '../member.js';
@@ -85,9 +85,9 @@ export class Seeds {
   async #join(address: string): Promise<NodeId | null> {
     const { signal } = this.#stop;
     const isFirst = this.#findings.get(address) === 'nothing';
-    const patience = isFirst ? signal : AbortSignal.any([signal, AbortSignal.timeout(LOOK_MS)]);
+    const patience = isFirst ? undefined : AbortSignal.timeout(LOOK_MS);
     try {
-      const name = await this.#transport.identify(address, { signal: patience });
+      const name = await withAnySignal([signal, patience], (any) => this.#transport.identify(address, { signal: any }));
       if (name === this.#transport.id) this.#found(address, 'this process');
       else {
         await this.#membership.join({ [name]: address }, { signal });

@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { openMembership, type GroupMember, type OpenMembershipOptions } from '../../../src/membership/node.js';
 import { bundle } from '../../process/bundle.js';
 
@@ -23,6 +23,7 @@ describe('openMembership', () => {
   afterEach(async () => {
     await Promise.all(open.map((member) => member.close()));
     open = [];
+    vi.restoreAllMocks();
   });
 
   it('joins the group at an address whose member it does not know', async () => {
@@ -66,6 +67,24 @@ describe('openMembership', () => {
     const a = await openMember('a');
     const other = await openMember('a', { seeds: [a.transport.address] });
     await expect(other.ready()).rejects.toMatchObject({ code: 'same-id' });
+  });
+
+  it('leaves nothing with the signal of a wait', async () => {
+    const any = vi.spyOn(AbortSignal, 'any'); // Node.js keeps something of each with its sources
+    const { signal } = new AbortController();
+    await (await openMember('a')).ready({ signal });
+    expect(any).not.toHaveBeenCalled();
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
+  });
+
+  it('leaves nothing with its own signal when it asks a seed again', async () => {
+    const any = vi.spyOn(AbortSignal, 'any');
+    const a = await openMember('a');
+    const other = await openMember('a', { seeds: [a.transport.address] }); // refused, so it asks again
+    await new Promise<void>((asked) => {
+      vi.spyOn(other.transport, 'identify').mockImplementation(() => (asked(), Promise.reject(new Error('away'))));
+    });
+    expect(any).not.toHaveBeenCalled();
   });
 
   it('ends a wait when it closes, and with the signal', async () => {
