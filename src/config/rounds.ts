@@ -1,4 +1,4 @@
-import { TimeoutError, type Cancel, type Clock } from '../core/index.js';
+import { onDeadline, TimeoutError, type Cancel, type Clock } from '../core/index.js';
 
 /** When {@link Rounds} begin. */
 export interface RoundsOptions {
@@ -56,7 +56,7 @@ export class Rounds {
     const { clock, timeoutMs, round } = this.#options;
     const over = new AbortController();
     this.#over = over;
-    this.#cancelTimer = clock.after(timeoutMs, () => over.abort(new TimeoutError('it', timeoutMs)));
+    this.#cancelTimer = onDeadline(clock, timeoutMs, () => over.abort(new TimeoutError('it', timeoutMs)));
     try {
       await round(over.signal, isAsked);
     } catch (error) {

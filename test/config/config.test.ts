@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { defaults, openConfig, type Config, type ConfigOptions, type ConfigSource } from '../../src/config/index.js';
+import { busyClock } from '../busy-clock.js';
 import { ChangingSource } from './changing-source.js';
 import { CountingClock } from './counting-clock.js';
 
@@ -123,6 +124,18 @@ describe('a config', () => {
     await clock.run(10_300);
     expect(errors).toMatchObject([{ problems: [{ place: 'changing', message: expect.stringContaining('5000 ms') }] }]);
     expect(config.value.port).toBe(1);
+  });
+
+  it('takes an answer that came in time, though the process was too busy to read it', async () => {
+    const time = new CountingClock();
+    let arrive = (): void => {};
+    const source = new ChangingSource({ port: 1 });
+    const { config } = await open([source], { timeoutMs: 5000, clock: busyClock(time, () => arrive()) });
+    source.read = () => new Promise((resolve) => (arrive = () => resolve({ values: { port: 2 } })));
+    const reloaded = config.reload().catch(() => {});
+    await time.run(5000);
+    await reloaded;
+    expect(config.value.port).toBe(2);
   });
 
   it('reads sources that cannot be watched in an interval', async () => {
