@@ -127,7 +127,9 @@ export class Attempts {
 
   #hedge(input: unknown, call: OutgoingCall, delayMs: number): Promise<unknown> {
     const { balancer, budget, clock } = this.#options;
-    const send: Send<unknown> = (node, { signal }) => this.#request(node, input, call, call.timeoutMs, signal);
+    const deadline = clock.now() + call.timeoutMs;
+    const send: Send<unknown> = (node, { signal }) =>
+      this.#request(node, input, call, Math.max(LEAST_MS, deadline - clock.now()), signal);
     const options = { idempotent: true, delayMs, budget, clock, ...(call.signal && { signal: call.signal }) } as const;
     return hedged(balancer, call.key, send, options);
   }

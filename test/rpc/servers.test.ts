@@ -160,6 +160,15 @@ describe('a client', () => {
     expect(await time.settled(Promise.all([look(), look(), look()]))).toEqual(['quick', 'quick', 'quick']);
   });
 
+  it('gives a hedged attempt only the time that is left of the call', async () => {
+    const time = new Scene();
+    for (const id of ['a', 'b']) await time.server(id, implement(names, { who: never, look: never }));
+    const { look } = (await time.client(['a', 'b'], { hedgeMs: 600 })).service(names);
+    const begunAt = time.clock.now();
+    expect(await time.rejection(look(undefined, { timeoutMs: 1000 }))).toMatchObject({ code: 'timeout' });
+    expect(time.clock.now() - begunAt).toBeLessThan(1100);
+  });
+
   it('stops repeating when its budget is spent', async () => {
     const time = new Scene();
     let calls = 0;
