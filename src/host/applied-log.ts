@@ -5,7 +5,7 @@ import { PendingRequests, type ChangeCommand } from './pending-requests.js';
 import { Proposals } from './proposals.js';
 import type { CallOptions } from './replicated-log.js';
 import { Serial } from './serial.js';
-import { traced } from './traced.js';
+import { trace, traced } from './traced.js';
 import { applyTo, checkBy, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';
 
 /** How many entries the state machine gets at a time: a batch of small ones may have ten thousand. */
@@ -137,7 +137,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     this.checkCommand(command);
     if (traced.proposal?.hasSubscribers !== true) return this.proposals.propose(command, options);
-    return traced.proposal.tracePromise(() => this.proposals.propose(command, options), { bytes: command.length });
+    return trace(traced.proposal, { bytes: command.length }, () => this.proposals.propose(command, options));
   }
 
   /** The machine refused what was asked under this id. */

@@ -64,4 +64,4 @@ export { encodeHeader, headerOf, openSnapshot } from './snapshot-header.js';
 export { SnapshotTaking } from './snapshot-taking.js';
 export type { LastSnapshot, SnapshotFailure, SnapshotTakingOptions, StoredSnapshot } from './snapshot-taking.js';
 export type { CommittedCommand, StateMachine } from './state-machine.js';
-export type { TracedProposal, TracedRequest, TracedService } from './traced.js';
+export type { TracedProposal, TracedRequest, TracedService, TracedWork } from './traced.js';

@@ -20,7 +20,7 @@ import { parseEnvelope } from './request-envelope.js';
 import type { Envelope, ErrorEnvelope } from './request-envelope.js';
 import { Server } from './serve.js';
 import type { RequestContext, RequestHandler } from './serve.js';
-import { traced, type TracedRequest } from './traced.js';
+import { trace, traced, type TracedRequest } from './traced.js';
 
 /** What {@link openRequests} takes. */
 export interface RequestsOptions {
@@ -201,7 +201,7 @@ class ChannelRequests implements Requests {
   request(to: NodeId, body: unknown, options: RequestOptions = {}): Promise<unknown> {
     if (traced.request?.hasSubscribers !== true) return this.#request(to, body, options);
     const context: TracedRequest = { channel: this.#channel.name, to };
-    return traced.request.tracePromise(() => this.#request(to, body, options, context), context);
+    return trace(traced.request, context, () => this.#request(to, body, options, context));
   }
 
   #request(to: NodeId, body: unknown, options: RequestOptions, context?: TracedRequest): Promise<unknown> {

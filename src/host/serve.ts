@@ -4,7 +4,7 @@ import { isPromise } from './is-promise.js';
 import { tell } from './node-events.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
-import { traced } from './traced.js';
+import { trace, traced } from './traced.js';
 
 /** What a {@link RequestHandler} is told besides the body. */
 export interface RequestContext {
@@ -93,7 +93,7 @@ export class Server {
     const { channel } = this.#options;
     return (body, context) => {
       const about = { channel, from: context.from, ...(traceparent !== undefined && { traceparent }) };
-      return service.tracePromise(async () => handler(body, context), about);
+      return trace(service, about, async () => handler(body, context));
     };
   }
 

@@ -1,7 +1,18 @@
 import type { NodeId } from '../core/index.js';
 
+/** What subscribers of all tracing channels of this library get. */
+export interface TracedWork {
+  /**
+   * Runs the work, for instance with a span as the active one. For the subscriber of `start` to set. It must call `run` once, before it
+   * returns, and settle as that does.
+   *
+   * @defaultValue none
+   */
+  around?: <Result>(run: () => Promise<Result>) => Promise<Result>;
+}
+
 /** What subscribers of the tracing channel `quorate:request` get: a request to another node, until its answer. */
-export interface TracedRequest {
+export interface TracedRequest extends TracedWork {
   /** The name of the channel between the nodes, such as `rpc`. */
   readonly channel: string;
   readonly to: NodeId;
@@ -14,7 +25,7 @@ export interface TracedRequest {
 }
 
 /** What subscribers of the tracing channel `quorate:serve` get: a request of another node, until it is answered. */
-export interface TracedService {
+export interface TracedService extends TracedWork {
   /** The name of the channel between the nodes, such as `rpc`. */
   readonly channel: string;
   readonly from: NodeId;
@@ -23,7 +34,7 @@ export interface TracedService {
 }
 
 /** What subscribers of the tracing channel `quorate:propose` get: a proposal to a replicated log, until it is applied. */
-export interface TracedProposal {
+export interface TracedProposal extends TracedWork {
   /** How large the command is. */
   readonly bytes: number;
 }
@@ -35,17 +46,46 @@ interface TracingChannel<Context> {
 }
 
 interface Diagnostics {
-  tracingChannel(name: string): TracingChannel<never>;
+  tracingChannel<Context>(name: string): TracingChannel<Context>;
 }
 
-/** Node.js alone has it, so it is not imported. */
-const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
-const diagnostics = process?.getBuiltinModule?.('node:diagnostics_channel') as Diagnostics | undefined;
+/** Node.js alone has these modules, so they are not imported. */
+function builtin(name: string): unknown {
+  const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
+  return process?.getBuiltinModule?.(`node:${name}`);
+}
 
-// Kept for as long as the program runs: Node.js forgets a channel that nobody keeps, with those who listen.
-const request = diagnostics?.tracingChannel('quorate:request') as TracingChannel<TracedRequest> | undefined;
-const service = diagnostics?.tracingChannel('quorate:serve') as TracingChannel<TracedService> | undefined;
-const proposal = diagnostics?.tracingChannel('quorate:propose') as TracingChannel<TracedProposal> | undefined;
+/**
+ * The tracing channel `quorate:NAME` of Node.js. Elsewhere there is none. Keep it for as long as the program runs: Node.js forgets a channel
+ * that nobody keeps, with those who listen.
+ */
+export function tracingChannel<Context extends TracedWork>(name: string): TracingChannel<Context> | undefined {
+  return (builtin('diagnostics_channel') as Diagnostics | undefined)?.tracingChannel(`quorate:${name}`);
+}
 
-/** The tracing channels of Node.js on which this library tells what it does. Elsewhere there are none. */
-export const traced = { request, service, proposal };
+/** The tracing channels of requests and logs. */
+export const traced = {
+  request: tracingChannel<TracedRequest>('request'),
+  service: tracingChannel<TracedService>('serve'),
+  proposal: tracingChannel<TracedProposal>('propose'),
+};
+
+/** Does some work, and tells the subscribers of a channel, if there are any. */
+export function trace<Context extends TracedWork, Result>(
+  channel: TracingChannel<Context> | undefined,
+  context: Context,
+  run: () => Promise<Result>,
+): Promise<Result> {
+  if (channel?.hasSubscribers !== true) return run();
+  return channel.tracePromise(() => context.around?.(run) ?? run(), context);
+}
+
+/** For work that another caller sets off later: runs it in the trace that is active now. `undefined` while nobody traces. */
+export function currentTrace(): (<Result>(run: () => Result) => Result) | undefined {
+  if (traced.request?.hasSubscribers !== true) return undefined;
+  const { AsyncResource } = builtin('async_hooks') as {
+    readonly AsyncResource: new (name: string) => { runInAsyncScope<Result>(run: () => Result): Result };
+  };
+  const resource = new AsyncResource('quorate');
+  return (run) => resource.runInAsyncScope(run);
+}

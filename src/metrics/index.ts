@@ -27,6 +27,7 @@ export type { Metric, MetricRow, MetricValue } from './metric.js';
 export { collector, Metrics } from './metrics.js';
 export type { Collector, MetricsOptions } from './metrics.js';
 export type { OpenTelemetryApi, OpenTelemetryOptions } from './opentelemetry/api.js';
+export { channelSpans } from './opentelemetry/channels.js';
 export { exportMetrics } from './opentelemetry/metrics.js';
 export { callSpans } from './opentelemetry/spans.js';
 export type { CallSpansOptions } from './opentelemetry/spans.js';

@@ -15,6 +15,7 @@ import { encodeCall, type StateCall } from './command.js';
 import { CommandRequests } from './command-requests.js';
 import type { AnyState, Calls } from './define.js';
 import type { ServiceRequest } from './service.js';
+import { traceCall } from './traced.js';
 
 /** How calls are made. */
 export interface CallSettings {
@@ -67,9 +68,11 @@ export class Caller {
     }
     const { commands, queries } = this.#options.definition as Readonly<Record<'commands' | 'queries', object>>;
     const calls: Record<string, (...args: readonly unknown[]) => Promise<unknown>> = {};
-    for (const name of Object.keys(commands)) calls[name] = (...args) => this.#command({ name, args }, signal);
+    for (const name of Object.keys(commands)) {
+      calls[name] = (...args) => traceCall(name, () => this.#command({ name, args }, signal));
+    }
     for (const name of Object.keys(queries)) {
-      calls[name] = (...args) => this.#query({ name, args }, reads === 'local', signal);
+      calls[name] = (...args) => traceCall(name, () => this.#query({ name, args }, reads === 'local', signal));
     }
     return Object.freeze(calls) as Calls<State>;
   }

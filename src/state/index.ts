@@ -35,3 +35,4 @@ export type { Key } from './key.js';
 export { openReplica, openReplicaOn } from './replica.js';
 export type { LogReplicaOptions, NodeParts, Replica, ReplicaNode, ReplicaOptions } from './replica.js';
 export type { OnRequest } from './service.js';
+export type { TracedCall } from './traced.js';

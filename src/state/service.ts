@@ -15,6 +15,7 @@ import { stamped } from './stamp.js';
 import { isBatch, stampedBatch } from './batch.js';
 import { noBatches } from './command-requests.js';
 import { Batcher } from './batcher.js';
+import { traceBatched } from './traced.js';
 
 /** What a client asks a member for, as it crosses the network. */
 export type ServiceRequest =
@@ -114,7 +115,8 @@ export class StateService {
       return this.#batcher.propose(stampedBatch(command, clock), ALONE);
     }
     const entry = stamped(command, clock);
-    return takesBatches ? this.#batcher.propose(entry, options) : log.propose(entry, options);
+    if (!takesBatches) return log.propose(entry, options);
+    return traceBatched(entry, () => this.#batcher.propose(entry, options));
   }
 
   /** As clients of any log are told: see `serveClients`. */

@@ -76,3 +76,4 @@ export type { BranchWork } from './work.js';
 export { XaBranches } from './xa/branches.js';
 export type { RecoveredBranch, SettledBranch, XaOptions, XaRecoveryOptions } from './xa/branches.js';
 export type { BranchId, PreparedBranch } from './xa/engine.js';
+export type { TracedMessage } from './messages/traced.js';

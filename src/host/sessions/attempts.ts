@@ -2,6 +2,7 @@ import { isQuorateError, QuorateError, TimeoutError } from '../../core/index.js'
 import type { Cancel, Clock, Outcome } from '../../core/index.js';
 import type { CallOptions } from '../replicated-log.js';
 import { RequestError } from '../request.js';
+import { currentTrace } from '../traced.js';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
 import type { OpenAttempts } from './open-attempts.js';
 
@@ -100,6 +101,8 @@ export class Attempts<Call, Result> {
   readonly #owner: CallOwner<Call, Result>;
   readonly #call: Call;
   readonly #options: CallOptions | undefined;
+  /** A command that waits for its turn is begun by the end of another one, whose trace is not its own. */
+  readonly #inOwnTrace = currentTrace();
   /** When it is given up. */
   readonly deadline: number;
   #attempts = 0;
@@ -131,7 +134,8 @@ export class Attempts<Call, Result> {
    */
   start(): void {
     this.#over = false;
-    if (this.#owner.rules.clock.now() + EARLY_MS <= this.deadline) void this.#attempt();
+    if (this.#owner.rules.clock.now() + EARLY_MS > this.deadline) return;
+    void (this.#inOwnTrace?.(() => this.#attempt()) ?? this.#attempt());
   }
 
   /** Gives up: neither `answered` nor `failed` is called any more. An attempt under way may still have its effect. */

@@ -26,7 +26,8 @@ export interface UsedApi {
   };
 }
 
-interface UsedSpan {
+/** The part of a span that is used here. */
+export interface UsedSpan {
   setAttributes(attributes: Attributes): unknown;
   setStatus(status: { readonly code: number }): unknown;
   end(): void;
@@ -41,6 +42,12 @@ export interface OpenTelemetryOptions {
    */
   readonly onWarning?: (message: string) => void;
 }
+
+/** What OpenTelemetry calls the kinds of spans. */
+export const SPAN_KINDS = { internal: 0, server: 1, client: 2, producer: 3, consumer: 4 };
+
+/** The status of a span that has failed. */
+export const ERROR = 2;
 
 /** What the copies of the package share. */
 const SHARED = Symbol.for('opentelemetry.js.api.1');
@@ -65,6 +72,14 @@ export function checkOpenTelemetry(
     );
   }
   return api;
+}
+
+/** Subscribes to a channel of `node:diagnostics_channel`, where there is that module. @returns a function that ends it */
+export function subscribe(name: string, listener: (message: never) => void): () => void {
+  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+  const channel = process?.getBuiltinModule?.('node:diagnostics_channel').channel(name);
+  channel?.subscribe(listener as () => void);
+  return () => channel?.unsubscribe(listener as () => void);
 }
 
 function emitWarning(message: string): void {

@@ -1,6 +1,13 @@
 import { checkClock, isQuorateError, type Clock } from '../../core/index.js';
 import type { Call, CommonMiddleware } from '../../rpc/index.js';
-import { checkOpenTelemetry, type Attributes, type OpenTelemetryApi, type OpenTelemetryOptions } from './api.js';
+import {
+  checkOpenTelemetry,
+  ERROR,
+  SPAN_KINDS,
+  type Attributes,
+  type OpenTelemetryApi,
+  type OpenTelemetryOptions,
+} from './api.js';
 
 /** Options of {@link callSpans}. */
 export interface CallSpansOptions extends OpenTelemetryOptions {
@@ -9,10 +16,6 @@ export interface CallSpansOptions extends OpenTelemetryOptions {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
-
-/** What OpenTelemetry calls the two sides, and an error. */
-const SPAN_KINDS = { server: 1, client: 2 };
-const ERROR = 2;
 
 /** The limits that the conventions of OpenTelemetry advise, in seconds. */
 const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];

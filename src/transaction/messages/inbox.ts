@@ -1,8 +1,10 @@
 import { checkOptions } from '../../core/index.js';
+import { trace } from '../../host/internal.js';
 import { Fence, type FencedOperation } from '../fence.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery, Query } from '../sql/query.js';
 import { checkName } from '../sql/table.js';
+import { traced } from './traced.js';
 
 /** What an {@link Inbox} knows messages by. Each name has at most 128 characters. */
 export interface ReceivedMessage {
@@ -10,6 +12,12 @@ export interface ReceivedMessage {
   readonly consumer: string;
   /** The id that the sender gave it, the same each time. */
   readonly id: string;
+  /**
+   * The `traceparent` that came with it, for subscribers of the tracing channel `quorate:inbox`.
+   *
+   * @defaultValue none
+   */
+  readonly traceparent?: string | undefined;
 }
 
 /** What {@link Inbox.run} resolves with. */
@@ -56,7 +64,9 @@ export class Inbox {
     message: ReceivedMessage,
     work: (query: Query) => Result | Promise<Result>,
   ): Promise<InboxAnswer<Result>> {
-    const { verdict, result } = await this.#fence.run(operationOf(message), work);
+    const operation = operationOf(message);
+    const about = { id: message.id, name: message.consumer, traceparent: message.traceparent };
+    const { verdict, result } = await trace(traced.inbox, about, () => this.#fence.run(operation, work));
     return { isRepeated: verdict !== 'first', result: result as Result };
   }
 

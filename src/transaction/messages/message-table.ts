@@ -23,10 +23,12 @@ export interface StoredMessage {
   readonly reason: string | null;
   /** When it is due, in milliseconds since 1970; 0 for messages that wait for their turn alone, or were sent. */
   readonly due: number;
+  /** The trace in which it was added, where the table keeps that. */
+  readonly traceparent?: string | undefined;
 }
 
 /** What makes a message. */
-export type NewMessage = Pick<StoredMessage, 'id' | 'key' | 'text'> & { readonly due?: number };
+export type NewMessage = Pick<StoredMessage, 'id' | 'key' | 'text' | 'traceparent'> & { readonly due?: number };
 
 /** The longest body, in characters of JSON: a relay has hundreds in memory. */
 const MAX_TEXT_LENGTH = 1_000_000;
@@ -35,6 +37,8 @@ const MAX_TEXT_LENGTH = 1_000_000;
 export const NEVER = 8.64e15;
 
 const COLUMNS = 'id, message_id, message_key, body, attempts, reason, due';
+
+const TRACE_COLUMN = 'traceparent text';
 
 /** How many messages a table has. */
 export interface MessageCount {
@@ -49,6 +53,14 @@ export interface MessageCount {
 /** How messages are taken: all that are due (`due`), or in the order of each key, where one that must wait holds back the later ones (`keys`). */
 export type MessageOrder = 'due' | 'keys';
 
+/** What only some tables have. */
+interface TableOptions {
+  /** Where PostgreSQL tells other processes of new messages. */
+  readonly channel?: string | undefined;
+  /** Whether it has the column `traceparent`. */
+  readonly traces?: boolean;
+}
+
 /** A table of messages that wait. */
 export class MessageTable {
   readonly database: Database;
@@ -60,14 +72,15 @@ export class MessageTable {
   /** Called when a transaction of this process has committed messages. */
   readonly listeners = new Set<() => void>();
   readonly #insert: string;
+  readonly #traces: boolean;
 
   readonly #table: SqlTable;
 
-  /** @param channel - where PostgreSQL tells other processes of new messages */
-  constructor(database: Database, name: string, order: MessageOrder, channel?: string) {
+  constructor(database: Database, name: string, order: MessageOrder, { channel, traces = false }: TableOptions = {}) {
     const { dialect } = database;
     this.database = database;
     this.order = order;
+    this.#traces = traces;
     const index = (column: string): string => `${name.slice(name.indexOf('.') + 1)}_${column}`;
     const indexes =
       order === 'keys'
@@ -86,6 +99,7 @@ export class MessageTable {
       'attempts integer NOT NULL DEFAULT 0',
       'due bigint NOT NULL',
       `reason ${types.text}`,
+      ...(traces ? [TRACE_COLUMN] : []),
       ...(order === 'due' ? ['UNIQUE (message_id)'] : []),
       ...(dialect === 'mysql' ? indexes.map(([column]) => `INDEX ${index(column!)} (${column})`) : []),
     ];
@@ -99,14 +113,28 @@ export class MessageTable {
     this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : apart), ...leases.schema];
     const unlessThere = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
     const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? `, pg_notify('${channel}', '')` : ''}`;
-    this.#insert = `INSERT INTO ${name} (message_id, message_key, key_range, body, added, due)
-      VALUES ($1, $2, $3, $4, $5, $6)${unlessThere}${returned}`;
+    this.#insert = `INSERT INTO ${name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
+      VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${unlessThere}${returned}`;
   }
 
   /** Creates it unless it is there. */
   async create(): Promise<void> {
     await this.database.connection(async (query) => {
       for (const text of this.schema) await query(text);
+      if (this.#traces) await this.#addTraceColumn(query);
+    });
+  }
+
+  /** To a table that was made without it. Another process may do the same at the same time. */
+  async #addTraceColumn(query: Query): Promise<void> {
+    const isThere = (): Promise<boolean> =>
+      query(`SELECT traceparent FROM ${this.name} WHERE 1 = 0`).then(
+        () => true,
+        () => false,
+      );
+    if (await isThere()) return;
+    await query(`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`).catch(async (error: unknown) => {
+      if (!(await isThere())) throw error;
     });
   }
 
@@ -117,11 +145,12 @@ export class MessageTable {
 
   /** @returns false if there is a message with this id, which is found only in tables without order */
   async insert(query: DriverQuery, message: NewMessage): Promise<boolean> {
-    const { id, key, text, due = 0 } = message;
+    const { id, key, text, due = 0, traceparent = null } = message;
     const names = [checkName('id', id), checkName('key', key), rangeOf(this.groupOf(message))];
     const now = Math.floor(this.database.clock.wall());
     try {
-      const rows = await this.#run(query, this.#insert, ...names, text, now, Math.ceil(due));
+      const trace = this.#traces ? [traceparent] : [];
+      const rows = await this.#run(query, this.#insert, ...names, text, now, Math.ceil(due), ...trace);
       if (rows.length === 0 && this.database.dialect !== 'mysql') return false;
     } catch (error) {
       if (faultOf(error) !== 'duplicate') throw error;
@@ -152,7 +181,7 @@ export class MessageTable {
       this.order === 'due'
         ? `due > 0 AND due <= $1 AND ${mine}${isFree('message_id')} ORDER BY due`
         : `${mine}${isFree('message_key')} AND message_key NOT IN (${isHeldBack}) ORDER BY id`;
-    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE ${which} LIMIT ${limit}`;
+    const text = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${which} LIMIT ${limit}`;
     return this.#select(text, now, ...busy);
   }
 
@@ -263,7 +292,7 @@ function placesOf(messages: readonly StoredMessage[]): string {
 }
 
 function toMessage(row: Row): StoredMessage {
-  const { id, message_id, message_key, body, attempts, reason, due } = row;
+  const { id, message_id, message_key, body, attempts, reason, due, traceparent } = row;
   return {
     place: Number(id),
     id: String(message_id),
@@ -272,6 +301,7 @@ function toMessage(row: Row): StoredMessage {
     attempts: Number(attempts),
     reason: reason as string | null,
     due: Number(due),
+    ...(typeof traceparent === 'string' && { traceparent }),
   };
 }
 

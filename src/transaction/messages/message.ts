@@ -10,6 +10,12 @@ export interface Message<Body = unknown> {
   readonly body: Body;
   /** 1 when it is sent for the first time. */
   readonly attempt: number;
+  /**
+   * Its place in a trace (W3C Trace Context): pass it on to the receiver.
+   *
+   * @defaultValue none: the message is not traced
+   */
+  readonly traceparent?: string;
 }
 
 /** A message that fails. */

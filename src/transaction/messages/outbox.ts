@@ -1,10 +1,12 @@
 import { checkBoolean, checkFunction, checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { trace } from '../../host/internal.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery } from '../sql/query.js';
 import { retryForever, type FailureOptions } from './failures.js';
 import { MessageTable, toText, type MessageCount } from './message-table.js';
 import { checkAnswer, randomId, toFailing, type FailingMessage, type Message } from './message.js';
 import { Relay, type RelayOptions, type RelayWork } from './relay.js';
+import { traced, type TracedMessage } from './traced.js';
 
 /** Options of an {@link Outbox}. */
 export interface OutboxOptions {
@@ -17,6 +19,13 @@ export interface OutboxOptions {
    * @defaultValue `false`: other processes look every `pollMs`
    */
   readonly notify?: boolean;
+  /**
+   * Whether messages keep the trace in which they were added, in the column `traceparent`. `createTable` adds it to a table that lacks it.
+   * Processes without this option, and older versions, can use the same table.
+   *
+   * @defaultValue `false`: the table needs no such column
+   */
+  readonly traces?: boolean;
 }
 
 /** A message to add to an {@link Outbox}. */
@@ -48,11 +57,14 @@ export class Outbox {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: OutboxOptions = {}) {
-    const { table = 'quorate_outbox', notify = false } = checkOptions('options', options);
+    const { table = 'quorate_outbox', notify = false, traces = false } = checkOptions('options', options);
     if (checkBoolean('notify', notify) && database.dialect !== 'postgres')
       throw new InvalidOptionError('notify', notify, `false for ${database.dialect}: only PostgreSQL has NOTIFY`);
     this.database = database;
-    this.#table = new MessageTable(database, table, 'keys', notify ? 'quorate_outbox' : undefined);
+    this.#table = new MessageTable(database, table, 'keys', {
+      channel: notify ? 'quorate_outbox' : undefined,
+      traces: checkBoolean('traces', traces),
+    });
   }
 
   /** The statements that create the tables, for your own migrations. */
@@ -74,7 +86,11 @@ export class Outbox {
    */
   async add(query: DriverQuery, message: OutboxMessage): Promise<string> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
-    await this.#table.insert(query, { id, key, text: toText(body) });
+    const text = toText(body);
+    const about: TracedMessage = { id, name: this.#table.name };
+    await trace(traced.outbox, about, () =>
+      this.#table.insert(query, { id, key, text, traceparent: about.traceparent }),
+    );
     return id;
   }
 
@@ -86,8 +102,13 @@ export class Outbox {
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkFunction('send', send, 'a function that sends a message');
     const work: RelayWork = {
-      send: async ({ id, key, text, attempts }, signal) => {
-        checkAnswer(await send({ id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 }, { signal }));
+      send: ({ id, key, text, attempts, traceparent }, signal) => {
+        const about: TracedMessage = { id, name: this.#table.name, traceparent };
+        return trace(traced.relay, about, async () => {
+          const message = { id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 };
+          const { traceparent } = about;
+          checkAnswer(await send(traceparent === undefined ? message : { ...message, traceparent }, { signal }));
+        });
       },
       finish: (messages) => this.#table.remove(messages),
       fail: retryForever(this.#table, checkOptions('options', options)),

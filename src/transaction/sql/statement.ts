@@ -35,6 +35,12 @@ function explained(error: unknown): unknown {
     return new QuorateError('no-permission', `a permission is missing: ${reason}; ${remedy}`, { cause: error });
   }
   if (faultOf(error) !== 'missing') return error;
+  if (/\btraceparent\b/.test(reason)) {
+    const remedy = 'call createTable() once, or add the column traceparent of type text';
+    return new QuorateError('missing-table', `the option traces needs a column: ${reason}; ${remedy}`, {
+      cause: error,
+    });
+  }
   const message = /column/i.test(reason)
     ? `a table has other columns than it needs: ${reason}; it was not made by quorate: name another one in the options`
     : `a table is missing: ${reason}; create it once with createTable() or createTables(), or run the statements in schema`;
