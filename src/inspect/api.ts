@@ -1,9 +1,11 @@
 import { isQuorateError, QuorateError, type Clock, type NodeId } from '../core/index.js';
 import { viewOf, type ClusterView } from './cluster.js';
 import type { CommandRecord, Commands } from './commands.js';
+import type { EventLog } from './events.js';
 import { readLogStatus } from './log-status.js';
 import type { PartCommand } from './part.js';
 import { failureOf, type NamedPart } from './parts.js';
+import { readEvents, SHARED_EVENTS, type MemberEvent } from './peer-events.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
 import type { Tokens } from './tokens.js';
@@ -14,6 +16,7 @@ export interface ApiParts {
   readonly parts: ReadonlyMap<string, NamedPart>;
   readonly tokens: Tokens;
   readonly commands: Commands;
+  readonly events: EventLog;
   readonly clock: Clock;
   /** The other members; `null` where there is no transport to ask them by. */
   peers(): Peers | null;
@@ -22,6 +25,12 @@ export interface ApiParts {
 interface Answer {
   readonly status: number;
   readonly json: unknown;
+}
+
+/** What another member says of itself. */
+interface PeerStatus {
+  readonly parts: Json;
+  readonly events: readonly MemberEvent[];
 }
 
 /** A status that is asked for elsewhere, such as of a disk, has this long. */
@@ -58,7 +67,10 @@ export class Api {
     if (isCommand || method !== 'GET')
       throw new QuorateError('wrong-method', `${path} takes no ${method}; commands take POST`);
     if (path === '/cluster') return found(await this.#clusters(authorization));
-    if (path === '/status') return found(await this.#status());
+    if (path === '/status') {
+      const events = isFromPeer && { events: this.#given.events.after(0).slice(-SHARED_EVENTS) };
+      return found({ ...(await this.#status()), ...events });
+    }
     if (first === 'status' && third === undefined) return found(await this.#statusOf(this.#part(second!)));
     throw new QuorateError('not-found', `there is nothing at ${path}; see /cluster, /status, /events and /metrics`);
   }
@@ -133,25 +145,21 @@ export class Api {
     return logs.flatMap((name) => {
       const own = readLogStatus(parts, name);
       if (own === null) return [];
-      const answers = others.map((answer) => readLogStatus(answer, name));
-      return [
-        viewOf(
-          name,
-          own,
-          answers.filter((status) => status !== null),
-        ),
-      ];
+      const answers = others.flatMap((answer) => readLogStatus(answer.parts, name) ?? []);
+      return [{ ...viewOf(name, own, answers), events: others.flatMap(({ events }) => events) }];
     });
   }
 
-  /** The parts of the other members, as far as they answer: why one does not, the leader knows. */
-  async #ask(members: readonly NodeId[], request: PeerRequest): Promise<readonly Json[]> {
+  /** What the other members say, as far as they answer: why one does not, the leader knows. */
+  async #ask(members: readonly NodeId[], request: PeerRequest): Promise<readonly PeerStatus[]> {
     const peers = this.#given.peers();
     if (peers === null) return [];
     const others = members.filter((member) => member !== peers.id);
     const answers = others.map(async (member) => {
       const { status, body } = await peers.ask(member, request);
-      return status === 200 ? (Object(JSON.parse(body)) as { readonly parts?: Json }).parts : undefined;
+      if (status !== 200) return undefined;
+      const { parts = null, events } = Object(JSON.parse(body)) as Readonly<Record<string, Json>>;
+      return { parts, events: readEvents(member, events) };
     });
     const settled = await Promise.allSettled(answers);
     return settled.flatMap((answer) => (answer.status === 'fulfilled' ? (answer.value ?? []) : []));

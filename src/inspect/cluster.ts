@@ -1,6 +1,7 @@
 import type { NodeId } from '../core/index.js';
 import type { MemberProblem } from '../host/index.js';
 import type { Verdict } from './part.js';
+import type { MemberEvent } from './peer-events.js';
 import type { Json } from './to-json.js';
 
 /** How one member of a cluster is. */
@@ -29,6 +30,12 @@ export interface ClusterView extends Verdict {
   readonly mayFail: number;
   readonly leader: NodeId | null;
   readonly members: readonly MemberView[];
+  /**
+   * The last 20 events of each other member that answered.
+   *
+   * @defaultValue none, from older versions
+   */
+  readonly events?: readonly MemberEvent[];
 }
 
 /** What is read of the status of a member; that of another one comes from outside. */

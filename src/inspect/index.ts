@@ -15,4 +15,5 @@ export { balancerPart } from './kinds/balancer.js';
 export { coordinationPart } from './kinds/coordination.js';
 export type { ClusterView, MemberView } from './cluster.js';
 export type { InspectedEvent } from './events.js';
+export type { MemberEvent } from './peer-events.js';
 export type { Json } from './to-json.js';

@@ -42,7 +42,7 @@ export function inspect(parts: Parts, options: InspectOptions = {}): Inspection 
   };
   meet(settings.transport);
   const named = openParts(parts, events, (given) => meet(transportOf(given)));
-  const api = new Api({ parts: named, tokens, commands, clock, peers: () => peers });
+  const api = new Api({ parts: named, tokens, commands, events, clock, peers: () => peers });
   const probes = new Probes(named, clock);
   const handler = new Handler({ settings, api, probes, events, streams });
   const close = async (): Promise<void> => {

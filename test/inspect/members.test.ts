@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { inspect, type Inspection } from '../../src/inspect/index.js';
+import { readEvents, SHARED_EVENTS } from '../../src/inspect/peer-events.js';
 import { toJson } from '../../src/inspect/to-json.js';
 import { defineState, map } from '../../src/state/index.js';
 import { StateCluster } from '../state/cluster.js';
@@ -67,4 +68,28 @@ it('says so when the other member is not there, or there are members in a row', 
   expect([away.status, away.json.outcome, away.json.error.code]).toEqual([502, 'failed', 'unreachable']);
   const row = await cluster.settled(ask(inspections.get('a')!, '/members/b/members/c/status'));
   expect(row.status).toBe(404);
+});
+
+it('shows the last events of the other members', async () => {
+  const { cluster, inspections } = await start();
+  const member = cluster.replicas.get('b')!;
+  let last = 0;
+  for (let i = 0; i <= SHARED_EVENTS; i++) {
+    await cluster.settled(member.applied(() => member.state.put('a', i)));
+    last = await cluster.settled(member.node.snapshot());
+  }
+  const [{ events }] = (await cluster.settled(ask(inspections.get('a')!, '/cluster'))).json;
+  const snapshots = events.filter(({ name }: { readonly name: string }) => name === 'snapshot');
+  expect(snapshots).toHaveLength(SHARED_EVENTS);
+  expect(snapshots.at(-1)).toMatchObject({ member: 'b', message: `a snapshot covers the log up to entry ${last}` });
+});
+
+const event = { id: 1, at: '2026-01-01T00:00:00.000Z', part: 'member', name: 'snapshot', message: 'done' };
+
+it.each([
+  ['none, as older versions do', undefined, 0],
+  ['what is not an event', [null, { ...event, at: 'now' }, { ...event, message: 1 }, event], 1],
+  ['too many', Array.from({ length: SHARED_EVENTS + 1 }, () => event), SHARED_EVENTS],
+])('reads the events of a member that sends %s', (_, sent, count) => {
+  expect(readEvents('b', sent)).toEqual(Array.from({ length: count }, () => ({ member: 'b', ...event })));
 });

@@ -112,6 +112,19 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.waitForSelector(`.voters:has-text("${watched} leads")`);
   });
 
+  it('shows the events of all members, in one line where they report the same', async () => {
+    const members = await startMembers();
+    const urls = new Map<string, string>();
+    for (const [id, member] of members) urls.set(id, (await open({ member })).url);
+    const leader = members.get('a')!.status().leader!;
+    const [watched, other] = ids.filter((id) => id !== leader) as [string, string];
+    await members.get(leader)!.node.transferLeadership(other);
+    await members.get(other)!.node.snapshot();
+    const page = await visit(urls.get(watched)!);
+    await page.waitForSelector(`.events li:has-text("a snapshot covers") small:text-is("on ${other}")`);
+    await page.waitForSelector(`.events li:has-text("${other} leads") small:text-is("on a, b, c")`);
+  });
+
   it('asks for the token when it has none, and says so when it is wrong', async () => {
     const page = await visit((await open({ part: { status: () => ({ count: 3 }) } }, { token: TOKEN })).url);
     await heading(page, 'This page needs a token.');

@@ -16,6 +16,7 @@ const files: Readonly<Record<string, PageFile>> = {
   '/style.css': { type: 'text/css; charset=utf-8', text: read('./style.css') },
   '/page.js': { type: SCRIPT, text: read('./page.js') },
   '/cluster.js': { type: SCRIPT, text: read('./cluster.js') },
+  '/events.js': { type: SCRIPT, text: read('./events.js') },
   '/steer.js': { type: SCRIPT, text: read('./steer.js') },
   '/source.js': { type: SCRIPT, text: read('./source.js') },
   '/values.js': { type: SCRIPT, text: read('./values.js') },

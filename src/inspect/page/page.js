@@ -1,5 +1,6 @@
 import { membersOf, votersOf } from './cluster.js';
 import { element, show } from './dom.js';
+import { joined, KEPT, remember } from './events.js';
 import { follow, read, setToken, takeToken, Unauthorized } from './source.js';
 import { steerButton, steerByButtons } from './steer.js';
 import { valueOf } from './values.js';
@@ -12,9 +13,8 @@ import { time } from './words.js';
 /** Figures change all the time; what happens comes as events. */
 const REFRESH_MS = 2000;
 
-/** How many events the page shows until a click asks for all, and how many it has then. */
+/** How many events the page shows until a click asks for all. */
 const NEWEST = 8;
-const KEPT = 100;
 
 const levels = /** @type {const} */ (['well', 'warning', 'down']);
 
@@ -36,6 +36,7 @@ async function refresh() {
     const [clusters, status] = await Promise.all([read('cluster'), read('status')]);
     if (signal.aborted) return;
     last = { clusters, status, at: Date.now() };
+    remember(last.clusters.flatMap(({ events = [] }) => events));
     render();
   } catch (error) {
     if (signal.aborted) return;
@@ -101,21 +102,24 @@ function isOther(part) {
 }
 
 function eventList() {
-  if (events.length === 0) return null;
-  const item = (/** @type {InspectedEvent} */ { at, message, part }) =>
-    element(
+  const lines = joined(events, last?.status.member ?? '');
+  if (lines.length === 0) return null;
+  const item = (/** @type {(typeof lines)[number]} */ { at, message, part, members }) => {
+    const where = [isOther(part) && part, members[0] && `on ${members.join(', ')}`].filter(Boolean).join(' ');
+    return element(
       'li',
       {},
       element('time', { datetime: at }, time(at)),
       element('span', {}, message),
-      isOther(part) && element('small', {}, part),
+      where !== '' && element('small', {}, where),
     );
-  const older = events.slice(NEWEST);
+  };
+  const older = lines.slice(NEWEST);
   return element(
     'section',
     { class: 'events' },
     element('h2', {}, 'Last events'),
-    element('ol', {}, events.slice(0, NEWEST).map(item)),
+    element('ol', {}, lines.slice(0, NEWEST).map(item)),
     older.length > 0 &&
       element(
         'details',
