@@ -4,7 +4,7 @@ import { isPromise } from './is-promise.js';
 import { tell } from './node-events.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
-import { trace, traced } from './traced.js';
+import { trace, traced, type TracedService } from './traced.js';
 
 /** What a {@link RequestHandler} is told besides the body. */
 export interface RequestContext {
@@ -92,7 +92,7 @@ export class Server {
     if (service?.hasSubscribers !== true) return handler;
     const { channel } = this.#options;
     return (body, context) => {
-      const about = { channel, from: context.from, ...(traceparent !== undefined && { traceparent }) };
+      const about: TracedService = { channel, from: context.from, ...(traceparent !== undefined && { traceparent }) };
       return trace(service, about, async () => handler(body, context));
     };
   }
