@@ -27,6 +27,12 @@ interface Answer {
   readonly json: unknown;
 }
 
+/** All parts of this process. */
+interface Status {
+  readonly member: NodeId | null;
+  readonly parts: Json;
+}
+
 /** What another member says of itself. */
 interface PeerStatus {
   readonly parts: Json;
@@ -66,7 +72,8 @@ export class Api {
     if (isCommand && method === 'POST') return this.#command(who, second!, third, request.body);
     if (isCommand || method !== 'GET')
       throw new QuorateError('wrong-method', `${path} takes no ${method}; commands take POST`);
-    if (path === '/cluster') return found(await this.#clusters(authorization));
+    if (path === '/cluster') return found((await this.#overview(authorization)).clusters);
+    if (path === '/overview') return found(await this.#overview(authorization));
     if (path === '/status') {
       const events = isFromPeer && { events: this.#given.events.after(0).slice(-SHARED_EVENTS) };
       return found({ ...(await this.#status()), ...events });
@@ -108,9 +115,9 @@ export class Api {
     return { status, json: JSON.parse(body) };
   }
 
-  /** All parts, with what operators can have them do. */
-  async #status(): Promise<{ readonly member: NodeId | null; readonly parts: Json }> {
-    const parts = Array.from(this.#given.parts.values(), async (part) => [part.name, await this.#describe(part)]);
+  /** Parts, by default all, with what operators can have them do. */
+  async #status(named: Iterable<NamedPart> = this.#given.parts.values()): Promise<Status> {
+    const parts = Array.from(named, async (part) => [part.name, await this.#describe(part)]);
     return { member: this.#given.peers()?.id ?? null, parts: Object.fromEntries(await Promise.all(parts)) as Json };
   }
 
@@ -135,19 +142,22 @@ export class Api {
     return toJson(await within(this.#given.clock, STATUS_WITHIN_MS, `status() of ${named.name}`, status));
   }
 
-  /** How each cluster is that a part belongs to. */
-  async #clusters(authorization: string | null): Promise<readonly ClusterView[]> {
-    const logs = [...this.#given.parts.values()].filter(({ part }) => part?.kind === 'log').map(({ name }) => name);
-    const before = (await this.#status()).parts;
-    const members = logs.flatMap((name) => Object.keys(readLogStatus(before, name)?.addresses ?? {}));
+  /** How each cluster is that a part belongs to, and all parts. For the page, since a request costs more than its answer. */
+  async #overview(
+    authorization: string | null,
+  ): Promise<{ readonly clusters: ClusterView[]; readonly status: Status }> {
+    const logs = [...this.#given.parts.values()].filter(({ part }) => part?.kind === 'log');
+    const before = (await this.#status(logs)).parts;
+    const members = logs.flatMap(({ name }) => Object.keys(readLogStatus(before, name)?.addresses ?? {}));
     const others = await this.#ask([...new Set(members)], { method: 'GET', path: '/status', authorization, body: '' });
-    const { parts } = await this.#status(); // it may have changed while the others were asked
-    return logs.flatMap((name) => {
-      const own = readLogStatus(parts, name);
+    const status = await this.#status(); // it may have changed while the others were asked
+    const clusters = logs.flatMap(({ name }) => {
+      const own = readLogStatus(status.parts, name);
       if (own === null) return [];
       const answers = others.flatMap((answer) => readLogStatus(answer.parts, name) ?? []);
       return [{ ...viewOf(name, own, answers), events: others.flatMap(({ events }) => events) }];
     });
+    return { clusters, status };
   }
 
   /** What the other members say, as far as they answer: why one does not, the leader knows. */

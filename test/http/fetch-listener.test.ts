@@ -48,3 +48,41 @@ it('aborts the signal of a request whose client goes away', async () => {
   expect(signal.aborted).toBe(true);
   await answer;
 });
+
+it('reads a body no faster than the client does, and cancels it when that goes away', async () => {
+  const chunk = new Uint8Array(2 ** 20);
+  let pulls = 0;
+  let cancel = (): void => {};
+  const cancelled = new Promise<void>((resolve) => (cancel = resolve));
+  const pull = (controller: ReadableStreamDefaultController): void =>
+    ++pulls < 1000 ? controller.enqueue(chunk) : controller.close();
+  const response = await fetch(await serve(() => new Response(new ReadableStream({ pull, cancel }))));
+  expect(pulls).toBeLessThan(100);
+  await response.body!.cancel();
+  await cancelled;
+});
+
+it('cancels a body that comes after the client went away', async () => {
+  const client = new AbortController();
+  let cancel = (): void => {};
+  const cancelled = new Promise<void>((resolve) => (cancel = resolve));
+  const url = await serve(async ({ signal }) => {
+    client.abort();
+    await once(signal, 'abort');
+    return new Response(new ReadableStream({ cancel }));
+  });
+  await expect(fetch(url, { signal: client.signal })).rejects.toThrow();
+  await cancelled;
+});
+
+it('breaks the connection when a body fails, so that the client does not take a part for the whole', async () => {
+  let body!: ReadableStreamDefaultController<Uint8Array>;
+  const url = await serve(() => {
+    const stream = new ReadableStream<Uint8Array>({ start: (controller) => void (body = controller) });
+    body.enqueue(new Uint8Array(1));
+    return new Response(stream);
+  });
+  const response = await fetch(url);
+  body.error(new Error('the disk failed'));
+  await expect(response.text()).rejects.toThrow();
+});

@@ -70,6 +70,15 @@ it('says so when the other member is not there, or there are members in a row', 
   expect(row.status).toBe(404);
 });
 
+it('gives the clusters and its own status in one answer', async () => {
+  const { cluster, inspections } = await start();
+  const { json } = await cluster.settled(ask(inspections.get('a')!, '/overview'));
+  expect(json).toMatchObject({
+    clusters: [{ level: 'well' }],
+    status: { member: 'a', parts: { member: { kind: 'log' } } },
+  });
+});
+
 it('shows the last events of the other members', async () => {
   const { cluster, inspections } = await start();
   const member = cluster.replicas.get('b')!;

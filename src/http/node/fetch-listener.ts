@@ -1,7 +1,6 @@
+import { once } from 'node:events';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import type { ReadableStream as WebStream } from 'node:stream/web';
 
 /** What a handler written for `fetch` looks like: so do those of Hono, Bun, Deno and workers. */
 export type FetchHandler = (request: Request) => Response | Promise<Response>;
@@ -20,11 +19,22 @@ async function answer(handler: FetchHandler, incoming: IncomingMessage, outgoing
   try {
     const response = await handler(toRequest(incoming, gone.signal));
     outgoing.writeHead(response.status, response.statusText, [...response.headers].flat());
-    if (response.body === null) outgoing.end();
-    else await pipeline(Readable.fromWeb(response.body as WebStream), outgoing);
+    if (response.body !== null) await write(response.body, outgoing, gone.signal);
+    outgoing.end();
   } catch {
     if (outgoing.headersSent) outgoing.destroy();
     else outgoing.writeHead(500).end();
+  }
+}
+
+/** As fast as the client reads. `pipeline` would do the same, but takes longer to set up than a small answer takes to send. */
+async function write(body: ReadableStream<Uint8Array>, outgoing: ServerResponse, gone: AbortSignal): Promise<void> {
+  const reader = body.getReader();
+  const cancel = (): void => void reader.cancel().catch(() => {});
+  if (gone.aborted) cancel();
+  outgoing.once('close', cancel);
+  for (let next = await reader.read(); !next.done; next = await reader.read()) {
+    if (!outgoing.write(next.value)) await once(outgoing, 'drain', { signal: gone });
   }
 }
 

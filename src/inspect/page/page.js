@@ -33,7 +33,7 @@ async function refresh() {
   clearTimeout(timer);
   const { signal } = visible;
   try {
-    const [clusters, status] = await Promise.all([read('cluster'), read('status')]);
+    const { clusters, status } = await read('overview');
     if (signal.aborted) return;
     last = { clusters, status, at: Date.now() };
     remember(last.clusters.flatMap(({ events = [] }) => events));
@@ -185,6 +185,7 @@ function start() {
   const hear = (/** @type {InspectedEvent} */ event) => {
     events.unshift(event);
     events.length = Math.min(events.length, KEPT);
+    if (event.name === 'snapshot') return; // frequent under load, and no reason to look sooner
     clearTimeout(timer);
     timer = setTimeout(refresh, 100); // several come together
   };
