@@ -1,5 +1,5 @@
 import { fork, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -96,6 +96,25 @@ export class Cluster {
       };
       server.on('message', hear);
     });
+  }
+
+  /** The processor time of the leader since it started, in microseconds. */
+  leaderCpuUs(): Promise<number> {
+    return this.#cpuUs(this.#leader!);
+  }
+
+  /** Opens an inspection on each server. Resolves with a function that says where that of the leader is. */
+  async inspect(): Promise<() => string> {
+    const urls = new Map<NodeId, string>();
+    for (const [id, server] of this.#servers) {
+      tell(server, { type: 'inspect' });
+      for await (const [message] of on(server, 'message') as AsyncIterable<[FromServer]>) {
+        if (message.type !== 'inspected') continue;
+        urls.set(id, message.url);
+        break;
+      }
+    }
+    return () => urls.get(this.#leader!)!;
   }
 
   /** Ends the load that is under way: its clients finish the puts that they have begun. */

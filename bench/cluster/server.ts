@@ -10,7 +10,7 @@ import { withSessions } from 'quorate/host/sessions';
 import { MultiPaxosNode } from 'quorate/paxos';
 import { RaftNode, type RaftNodeOptions } from 'quorate/raft';
 import { openMember, type Member } from 'quorate/state/node';
-import { openFileJournal } from 'quorate/storage/file';
+import { openFileJournal, type FileJournal } from 'quorate/storage/file';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
 import { PutMachine } from './put-machine.js';
 import { puts } from './put-state.js';
@@ -34,6 +34,7 @@ export type ToServer =
   | { readonly type: 'listen'; readonly id: NodeId; readonly address: string | null; readonly directory: string }
   | { readonly type: 'join'; readonly members: Readonly<Record<NodeId, string>>; readonly options: ServerOptions }
   | { readonly type: 'catch-up'; readonly of: NodeId }
+  | { readonly type: 'inspect' }
   | { readonly type: 'cpu' };
 
 /** How a follower caught up. */
@@ -48,6 +49,7 @@ export interface CaughtUp {
 export type FromServer =
   | { readonly type: 'listening'; readonly address: string }
   | { readonly type: 'leading' }
+  | { readonly type: 'inspected'; readonly url: string }
   | CaughtUp
   /** The processor time since the server started. */
   | { readonly type: 'cpu'; readonly us: number };
@@ -59,6 +61,7 @@ const LOOK_MS = 10;
 let transport: TcpTransport;
 let node: RaftNode | Member['node'] | MultiPaxosNode;
 let directory: string;
+let journal: FileJournal;
 
 async function listen({ id, address, directory: folder }: ToServer & { type: 'listen' }): Promise<void> {
   directory = folder;
@@ -85,7 +88,7 @@ type NodeOptions = Omit<ServerOptions, 'engine'>;
 type Members = Readonly<Record<NodeId, string>>;
 
 async function openNode(engine: ServerOptions['engine'], members: Members, options: NodeOptions): Promise<typeof node> {
-  const journal = await openFileJournal({ directory, cluster: 'bench', node: transport.id });
+  journal = await openFileJournal({ directory, cluster: 'bench', node: transport.id });
   const puts = new PutMachine();
   const stateMachine: StateMachine = engine === 'session' ? withSessions(puts) : puts;
   const all = { ...options, transport, journal, stateMachine, members };
@@ -113,6 +116,12 @@ function watch(of: NodeId, snapshot: boolean): void {
   else setTimeout(watch, LOOK_MS, of, seen);
 }
 
+/** Of a server with the engine `raft`. Other measurements do not even load the code. */
+async function inspect(): Promise<void> {
+  const { openInspected } = await import('./inspected.js');
+  tell({ type: 'inspected', url: await openInspected(node as RaftNode, journal, transport) });
+}
+
 function cpuUs(): number {
   const { user, system } = process.cpuUsage();
   return user + system;
@@ -126,6 +135,7 @@ async function obey(message: ToServer): Promise<void> {
   if (message.type === 'listen') await listen(message);
   else if (message.type === 'join') await join(message);
   else if (message.type === 'cpu') tell({ type: 'cpu', us: cpuUs() });
+  else if (message.type === 'inspect') await inspect();
   else watch(message.of, false);
 }
 
