@@ -18,4 +18,4 @@ export { roundNumber } from './round-trips.js';
 export { recordChunks, RecordCheckpoints } from './record-checkpoints.js';
 export { refuseSealed, refuseSealedChunks } from './sealed.js';
 export { recoverLog, replayGroup } from './replay-group.js';
-export { trace, tracingChannel } from './traced.js';
+export { trace, tracesRequests, tracingChannel } from './traced.js';

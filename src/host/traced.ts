@@ -80,9 +80,14 @@ export function trace<Context extends TracedWork, Result>(
   return channel.tracePromise(() => context.around?.(run) ?? run(), context);
 }
 
+/** Whether somebody subscribes to the channel of requests. */
+export function tracesRequests(): boolean {
+  return traced.request?.hasSubscribers === true;
+}
+
 /** For work that another caller sets off later: runs it in the trace that is active now. `undefined` while nobody traces. */
 export function currentTrace(): (<Result>(run: () => Result) => Result) | undefined {
-  if (traced.request?.hasSubscribers !== true) return undefined;
+  if (!tracesRequests()) return undefined;
   const { AsyncResource } = builtin('async_hooks') as {
     readonly AsyncResource: new (name: string) => { runInAsyncScope<Result>(run: () => Result): Result };
   };

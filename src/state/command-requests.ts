@@ -1,5 +1,6 @@
 import { isQuorateError, QuorateError, type Clock } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
+import { tracesRequests } from '../host/internal.js';
 import type { Proposer, SessionAnswer } from '../host/sessions.js';
 import { Batcher } from './batcher.js';
 import type { CallResult } from './call-result.js';
@@ -27,7 +28,8 @@ export class CommandRequests implements Proposer<CallResult> {
 
   propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
     if (this.#singlyUntil !== null && this.#clock.now() >= this.#singlyUntil) this.#singlyUntil = null;
-    return this.#batcher.propose(command, options ?? (this.#singlyUntil === null ? undefined : {}));
+    const goesAlone = this.#singlyUntil !== null || tracesRequests(); // a request belongs to one trace
+    return this.#batcher.propose(command, options ?? (goesAlone ? {} : undefined));
   }
 
   async #proposeBatch(batch: Uint8Array): Promise<readonly Answer[]> {
