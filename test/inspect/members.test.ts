@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { inspect, type Inspection } from '../../src/inspect/index.js';
+import { inspect, type ClusterView, type Inspection } from '../../src/inspect/index.js';
 import { readEvents, SHARED_EVENTS } from '../../src/inspect/peer-events.js';
 import { toJson } from '../../src/inspect/to-json.js';
 import { defineState, map } from '../../src/state/index.js';
@@ -87,8 +87,8 @@ it('shows the last events of the other members', async () => {
     await cluster.settled(member.applied(() => member.state.put('a', i)));
     last = await cluster.settled(member.node.snapshot());
   }
-  const [{ events }] = (await cluster.settled(ask(inspections.get('a')!, '/cluster'))).json;
-  const snapshots = events.filter(({ name }: { readonly name: string }) => name === 'snapshot');
+  const [view] = (await cluster.settled(ask(inspections.get('a')!, '/cluster'))).json as ClusterView[];
+  const snapshots = view!.events!.filter(({ name }) => name === 'snapshot');
   expect(snapshots).toHaveLength(SHARED_EVENTS);
   expect(snapshots.at(-1)).toMatchObject({ member: 'b', message: `a snapshot covers the log up to entry ${last}` });
 });
