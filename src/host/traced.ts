@@ -65,9 +65,9 @@ export function tracingChannel<Context extends TracedWork>(name: string): Tracin
 
 /** The tracing channels of requests and logs. */
 export const traced = {
-  request: tracingChannel<TracedRequest>('request'),
-  service: tracingChannel<TracedService>('serve'),
-  proposal: tracingChannel<TracedProposal>('propose'),
+  request: /* @__PURE__ */ tracingChannel<TracedRequest>('request'),
+  service: /* @__PURE__ */ tracingChannel<TracedService>('serve'),
+  proposal: /* @__PURE__ */ tracingChannel<TracedProposal>('propose'),
 };
 
 /** Does some work, and tells the subscribers of a channel, if there are any. */

@@ -7,8 +7,8 @@ export interface TracedCall extends TracedWork {
   readonly name: string;
 }
 
-const calls = tracingChannel<TracedCall>('call');
-const batched = tracingChannel<TracedProposal>('batch');
+const calls = /* @__PURE__ */ tracingChannel<TracedCall>('call');
+const batched = /* @__PURE__ */ tracingChannel<TracedProposal>('batch');
 
 /** Makes a call of a member or a client. */
 export function traceCall<Result>(name: string, call: () => Promise<Result>): Promise<Result> {

@@ -19,7 +19,7 @@ export interface TracedMessage extends TracedWork {
 
 /** The tracing channels of messages. */
 export const traced = {
-  outbox: tracingChannel<TracedMessage>('outbox'),
-  relay: tracingChannel<TracedMessage>('relay'),
-  inbox: tracingChannel<TracedMessage>('inbox'),
+  outbox: /* @__PURE__ */ tracingChannel<TracedMessage>('outbox'),
+  relay: /* @__PURE__ */ tracingChannel<TracedMessage>('relay'),
+  inbox: /* @__PURE__ */ tracingChannel<TracedMessage>('inbox'),
 };
