@@ -40,7 +40,7 @@ export interface TracedProposal extends TracedWork {
 }
 
 /** The part of a `TracingChannel` of Node.js that is used here. */
-interface TracingChannel<Context> {
+export interface TracingChannel<Context> {
   readonly hasSubscribers: boolean;
   tracePromise<Result>(run: () => Promise<Result>, context: Context): Promise<Result>;
 }
