@@ -16,7 +16,8 @@ import { keep, type Case, type Suite } from '../harness.js';
  */
 
 const SCRAPE_EVERY_S = 15;
-const LOOK_EVERY_S = 2;
+/** Of a page that stays open while all is well. */
+const LOOK_EVERY_S = 5;
 
 /** Between two requests, so that they do not find all in the caches of the processor. */
 const PAUSE_MS = 50;

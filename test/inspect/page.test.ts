@@ -187,6 +187,22 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     await page.waitForSelector('dialog[open]');
   });
 
+  it('looks less often after a minute in which all was well, until something is not', async () => {
+    let level: 'well' | 'warning' = 'well';
+    const { url } = await open({
+      part: { status: () => ({}), verdict: () => ({ level, verdict: `It is ${level}.` }) },
+    });
+    const page = await visit('about:blank');
+    const pauses: number[] = [];
+    await page.exposeFunction('pause', (ms: number) => {
+      if (pauses.push(ms) === 31) level = 'warning';
+      return pauses.length < 32;
+    });
+    await page.addInitScript('window.setTimeout = (run, ms) => void pause(ms).then((goesOn) => goesOn && run())');
+    await page.goto(url);
+    await expect.poll(() => pauses.slice(29), { timeout: 20_000 }).toEqual([2000, 5000, 2000]);
+  });
+
   it('follows no events while it is hidden', async () => {
     const streams: AbortSignal[] = [];
     const inspection = inspect({ part: { status: () => ({}) } });

@@ -13,6 +13,10 @@ import { time } from './words.js';
 /** Figures change all the time; what happens comes as events. */
 const REFRESH_MS = 2000;
 
+/** Each look takes time from the members. So after this many that found all well, with no event between them, the page looks less often. */
+const CALM_LOOKS = 30;
+const CALM_REFRESH_MS = 5000;
+
 /** How many events the page shows until a click asks for all. */
 const NEWEST = 8;
 
@@ -24,6 +28,7 @@ const events = [];
 let last = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
+let calmLooks = 0;
 /** Ends when the page is hidden. */
 let visible = new AbortController();
 
@@ -44,7 +49,8 @@ async function refresh() {
     renderAbsence();
   }
   clearTimeout(timer);
-  timer = setTimeout(refresh, REFRESH_MS);
+  calmLooks = document.body.dataset['level'] === 'well' ? calmLooks + 1 : 0;
+  timer = setTimeout(refresh, calmLooks > CALM_LOOKS ? CALM_REFRESH_MS : REFRESH_MS);
 }
 
 function render() {
@@ -181,11 +187,13 @@ function askForToken() {
 function start() {
   visible.abort();
   visible = new AbortController();
+  calmLooks = 0;
   void refresh();
   const hear = (/** @type {InspectedEvent} */ event) => {
     events.unshift(event);
     events.length = Math.min(events.length, KEPT);
     if (event.name === 'snapshot') return; // frequent under load, and no reason to look sooner
+    calmLooks = 0;
     clearTimeout(timer);
     timer = setTimeout(refresh, 100); // several come together
   };
