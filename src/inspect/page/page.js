@@ -1,5 +1,6 @@
 import { membersOf, votersOf } from './cluster.js';
 import { element, show } from './dom.js';
+import { joined, KEPT, remember } from './events.js';
 import { follow, read, setToken, takeToken, Unauthorized } from './source.js';
 import { steerButton, steerByButtons } from './steer.js';
 import { valueOf } from './values.js';
@@ -12,9 +13,12 @@ import { time } from './words.js';
 /** Figures change all the time; what happens comes as events. */
 const REFRESH_MS = 2000;
 
-/** How many events the page shows until a click asks for all, and how many it has then. */
+/** Each look takes time from the members. So after this many that found all well, with no event between them, the page looks less often. */
+const CALM_LOOKS = 30;
+const CALM_REFRESH_MS = 5000;
+
+/** How many events the page shows until a click asks for all. */
 const NEWEST = 8;
-const KEPT = 100;
 
 const levels = /** @type {const} */ (['well', 'warning', 'down']);
 
@@ -24,6 +28,7 @@ const events = [];
 let last = null;
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
+let calmLooks = 0;
 /** Ends when the page is hidden. */
 let visible = new AbortController();
 
@@ -33,9 +38,10 @@ async function refresh() {
   clearTimeout(timer);
   const { signal } = visible;
   try {
-    const [clusters, status] = await Promise.all([read('cluster'), read('status')]);
+    const { clusters, status } = await read('overview');
     if (signal.aborted) return;
     last = { clusters, status, at: Date.now() };
+    remember(last.clusters.flatMap(({ events = [] }) => events));
     render();
   } catch (error) {
     if (signal.aborted) return;
@@ -43,7 +49,8 @@ async function refresh() {
     renderAbsence();
   }
   clearTimeout(timer);
-  timer = setTimeout(refresh, REFRESH_MS);
+  calmLooks = document.body.dataset['level'] === 'well' ? calmLooks + 1 : 0;
+  timer = setTimeout(refresh, calmLooks > CALM_LOOKS ? CALM_REFRESH_MS : REFRESH_MS);
 }
 
 function render() {
@@ -101,21 +108,24 @@ function isOther(part) {
 }
 
 function eventList() {
-  if (events.length === 0) return null;
-  const item = (/** @type {InspectedEvent} */ { at, message, part }) =>
-    element(
+  const lines = joined(events, last?.status.member ?? '');
+  if (lines.length === 0) return null;
+  const item = (/** @type {(typeof lines)[number]} */ { at, message, part, members }) => {
+    const where = [isOther(part) && part, members[0] && `on ${members.join(', ')}`].filter(Boolean).join(' ');
+    return element(
       'li',
       {},
       element('time', { datetime: at }, time(at)),
       element('span', {}, message),
-      isOther(part) && element('small', {}, part),
+      where !== '' && element('small', {}, where),
     );
-  const older = events.slice(NEWEST);
+  };
+  const older = lines.slice(NEWEST);
   return element(
     'section',
     { class: 'events' },
     element('h2', {}, 'Last events'),
-    element('ol', {}, events.slice(0, NEWEST).map(item)),
+    element('ol', {}, lines.slice(0, NEWEST).map(item)),
     older.length > 0 &&
       element(
         'details',
@@ -177,10 +187,13 @@ function askForToken() {
 function start() {
   visible.abort();
   visible = new AbortController();
+  calmLooks = 0;
   void refresh();
   const hear = (/** @type {InspectedEvent} */ event) => {
     events.unshift(event);
     events.length = Math.min(events.length, KEPT);
+    if (event.name === 'snapshot') return; // frequent under load, and no reason to look sooner
+    calmLooks = 0;
     clearTimeout(timer);
     timer = setTimeout(refresh, 100); // several come together
   };
