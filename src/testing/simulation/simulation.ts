@@ -1,4 +1,5 @@
 import {
+  checkBoolean,
   checkList,
   checkNumber,
   EventQueue,
@@ -23,6 +24,13 @@ export interface SimulationOptions {
   readonly conditions?: Partial<Conditions>;
   /** What goes wrong besides: a list of your own, or one that `nemesis` draws. @defaultValue nothing */
   readonly faults?: readonly TimedFault[];
+  /**
+   * Whether machines get `peer` inputs when a node starts or stops. Turn it off for thousands of nodes that ignore them: the start of
+   * n nodes queues n²/4 of these inputs.
+   *
+   * @defaultValue `true`: about half of the other nodes get one
+   */
+  readonly peerNotices?: boolean;
   /** Told of each event as it happens, for traces as text. @defaultValue nobody */
   readonly onEvent?: (event: TraceEvent) => void;
   /** Told of each message as it leaves, for pictures of what is on its way. @defaultValue nobody */
@@ -85,6 +93,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
   readonly #random: RandomState;
   readonly #network = new SimulatedNetwork();
   readonly #trace = new Trace(RECENT_EVENTS);
+  readonly #peerNotices: boolean;
   readonly #onEvent: ((event: TraceEvent) => void) | undefined;
   readonly #onSend: ((sent: SentMessage) => void) | undefined;
   /** The faults that happen at a time, and those after a step, in order. */
@@ -104,6 +113,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     const { seed, nodes, conditions, faults = [], onEvent, onSend } = options;
     this.#conditions = conditionsOver(conditions);
     this.#random = seedRandom(checkNumber('seed', seed, { min: 0 }), 1);
+    this.#peerNotices = checkBoolean('peerNotices', options.peerNotices ?? true);
     this.#onEvent = onEvent;
     this.#onSend = onSend;
     const world = this.#world();
@@ -247,6 +257,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
 
   /** Half of the nodes notice that one came or went, a little later: a hint, which may be missed. */
   #tellPeers(id: NodeId, up: boolean): void {
+    if (!this.#peerNotices) return;
     for (const node of this.#nodes.values()) {
       if (node.id !== id && node.up && this.random() < 0.5) node.noticePeer(id, up, this.random() * 20);
     }

@@ -133,6 +133,15 @@ it('gives half of the peers a hint that a node came or went', () => {
   expect(hints).toBeLessThan(130);
 });
 
+it('gives no hints of peers without peerNotices', () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const probes = new Probes({ seed, peerNotices: false });
+    probes.simulation.fault({ type: 'crash', node: 'a', downMs: 10 });
+    probes.simulation.run(100);
+    expect(probes.times('b', 'peer')).toEqual([]);
+  }
+});
+
 it('refuses a seed below zero, by name', () => {
   expect(() => new Probes({ seed: -1 })).toThrow(/seed/);
 });
