@@ -27,7 +27,7 @@ export interface Gpid {
 const MAX_UINT32 = 0xffff_ffff;
 /** The longest text: a full IPv6 address (39), a port (5), a safe integer (16), two 32-bit numbers (10), separators. */
 const MAX_LENGTH = 39 + 5 + 16 + 10 + 10 + 4;
-const DECIMAL = /^(?:0|[1-9]\d*)$/;
+const ZERO = '0'.charCodeAt(0);
 
 /**
  * The text of a gpid: `ip:port:start_time:pid`, or `ip:port:start_time:pid-nonce`, all numbers decimal. Canonical: equal
@@ -54,20 +54,20 @@ export function formatGpid(gpid: Gpid): string {
 export function parseGpid(text: string): Gpid {
   if (typeof text !== 'string' || text.length > MAX_LENGTH)
     throw new MalformedError(`a gpid is a text of at most ${MAX_LENGTH} characters`);
-  const fields = text.split(':');
-  if (fields.length < 4) throw malformed(text, 'it is not ip:port:start_time:pid');
-  const [port, start, run] = fields.slice(-3) as [string, string, string];
-  const ip = fields.slice(0, -3).join(':');
+  const pidAt = fieldBefore(text, text.length + 1);
+  const startAt = fieldBefore(text, pidAt);
+  const portAt = fieldBefore(text, startAt);
+  if (portAt === 0) throw malformed(text, 'it is not ip:port:start_time:pid');
+  const ip = text.slice(0, portAt - 1);
   if (canonicalIp(ip) !== ip) throw malformed(text, 'its address is not an IP address in canonical form');
-  const [pid, nonce, ...rest] = run.split('-') as [string, ...string[]];
-  if (rest.length > 0) throw malformed(text, 'it has more than one nonce');
-  return {
-    ip,
-    port: parseField(text, 'port', port, 0, 65535),
-    startTimeUs: parseField(text, 'start time', start, 0, Number.MAX_SAFE_INTEGER),
-    pid: parseField(text, 'pid', pid, 1, MAX_UINT32),
-    ...(nonce === undefined ? {} : { nonce: parseField(text, 'nonce', nonce, 0, MAX_UINT32) }),
-  };
+  const dash = text.indexOf('-', pidAt);
+  if (dash !== -1 && text.includes('-', dash + 1)) throw malformed(text, 'it has more than one nonce');
+  const port = checkField(text, 'port', decimalAt(text, portAt, startAt - 1), 0, 65535);
+  const startTimeUs = checkField(text, 'start time', decimalAt(text, startAt, pidAt - 1), 0, Number.MAX_SAFE_INTEGER);
+  const pid = checkField(text, 'pid', decimalAt(text, pidAt, dash === -1 ? text.length : dash), 1, MAX_UINT32);
+  if (dash === -1) return { ip, port, startTimeUs, pid };
+  const nonce = checkField(text, 'nonce', decimalAt(text, dash + 1, text.length), 0, MAX_UINT32);
+  return { ip, port, startTimeUs, pid, nonce };
 }
 
 /**
@@ -89,8 +89,26 @@ export function isRestartOf(newer: Gpid, older: Gpid): boolean {
   return newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
 }
 
-function parseField(text: string, field: string, digits: string, min: number, max: number): number {
-  const value = DECIMAL.test(digits) ? Number(digits) : NaN;
+/** Where the field begins that stands before the one at `next`; 0 when no colon is before it. */
+function fieldBefore(text: string, next: number): number {
+  let at = Math.max(0, next - 1);
+  while (at > 0 && text[at - 1] !== ':') at--;
+  return at;
+}
+
+/** The number in a part of a text; `NaN` unless that is digits without a leading zero. */
+function decimalAt(text: string, start: number, end: number): number {
+  if (start === end || (text[start] === '0' && end > start + 1)) return NaN;
+  let value = 0;
+  for (let i = start; i < end; i++) {
+    const digit = text.charCodeAt(i) - ZERO;
+    if (digit < 0 || digit > 9) return NaN;
+    value = 10 * value + digit;
+  }
+  return value;
+}
+
+function checkField(text: string, field: string, value: number, min: number, max: number): number {
   if (value >= min && value <= max) return value;
   throw malformed(text, `its ${field} is not a decimal number from ${min} to ${max}`);
 }

@@ -2,9 +2,9 @@ import { nextRandom, type NodeId } from '../core/index.js';
 import { changesOf } from './change-of.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { isLiving, startOf, supersedes, type Member } from './member.js';
+import { isLiving, startOf, supersedes, withState, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
-import { suspicionTimes, type Suspicion } from './suspicion.js';
+import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
 /** How many members at most tell a former address of a name that it has another one. */
 const NOTICES = 8;
@@ -54,7 +54,7 @@ export class Beliefs {
     this.#group.counters.accused++;
     const accuser = this.#group.self.name;
     if (member.state === 'suspect') return this.#confirm(member, accuser, now);
-    const suspect = Object.freeze({ ...member, state: 'suspect' as const });
+    const suspect = withState(member, 'suspect');
     this.#put({ member: suspect, accuser }, now);
     this.#group.output({ type: 'suspected', member: suspect });
   }
@@ -64,7 +64,7 @@ export class Beliefs {
     const { members, options } = this.#group;
     if (members.nextDeadline <= now) {
       for (const member of members.due(now)) {
-        const failed = Object.freeze({ ...member, state: 'failed' as const });
+        const failed = withState(member, 'failed');
         this.#put({ member: failed, accuser: null }, now);
         this.#group.output({ type: 'failed', member: failed });
       }
@@ -123,7 +123,7 @@ export class Beliefs {
     if (suspicion === null || suspicion.accusers.includes(accuser)) return;
     if (suspicion.accusers.length > suspicion.confirmations) return;
     const update = { member, accuser };
-    this.#group.members.set(update, { ...suspicion, accusers: [...suspicion.accusers, accuser] }, now);
+    this.#group.members.set(update, suspicionOf(suspicion, suspicion.since, [...suspicion.accusers, accuser]), now);
     this.#news.pass(update, now);
   }
 
@@ -132,7 +132,7 @@ export class Beliefs {
     const { member, accuser } = update;
     const { members, size, options } = this.#group;
     let suspicion: Suspicion | null = null;
-    if (member.state === 'suspect') suspicion = { ...suspicionTimes(size, options), since: now, accusers: [accuser!] };
+    if (member.state === 'suspect') suspicion = suspicionOf(suspicionTimes(size, options), now, [accuser!]);
     members.set(update, suspicion, now);
     this.#news.pass(update, now);
   }

@@ -7,7 +7,8 @@ export function changesOf(before: Member, now: Member): MemberChange['type'][] {
   // News of a run that was suspected, or is now, may say more than that.
   const isSameRun = before.run === now.run && before.state !== 'left' && isLiving(now);
   const isUpdated = isSameRun && !(before.address === now.address && sameMetadata(before, now));
-  return [...(change === null ? [] : [change]), ...(isUpdated ? (['updated'] as const) : [])];
+  if (change === null) return isUpdated ? ['updated'] : [];
+  return isUpdated ? [change, 'updated'] : [change];
 }
 
 function changeOfState(before: Member, now: Member): MemberChange['type'] | null {

@@ -7,7 +7,7 @@ const LEAST_PARTS = 16;
 const MAX_PARTS = 2048;
 export const BYTES_A_PART = 4;
 
-/** Where a member is in digests, and a hash of what is known of it. */
+/** Where a member is in digests, and a hash of what is known of it. Both are signed, so that they take no memory of their own. */
 interface Mark {
   readonly place: number;
   readonly hash: number;
@@ -20,7 +20,7 @@ function markOf(member: Member): Mark {
   const known = marks.get(member);
   if (known !== undefined) return known;
   const place = hashKey32(member.name);
-  const mark = { place, hash: hashKey32(`${member.run} ${member.incarnation}`, place) };
+  const mark = { place: place | 0, hash: hashKey32(`${member.run} ${member.incarnation}`, place) | 0 };
   marks.set(member, mark);
   return mark;
 }

@@ -110,7 +110,9 @@ export class Dissemination {
     const { members, random, options } = this.#group;
     const receivers = members.some(options.gossipFanout, random);
     for (const { name } of receivers) {
-      if (!this.#isDone) this.#group.send(name, { type: 'gossip', ...this.for(name) });
+      if (this.#isDone) break;
+      const { updates, events } = this.for(name);
+      this.#group.send(name, { type: 'gossip', updates, events });
     }
     const isDone = this.#isDone || receivers.length === 0;
     this.#gossipAt = isDone ? Infinity : now + options.gossipIntervalMs;

@@ -83,14 +83,21 @@ export class Exchange {
     const { members, size } = this.#group;
     if (theirs === undefined) return this.#send(to, false, [...this.#self, ...members.members()]);
     const parts = partsFor(size, this.#room);
-    this.#send(to, false, [...this.#self, ...(this.#differing(theirs) ?? [])], this.#digest(parts));
+    const ours = this.#digestLike(theirs);
+    const differing = members.differing(theirs, ours) ?? [];
+    this.#send(
+      to,
+      false,
+      this.#self.concat(differing),
+      parts * BYTES_A_PART === ours.length ? ours : this.#digest(parts),
+    );
   }
 
   /** Another member has answered, and may lack something, too. Returns whether both know the same now. */
   answered(from: NodeId, { members, digest }: Sync, now: number): boolean {
     this.#joining = false;
     if (digest === undefined) return false;
-    const differing = this.#differing(digest);
+    const differing = this.#group.members.differing(digest, this.#digestLike(digest));
     // Where two differ others do.
     if (differing !== null || members.length > 1) this.#syncAt = Math.min(this.#syncAt, this.#soon(now));
     if (differing !== null && differing.length > 0) this.#send(from, false, differing);
@@ -111,8 +118,9 @@ export class Exchange {
     return this.#group.members.digest(this.#self[0] ?? null, parts);
   }
 
-  #differing(theirs: Uint8Array): Member[] | null {
-    return this.#group.members.differing(theirs, this.#digest(theirs.length / BYTES_A_PART));
+  /** With as many parts as another one. */
+  #digestLike(theirs: Uint8Array): Uint8Array {
+    return this.#digest(theirs.length / BYTES_A_PART);
   }
 
   /** Sends what is known of members, in as many messages as it takes. The last one has the digest. */

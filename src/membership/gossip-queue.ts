@@ -39,7 +39,8 @@ export class GossipQueue<Value> {
   }
 
   add(key: string, value: Value, bytes: number): void {
-    this.delete(key);
+    const replaced = this.#entries.get(key);
+    if (replaced !== undefined) replaced.isOver = true;
     this.#enter({ key, value, bytes, sent: 0, isOver: false });
   }
 
@@ -52,7 +53,7 @@ export class GossipQueue<Value> {
 
   /** Forgets all others. */
   retain(isKept: (value: Value, sent: number) => boolean): void {
-    for (const { key, value, sent } of Array.from(this.#entries.values())) if (!isKept(value, sent)) this.delete(key);
+    for (const { key, value, sent } of this.#entries.values()) if (!isKept(value, sent)) this.delete(key);
   }
 
   /** Forgets what was sent most often, the oldest first. */

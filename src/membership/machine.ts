@@ -5,7 +5,7 @@ import { Dissemination } from './dissemination.js';
 import { Exchange } from './exchange.js';
 import { Group } from './group.js';
 import { GroupEvents } from './group-events.js';
-import { checkMetadata, type Member, type MemberMetadata } from './member.js';
+import { checkMetadata, withState, type Member, type MemberMetadata } from './member.js';
 import type { MembershipMessage, Sync } from './messages.js';
 import { resolveOptions, type MembershipMachineOptions } from './options.js';
 import { OwnRecord } from './own-record.js';
@@ -221,12 +221,8 @@ export class MembershipMachine implements Machine<
       case 'ping': {
         const { sequence, run } = message;
         if (run !== this.#group.self.run) return this.#own.introduce(from);
-        return this.#group.send(from, {
-          type: 'ack',
-          sequence,
-          coordinate: this.#coordinate,
-          ...this.#news.for(from),
-        });
+        const { updates, events } = this.#news.for(from);
+        return this.#group.send(from, { type: 'ack', sequence, coordinate: this.#coordinate, updates, events });
       }
       case 'ack':
         return this.#probing.ack(from, message, now);
@@ -247,7 +243,7 @@ export class MembershipMachine implements Machine<
       if (member.name === this.#group.self.name) this.#own.learn(member, from, now);
       else if (!isAccused) this.#beliefs.learn({ member, accuser: null }, from, now);
       else if (member.name !== from && (member.state === 'suspect' || this.#beliefs.lives(member.name)))
-        this.#beliefs.learn({ member: Object.freeze({ ...member, state: 'suspect' }), accuser: from }, from, now);
+        this.#beliefs.learn({ member: withState(member, 'suspect'), accuser: from }, from, now);
     }
     if (ask) return this.#exchange.answer(from, digest);
     if (this.#exchange.answered(from, sync, now)) this.#news.spread();

@@ -101,14 +101,14 @@ export class MemberTable {
 
   /** What is known of those that live, this member among them, in so many parts. O(n). */
   digest(self: Member | null, parts: number): Uint8Array {
-    return digestOf(self === null ? this.#living : [...this.#living, self], parts);
+    return digestOf(this.#living.concat(self ?? []), parts);
   }
 
   /** All whose parts of two digests differ; `null` when the digests are equal. */
   differing(a: Uint8Array, b: Uint8Array): Member[] | null {
     const differs = differenceOf(a, b);
     if (differs === null) return null;
-    return Array.from(this.members()).filter(differs);
+    return [...this.goneMembers()].concat(this.#living).filter(differs);
   }
 
   /** This process stood still for so long: those that are suspected have as much time more to answer. */
@@ -184,15 +184,16 @@ export class MemberTable {
   /** Some of the living, drawn at random: as many as asked for, if there are as many besides the one that is left out. */
   some(count: number, random: RandomState, without: NodeId | null = null): Member[] {
     const { length } = this.#living;
-    const found = new Set<Member>();
+    const found: Member[] = [];
     const left = without === null ? undefined : this.#places.get(without);
     const most = Math.min(count, length - (left === undefined ? 0 : 1));
     // Few of many are drawn until they differ; of few, those that follow one that is drawn.
-    for (let place = 0, tries = 0; found.size < most; tries++) {
+    for (let place = 0, tries = 0; found.length < most; tries++) {
       place = tries < 2 * count ? Math.floor(nextRandom(random) * length) : (place + 1) % length;
-      if (place !== left) found.add(this.#living[place]!);
+      const member = this.#living[place]!;
+      if (place !== left && !found.includes(member)) found.push(member);
     }
-    return Array.from(found);
+    return found;
   }
 
   state(): { members: KnownMember[]; cursor: number; timers: Record<string, number> } {

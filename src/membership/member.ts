@@ -49,6 +49,11 @@ export function supersedes(said: Member, known: Member): boolean {
   return RANKS[said.state] > RANKS[known.state];
 }
 
+/** The same record in another state. */
+export function withState({ name, run, address, incarnation, metadata }: Member, state: MemberState): Member {
+  return Object.freeze({ name, run, address, state, incarnation, metadata });
+}
+
 /** Whether a run began after another one of the same name, by their clocks. Of two that began at once the order of texts decides. */
 export function isNewerRun(run: string, other: string): boolean {
   const startedAt = startOf(run);

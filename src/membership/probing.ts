@@ -153,7 +153,12 @@ export class Probing {
     const sequence = ++this.#sequence;
     const nackAt = now + NACK_SHARE * this.#group.options.probeTimeoutMs;
     this.#relayed.set(sequence, { sequence, target, from, theirs, nackAt });
-    this.#group.send(target, { type: 'ping', sequence, run, ...this.#news.for(target) });
+    this.#ping(target, run, sequence);
+  }
+
+  #ping(to: NodeId, run: string, sequence: number): void {
+    const { updates, events } = this.#news.for(to);
+    this.#group.send(to, { type: 'ping', sequence, run, updates, events });
   }
 
   /** The probe had all its time. */
@@ -177,7 +182,7 @@ export class Probing {
     const sequence = ++this.#sequence;
     this.#probe = { sequence, target: name, run, sentAt: now, helpers: [], nacks: 0 };
     this.#helpAt = now + probeTimeoutMs * (stretchTimeout ? stretch : 1);
-    this.#group.send(name, { type: 'ping', sequence, run, ...this.#news.for(name) });
+    this.#ping(name, run, sequence);
   }
 
   #askHelpers(): void {

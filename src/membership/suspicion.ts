@@ -46,6 +46,11 @@ export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionTimes, con
   return Math.max(minMs, Math.floor(maxMs - share * (maxMs - minMs)));
 }
 
+/** A suspicion with these times. Field by field, which is faster than a spread. */
+export function suspicionOf(times: SuspicionTimes, since: number, accusers: readonly NodeId[]): Suspicion {
+  return { minMs: times.minMs, maxMs: times.maxMs, confirmations: times.confirmations, since, accusers };
+}
+
 /** When a suspected member has failed, unless it answers. */
 export function deadlineOf(suspicion: Suspicion): number {
   return suspicion.since + suspicionMs(suspicion, suspicion.accusers.length - 1);
