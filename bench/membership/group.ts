@@ -5,6 +5,7 @@ import {
   initialState,
   packMessage,
   type KnownMember,
+  type MemberMetadata,
   type MembershipCommand,
   type MembershipMachine,
   type MembershipMachineOptions,
@@ -39,12 +40,16 @@ export class SimulatedGroup {
   /** Those that know each other from the start. */
   #founders: readonly KnownMember[] = [];
 
-  /** @param settleMs - how long they have to find each other; `null` when they know each other from the start */
+  /**
+   * @param settleMs - how long they have to find each other; `null` when they know each other from the start
+   * @param make - makes the machine of a member
+   */
   constructor(
     size: number,
     options: Partial<MembershipMachineOptions>,
     seed: number,
     settleMs: number | null = SETTLE_MS,
+    make = create,
   ) {
     this.names = Array.from({ length: size }, (_, i) => `m${i}`);
     this.#places = new Map(this.names.map((name, i) => [name, i]));
@@ -55,6 +60,7 @@ export class SimulatedGroup {
       });
     const conditions = { latencyMs: [0.1, 1], delayed: 0, loss: 0, duplication: 0, clockDrift: 0 } as const;
     const codec = messagePackCodec();
+    const peerNotices = settleMs !== null; // for 10,000 members at once they would take 6 GB
     const counted = new Set(this.names.filter((_, i) => i % 100 === 50));
     const onEvent = ({ node, what }: TraceEvent): void => {
       if (what.type !== 'message') return;
@@ -71,12 +77,12 @@ export class SimulatedGroup {
       null,
       null
     >(
-      { seed, nodes: this.names, conditions, onEvent },
+      { seed, nodes: this.names, conditions, onEvent, peerNotices },
       {
         start: (name) => {
           const complete = { ...identityOf(this.#places.get(name)!, this.now), seed, ...options };
           const state = initialState(complete);
-          const machine = create(complete, this.now === 0 ? { ...state, members: this.#knownTo(name) } : state);
+          const machine = make(complete, this.now === 0 ? { ...state, members: this.#knownTo(name) } : state);
           this.#machines.set(name, machine);
           return { machine, application: null };
         },
@@ -111,6 +117,11 @@ export class SimulatedGroup {
   crash(name: NodeId, downMs: number): void {
     this.#simulation.fault({ type: 'crash', node: name, downMs });
     this.#simulation.after(downMs + 1, () => this.#join(name));
+  }
+
+  /** A member says something else of itself. */
+  describe(name: NodeId, metadata: MemberMetadata): void {
+    this.#simulation.nodes.get(name)!.command({ type: 'describe', metadata });
   }
 
   /** Members say and hear nothing for so long, while their timers go on; then all that waited arrives. */

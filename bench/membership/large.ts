@@ -11,8 +11,10 @@ export interface LargeCrash {
   readonly falseAlarms: number;
   /** What a member gets in a second. */
   readonly messages: number;
-  /** How much virtual time a second simulates. */
+  /** How many seconds a second of processor time simulates. */
   readonly speed: number;
+  /** The most memory that the process has had. */
+  readonly bytes: number;
 }
 
 const QUIET_MS = 10_000;
@@ -21,11 +23,11 @@ const CRASH_MS = 60_000;
 answer<number>((size): LargeCrash => {
   const group = new SimulatedGroup(size, {}, 1, null);
   group.run(QUIET_MS);
-  const [at, before, began] = [group.now, group.messages, performance.now()];
+  const [at, before, began] = [group.now, group.messages, process.cpuUsage()];
   const crashed = group.names[7]!;
   group.crash(crashed, 2 * CRASH_MS);
   group.run(CRASH_MS);
-  const speed = CRASH_MS / (performance.now() - began);
+  const { user, system } = process.cpuUsage(began);
   const failed = group.said.filter(({ type }) => type === 'failed');
   const right = failed.filter(({ of }) => of === crashed);
   if (right.length < size - 1) throw new Error(`only ${right.length} of ${size - 1} know of the crash`);
@@ -34,6 +36,7 @@ answer<number>((size): LargeCrash => {
     allMs: right.at(-1)!.at - at,
     falseAlarms: failed.length - right.length,
     messages: (1000 * (group.messages - before)) / CRASH_MS / size,
-    speed,
+    speed: (1000 * CRASH_MS) / (user + system),
+    bytes: 1024 * process.resourceUsage().maxRSS,
   };
 });

@@ -3,8 +3,8 @@ import type { Case, Suite } from '../harness.js';
 import type { LargeCrash } from '../membership/large.js';
 
 /*
- * One member of a large group crashes, on virtual time. Who knows whom takes 40 bytes a pair, so 5000 members take 1 GB, and some minutes; one
- * round says all, since nothing is timed but the simulation.
+ * One member of a large group crashes, on virtual time. Who knows whom takes 60 bytes a pair, so 10,000 members need 8 GB, and some minutes.
+ * Each group is simulated once, whatever the number of rounds.
  */
 
 const program = new URL('../membership/large.ts', import.meta.url);
@@ -14,17 +14,19 @@ const figures = {
   allMs: ['until all say so', 'ms'],
   falseAlarms: ['false alarms', 'ratio'],
   messages: ['messages a member and second', 'ratio'],
-  speed: ['virtual time for real time', 'ratio'],
+  speed: ['virtual time for processor time', 'ratio'],
+  bytes: ['memory of the simulation', 'bytes'],
 } as const satisfies Record<keyof LargeCrash, readonly [string, Case['unit']]>;
 
 const suite: Suite = () =>
-  [1000, 5000].flatMap((size) => {
-    const child = new Child<number, LargeCrash>(program, ['--max-old-space-size=12000']);
+  [1000, 10_000].flatMap((size) => {
+    const child = new Child<number, LargeCrash>(program, ['--max-old-space-size=9000']);
     let crash: Promise<LargeCrash> | undefined;
-    return (Object.keys(figures) as (keyof LargeCrash)[]).map((name, i): Case => {
+    return (Object.keys(figures) as (keyof LargeCrash)[]).map((name): Case => {
       const [what, unit] = figures[name];
-      const measure = async (): Promise<number> => (await (crash ??= child.ask(size)))[name];
-      return { name: `${size} members: ${what}`, unit, measure, ...(i === 0 && { close: () => child.close() }) };
+      const measure = async (): Promise<number> =>
+        (await (crash ??= child.ask(size).finally(() => child.close())))[name];
+      return { name: `${size} members: ${what}`, unit, measure };
     });
   });
 

@@ -1,0 +1,74 @@
+import { messagePackCodec } from 'quorate/codec';
+import type { Input } from 'quorate/core';
+import {
+  create,
+  MembershipMachine,
+  packMessage,
+  parseMessage,
+  type MembershipCommand,
+  type MembershipMachineOptions,
+  type MembershipMessage,
+  type MembershipState,
+} from 'quorate/membership';
+
+/** An input of a machine, and when it came. */
+interface Step {
+  readonly input: Input<MembershipMessage, MembershipCommand>;
+  readonly now: number;
+}
+
+/** What one member of a simulated group began with, and all its inputs. */
+export interface Recording {
+  readonly options: MembershipMachineOptions;
+  readonly state: MembershipState;
+  readonly steps: Step[];
+}
+
+/** A machine that notes its inputs. */
+export class RecordingMachine extends MembershipMachine {
+  readonly recording: Recording;
+
+  constructor(options: MembershipMachineOptions, state: MembershipState) {
+    super(options, state);
+    this.recording = { options, state, steps: [] };
+  }
+
+  override step(input: Step['input'], now: number): void {
+    if (input.type !== 'peer') this.recording.steps.push({ input, now }); // gossip transports have no such inputs
+    super.step(input, now);
+  }
+}
+
+const codec = messagePackCodec();
+
+/** A message as it comes from the network: it shares no object and no string with earlier ones. */
+function received({ input, now }: Step): Step {
+  if (input.type !== 'message') return { input, now };
+  const message = parseMessage(codec.decode(codec.encode(packMessage(input.message))))!;
+  return { input: { ...input, message }, now };
+}
+
+/** Gives a new machine the same inputs. Returns the processor time of its steps and of taking their effects, in nanoseconds. */
+export function replay(recording: Recording): number {
+  const machine = create(recording.options, recording.state);
+  const steps = recording.steps.map(received);
+  for (let i = 0; i < 2; i++) gc!({ type: 'minor' }); // the machine is not to pay for moving what was just decoded
+  const before = process.cpuUsage();
+  run(machine, steps);
+  const { user, system } = process.cpuUsage(before);
+  return 1000 * (user + system);
+}
+
+/** A new machine after the same inputs. */
+export function restore({ options, state, steps }: Recording): MembershipMachine {
+  const machine = create(options, state);
+  run(machine, steps.map(received));
+  return machine;
+}
+
+function run(machine: MembershipMachine, steps: readonly Step[]): void {
+  for (const { input, now } of steps) {
+    machine.step(input, now);
+    machine.take();
+  }
+}
