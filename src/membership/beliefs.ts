@@ -42,9 +42,16 @@ export class Beliefs {
     } else if (accuser !== null && member.run === known.run && member.incarnation === known.incarnation) {
       this.#confirm(known, accuser, now);
     } else if (member.name === from && member !== known && supersedes(known, member)) {
-      // It does not know what others think of it.
-      this.#group.send(from, { type: 'gossip', updates: [this.#group.members.update(from)!], events: [] });
+      this.#correct(member, known);
     }
+  }
+
+  /** Tells a process what others think of its name, which it does not know. */
+  #correct({ name, run, address }: Member, known: Member): void {
+    const message = { type: 'gossip', updates: [this.#group.members.update(name)!], events: [] } as const;
+    this.#group.send(name, message);
+    if (run !== known.run && address !== null && address !== known.address)
+      this.#group.output({ type: 'namesake', name, address, message });
   }
 
   /** This member suspects another one, in the run that it knows. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '../core/index.js';
 import type { Member, MemberMetadata } from './member.js';
-import type { GroupEvent } from './messages.js';
+import type { GroupEvent, MembershipMessage } from './messages.js';
 
 /** What the local host asks of a `MembershipMachine`. @group Machine */
 export type MembershipCommand =
@@ -22,6 +22,11 @@ export type MembershipOutput =
   | MemberChange
   /** Another living process has the name of this member. This one takes part no more until that one is gone. */
   | { readonly type: 'conflict'; readonly member: Member }
+  /**
+   * A process at `address` speaks under a name that a later run has elsewhere, so messages to that name miss it. A host that can
+   * send to an address sends `message` there.
+   */
+  | { readonly type: 'namesake'; readonly name: NodeId; readonly address: string; readonly message: MembershipMessage }
   /** This member answered with what it knows. */
   | { readonly type: 'synced'; readonly peer: NodeId }
   /** Those that failed or left long ago are not remembered any longer. */

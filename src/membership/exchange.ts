@@ -39,7 +39,7 @@ export class Exchange {
 
   start(now: number): void {
     this.#syncAt = this.#soon(now); // of those that join at once none finds all
-    this.#healAt = this.#nextHeal(now);
+    this.#healAt = this.#joining ? now : this.#nextHeal(now);
   }
 
   stop(): void {
@@ -64,18 +64,19 @@ export class Exchange {
       this.#askOne();
     }
     if (this.#healAt > now) return;
-    this.#healAt = this.#joining ? now + this.#group.options.probeIntervalMs : this.#nextHeal(now);
-    if (this.#group.standing === 'displaced') this.#askOne();
-    else if (this.#joining) this.#trySeeds();
+    const isDisplaced = this.#group.standing === 'displaced';
+    this.#healAt = this.#joining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHeal(now);
+    if (this.#joining) this.#trySeeds();
+    else if (isDisplaced) this.#askOne();
     else this.#tryOne();
   }
 
-  /** Asks another member for what it knows, and tells it what this one does by hashes. */
+  /** Asks another member for what it knows, and tells it what this one does by hashes. Its own record says where it is. */
   ask(to: NodeId): void {
     const { self, members, size } = this.#group;
     const parts = partsFor(size, this.#room - updateBytes({ member: self, accuser: null }));
-    if (parts === 0) this.#send(to, true, [...this.#self, ...members.members()]);
-    else this.#send(to, true, this.#self, this.#digest(parts));
+    if (parts === 0) this.#send(to, true, [self, ...members.members()]);
+    else this.#send(to, true, [self], this.#digest(parts));
   }
 
   /** Answers with what a digest of the other one lacks, or has otherwise; with all when it sent none. */

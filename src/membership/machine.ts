@@ -10,7 +10,7 @@ import type { MembershipMessage, Sync } from './messages.js';
 import { resolveOptions, type MembershipMachineOptions } from './options.js';
 import { OwnRecord } from './own-record.js';
 import { Probing } from './probing.js';
-import type { MembershipCounters, MembershipState } from './state.js';
+import type { MembershipCounters, MembershipState, Standing } from './state.js';
 
 /**
  * Who is in a group, by SWIM with the extensions of Lifeguard: each member pings one other after the other, news travels by gossip, and
@@ -95,6 +95,11 @@ export class MembershipMachine implements Machine<
   /** This member, as it says of itself. */
   get self(): Member {
     return this.#group.self;
+  }
+
+  /** Whether this member takes part. */
+  get standing(): Standing {
+    return this.#group.standing;
   }
 
   /** What is known of another member; `undefined` when nothing is. */

@@ -26,6 +26,7 @@ import { MembershipMachine } from './machine.js';
 import { checkMetadata, type Member, type MemberMetadata } from './member.js';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.js';
 import { resolveOptions, type MembershipProtocolOptions } from './options.js';
+import { sendAt } from './send-at.js';
 import { newWaiter, settled, type Waiter } from './waiter.js';
 import { initialState, type MembershipCounters, type MembershipState } from './state.js';
 
@@ -124,6 +125,8 @@ export class Membership extends Emitter<MembershipEvents> {
   #moved: Member[] = [];
   #joining: Waiter[] = [];
   #leaving: Waiter[] = [];
+  /** The process that had the name of this one at the last conflict. */
+  #holder: Member | null = null;
   #malformed = 0;
   #dropped = 0;
   #over = false;
@@ -177,6 +180,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @param seeds - the addresses of some members by name; or only names, when the transport knows where they are
    * @throws InvalidOptionError, {@link ClosedError}, the reason of the signal
    * @throws QuorateError with code `no-seed` when none has answered in time; they are tried further
+   * @throws QuorateError with code `same-id` when a living member that began later has the name of this one
    */
   async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
     const signal = checkSignal(checkOptions('options', options).signal);
@@ -272,8 +276,10 @@ export class Membership extends Emitter<MembershipEvents> {
   async #answer(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     const waiter = newWaiter();
     this.#joining.push(waiter);
+    const late = (): void =>
+      waiter.reject(this.#machine.standing === 'displaced' ? nameTaken(this.#holder!) : noSeed(names, timeoutMs));
     try {
-      await settled(waiter, this.#clock, timeoutMs, signal, () => waiter.reject(noSeed(names, timeoutMs)));
+      await settled(waiter, this.#clock, timeoutMs, signal, late);
     } finally {
       this.#joining = this.#joining.filter((other) => other !== waiter);
     }
@@ -338,7 +344,11 @@ export class Membership extends Emitter<MembershipEvents> {
         return tell(() => this.emit('answered', output));
       case 'forgotten':
         return this.#move(output.member);
+      case 'namesake':
+        return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));
       case 'conflict':
+        this.#holder = output.member;
+        for (const { reject } of this.#joining) reject(nameTaken(output.member));
         return tell(() => this.emit('conflict', output.member));
       case 'joined':
       case 'restarted':
@@ -401,6 +411,12 @@ function noSeed(names: readonly NodeId[], timeoutMs: number): QuorateError {
   const all = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
   return new QuorateError(
     'no-seed',
-    `no seed answered within ${timeoutMs} ms (${all}); they are tried further: start one, or check the addresses and status() of the transport`,
+    `no seed answered within ${timeoutMs} ms (${all}); they are tried further: start one, or check the addresses, status() of the transport, and that no other process has this name`,
   );
+}
+
+function nameTaken({ name, address, run }: Member): QuorateError {
+  const problem = `the name ${JSON.stringify(name)} belongs to a living member${address === null ? '' : ` at ${address}`} (gpid ${run})`;
+  const remedy = 'give this process another name, or stop that one: this one then joins by itself';
+  return new QuorateError('same-id', `${problem}; ${remedy}`);
 }

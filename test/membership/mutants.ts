@@ -181,4 +181,18 @@ export const membershipMutants: readonly Mutant[] = [
     find: 'run === undefined || run === self.run',
     replace: "run === undefined || run !== ''",
   },
+  {
+    name: 'a process that joins under the name of a living member is not told',
+    suite: 'test/membership/node/open.test.ts',
+    file: 'membership/beliefs.ts',
+    find: 'address !== null && address !== known.address',
+    replace: 'address !== null && address === known.address',
+  },
+  {
+    name: 'a process that joins under the name of a living member gets the messages to that one',
+    suite: 'test/membership/node/open.test.ts',
+    file: 'membership/send-at.ts',
+    find: 'transport.setAddress(id, usual);',
+    replace: 'void usual;',
+  },
 ];

@@ -108,6 +108,14 @@ describe('what is said of this member', () => {
     expect(solo.pass(5000).sent.some(({ message }) => message.type === 'ping')).toBe(true);
   });
 
+  it('makes a joining member ask its seeds now and then, while another process has its name', () => {
+    const solo = new Solo().command({ type: 'join', seeds: ['b'] });
+    solo.gossip('b', memberOf('self', { run: runOf(200), address: 'elsewhere:1' }));
+    const { sent } = solo.clear().pass(45_000);
+    expect(sent[0]).toMatchObject({ to: 'b', message: { type: 'sync', members: [{ address: 'self:1' }] } });
+    expect(sent.length).toBeLessThanOrEqual(3);
+  });
+
   it('is no conflict after the clock was set back: at one address there is one process', () => {
     const solo = new Solo().meet(memberOf('self', { run: runOf(200), incarnation: 3 }));
     expect(solo.told('conflict')).toEqual([]);

@@ -42,8 +42,8 @@ export class GroupMember extends Membership {
    * Resolves when a seed has answered: this member then knows the group. At once when there is no seed but this process. Seeds that do not
    * answer are tried further, also after this has failed.
    *
-   * @throws QuorateError with code `no-seed` when none has answered in time, `same-id` when the process at a seed's address has the name of
-   * this one; ClosedError; the reason of the signal
+   * @throws QuorateError with code `no-seed` when none has answered in time, `same-id` when a seed, or a living member that began later, has
+   * the name of this one; ClosedError; the reason of the signal
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
     const given = checkSignal(checkOptions('options', options).signal);
@@ -92,6 +92,6 @@ export class GroupMember extends Membership {
 function noSeed(addresses: readonly string[], timeoutMs: number): QuorateError {
   const message = `no seed answered within ${timeoutMs} ms (${addresses.join(', ')}); they are tried further`;
   const remedy =
-    'start one; if one runs, compare addresses, cluster and secret, and look at refused in its transport.status()';
+    'start one; if one runs, compare addresses, cluster and secret, look at refused in its transport.status(), and check that no other process has this name';
   return new QuorateError('no-seed', `${message}: ${remedy}`);
 }

@@ -4,16 +4,36 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
+import { Membership } from '../../../src/membership/index.js';
 import { openMembership, type GroupMember, type OpenMembershipOptions } from '../../../src/membership/node.js';
+import { openGossipTransport } from '../../../src/transport/gossip.js';
 import { bundle } from '../../process/bundle.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
-let open: GroupMember[] = [];
+let open: { close(): Promise<void> }[] = [];
 
 async function openMember(name: string, options: Partial<OpenMembershipOptions> = {}): Promise<GroupMember> {
   const member = await openMembership({ name, listen: LOOPBACK, preset: 'local', ...options });
   open.push(member);
   return member;
+}
+
+/** Times in which a crash is known, and a member that waits for it has asked again, within a second. */
+const HASTY = { probeIntervalMs: 40, probeTimeoutMs: 20, healIntervalMs: 50 };
+
+/** Joins a member whose process began later than this one. */
+async function joinLater(name: string, seed: GroupMember): Promise<{ address: string; crash(): Promise<void> }> {
+  const transport = await openGossipTransport({ id: name, cluster: 'quorate', listen: LOOPBACK });
+  const gpid = { ip: '127.0.0.1', port: portOf(transport.address), startTimeUs: 2 ** 52, pid: 1 };
+  const member = new Membership({ transport, gpid });
+  open.push(member, transport);
+  await member.join({ [seed.transport.id]: seed.transport.address });
+  return { address: transport.address, crash: () => member.close() };
+}
+
+/** Resolves when a member knows that another one lives at an address. */
+function seenAt(observer: GroupMember, address: string): Promise<void> {
+  return new Promise((resolve) => observer.on('restarted', (member) => member.address === address && resolve()));
 }
 
 const states = (member: GroupMember): Record<string, string> =>
@@ -66,6 +86,48 @@ describe('openMembership', () => {
     const a = await openMember('a');
     const other = await openMember('a', { seeds: [a.transport.address] });
     await expect(other.ready()).rejects.toMatchObject({ code: 'same-id' });
+  });
+
+  it('says which living member has its name, and what to do', async () => {
+    const a = await openMember('a');
+    const { address } = await joinLater('b', a);
+    const b = await openMember('b', { seeds: [a.transport.address] });
+    await expect(b.ready()).rejects.toMatchObject({
+      code: 'same-id',
+      message: expect.stringMatching(`"b" .* at ${address}.* another name`),
+    });
+  });
+
+  it('leaves a name to the living member that has it', async () => {
+    const a = await openMember('a');
+    const { address } = await joinLater('b', a);
+    await once(await openMember('b', { seeds: [a.transport.address] }), 'conflict');
+    expect(a.member('b')?.address).toBe(address);
+    expect(a.transport.status().peers).toMatchObject([{ id: 'b', address }]);
+  });
+
+  it('says that its name is taken when it tries to join again', async () => {
+    const a = await openMember('a');
+    await joinLater('b', a);
+    const b = await openMember('b', { seeds: [a.transport.address] });
+    await once(b, 'conflict');
+    await expect(b.join(['a'], { timeoutMs: 1 })).rejects.toMatchObject({ code: 'same-id' });
+  });
+
+  it('joins by itself when the member that had its name has failed', async () => {
+    const a = await openMember('a', HASTY);
+    const holder = await joinLater('b', a);
+    const b = await openMember('b', { ...HASTY, seeds: [a.transport.address] });
+    await once(b, 'conflict');
+    await Promise.all([seenAt(a, b.transport.address), holder.crash()]);
+  });
+
+  it('comes back when the process that took its name has failed', async () => {
+    const a = await openMember('a', HASTY);
+    const b = await openMember('b', { ...HASTY, seeds: [a.transport.address] });
+    await b.ready();
+    const [holder] = await Promise.all([joinLater('b', a), once(b, 'conflict')]);
+    await Promise.all([seenAt(a, b.transport.address), holder.crash()]);
   });
 
   it('ends a wait when it closes, and with the signal', async () => {
