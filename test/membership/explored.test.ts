@@ -1,24 +1,28 @@
 import { expect, it } from 'vitest';
 import { exploreMachines } from '../../src/testing/index.js';
 import { budget } from '../budget.js';
-import { membershipModel } from './explored.js';
+import { membershipModel, twoSuspicions, type Bounds } from './explored.js';
 
-it('two members find out in every order of events that the other one lives', { timeout: 60_000 }, () => {
-  const result = exploreMachines(membershipModel(['a', 'b'], { probes: 1, hasGhost: false }));
-  expect(result).toMatchObject({ complete: true, violation: null });
-  expect(result.properties.map(({ outcome }) => outcome)).toEqual(['holds', 'holds', 'holds', 'holds']);
+const three = ['a', 'b', 'c'];
+
+it.each<[string, Bounds]>([
+  ['two members suspect each other', { living: ['a', 'b'], probes: { a: 1, b: 1 }, maxInFlight: 2 }],
+  ['one of three members suspects another', { living: three, probes: { a: 1 } }],
+  [
+    'one of three members suspects another, or a dead one',
+    { living: three, dead: ['z'], probes: { a: 1 }, maxInFlight: budget(1, 2) },
+  ],
+  [
+    'two members suspect each other, or a dead one',
+    { living: ['a', 'b'], dead: ['z'], probes: { a: 1, b: 1 }, maxInFlight: budget(1, 2) },
+  ],
+  [
+    'one of three members suspects twice',
+    { living: three, probes: { a: 2 }, hasHelpers: false, maxInFlight: budget(1, 2) },
+  ],
+  ['two of three members suspect others', twoSuspicions(budget(1, 2))],
+])('all learn the truth in every order of events when %s', { timeout: 120_000 }, (_, bounds) => {
+  const { complete, properties } = exploreMachines(membershipModel(bounds));
+  expect(properties.filter(({ outcome }) => outcome !== 'holds').map(({ name }) => name)).toEqual([]);
+  expect(complete).toBe(true);
 });
-
-it.each([
-  [['a', 'b'], true],
-  [['a', 'b', 'c'], false],
-])(
-  'members %j, with one that is gone: %j, never bring the dead back or lose the living',
-  { timeout: 60_000 },
-  (nodes, hasGhost) => {
-    const { violation } = exploreMachines(membershipModel(nodes, { probes: 1, hasGhost, maxInFlight: nodes.length }), {
-      maxStates: budget(6000, 1_000_000),
-    });
-    expect(violation).toBeNull();
-  },
-);

@@ -1,101 +1,150 @@
-import type { NodeId } from '../../src/core/index.js';
+import { NOTHING, seedRandom, type Input, type NodeId } from '../../src/core/index.js';
 import {
   create,
   initialState,
   type Member,
   type MembershipCommand,
+  type MembershipMachine,
   type MembershipMachineOptions,
   type MembershipMessage,
   type MembershipOutput,
   type MembershipState,
 } from '../../src/membership/index.js';
-import type { MachineModel, MachinesState } from '../../src/testing/index.js';
+import type { Envelope, MachineModel, MachinesState } from '../../src/testing/index.js';
 
-/** A member that all know, and that is gone. */
-const GHOST = 'z';
+/** The bounds of a model. Within them any message may be lost or overtaken, and any timer may come at any moment. */
+export interface Bounds {
+  /** The members that run. All know each other from the start. */
+  readonly living: readonly NodeId[];
+  /** Members that have crashed, which nobody knows yet. The last of the living still passes on that they have joined. */
+  readonly dead?: readonly NodeId[];
+  /** How many probes of a member may end in a suspicion; a ping for another member uses one up. Others answer, help and gossip only. */
+  readonly probes: Readonly<Record<NodeId, number>>;
+  /** Whether others are asked to ping, too. @defaultValue `true` */
+  readonly hasHelpers?: boolean;
+  /** How many messages may be under way. @defaultValue any number */
+  readonly maxInFlight?: number;
+}
 
-type State = MachinesState<MembershipMessage, MembershipState, null>;
+/** Two of three members suspect one each: whichever they draw. */
+export function twoSuspicions(maxInFlight: number): Bounds {
+  return { living: ['a', 'b', 'c'], probes: { a: 1, b: 1 }, hasHelpers: false, maxInFlight };
+}
+
+/** Its history says whether a dead member was ever reported as living again. */
+type State = MachinesState<MembershipMessage, MembershipState, boolean>;
+
+/** How long a group on a good network may take to come to rest. */
+const REST_MS = 60_000;
 
 function optionsOf(name: NodeId): MembershipMachineOptions {
   const gpid = { ip: '10.0.0.1', port: name.charCodeAt(0), startTimeUs: 1, pid: 1 };
-  // Time stands still: nobody is forgotten, and each says the same only once.
-  return { name, gpid, seed: 1, indirectProbes: 1, gossipFanout: 1, retransmitMultiplier: 1, forgetAfterMs: 2 ** 40 };
+  const once = { indirectProbes: 1, gossipFanout: 1, retransmitMultiplier: 1 }; // each says the same to one other only
+  return { name, gpid, seed: 1, ...once, syncIntervalMs: 2000, healIntervalMs: 2000 };
 }
 
-function memberOf(name: NodeId): Member {
-  return initialState(optionsOf(name)).self;
+/** A machine that goes on from an explored state, in which timers have no times. */
+function resume(name: NodeId, state: MembershipState, place: number): MembershipMachine {
+  const timers = Object.entries(state.timers).map(
+    ([timer, at]) => [timer, at === Infinity ? at : 100 + place] as const,
+  );
+  const periodic = { probe: 500 + place, sync: 1000 + place, heal: 1500 + place };
+  const random = seedRandom(place);
+  return create(optionsOf(name), { ...state, random, timers: { ...Object.fromEntries(timers), ...periodic } });
 }
 
-/** What they think of each other when each has told all the others all that it knows, twice. */
-function afterExchange(nodes: State['nodes']): Member[] {
-  const machines = Object.entries(nodes).map(([id, { state }]) => create(optionsOf(id), structuredClone(state)));
-  for (let round = 0; round < 2; round++) {
-    for (const from of machines) {
-      for (const to of machines) {
-        if (from === to) continue;
-        const ask = { type: 'sync', ask: true, time: 0, members: [] } as const;
-        from.step({ type: 'message', from: to.self.name, message: ask }, 0);
-        for (const { message } of from.take().messages)
-          if (message.type === 'sync') to.step({ type: 'message', from: from.self.name, message }, 0);
-        to.take();
-      }
-    }
+/** Lets time pass on a network that loses nothing. Returns whether all come to know the truth, and have no news left. */
+function comesToRest(nodes: State['nodes']): boolean {
+  const machines = new Map(Object.entries(nodes).map(([id, { state }], place) => [id, resume(id, state, place)]));
+  const all = [...machines.values()];
+  const isTrue = ({ name, state, incarnation }: Member): boolean =>
+    machines.has(name) ? state === 'alive' && incarnation === machines.get(name)!.self.incarnation : state === 'failed';
+  const isAtRest = (machine: MembershipMachine): boolean =>
+    machine.waiting.updates === 0 && [...machine.members()].every(isTrue);
+  while (!all.every(isAtRest)) {
+    const next = all.reduce((a, b) => (b.wakeAt < a.wakeAt ? b : a));
+    if (next.wakeAt > REST_MS || !wake(machines, next)) return false;
   }
-  return machines.flatMap((machine) => [...machine.members()]);
+  return true;
 }
 
-/** Members that know each other, with so many probes each, and perhaps one that is gone. */
+/** Wakes a machine and delivers all that follows. Returns whether the messages came to an end. */
+function wake(machines: ReadonlyMap<NodeId, MembershipMachine>, woken: MembershipMachine): boolean {
+  const now = woken.wakeAt;
+  const envelopes: Envelope<MembershipMessage>[] = [];
+  const step = (machine: MembershipMachine | undefined, input: Input<MembershipMessage, never>): void => {
+    machine?.step(input, now);
+    for (const { to, message } of (machine?.take() ?? NOTHING).messages)
+      envelopes.push({ from: machine!.self.name, to, message });
+  };
+  step(woken, { type: 'wake' });
+  for (const { from, to, message } of envelopes) {
+    if (envelopes.length > 100) return false;
+    step(machines.get(to), { type: 'message', from, message });
+  }
+  return true;
+}
+
+/** Forgets what decides only how long something takes, or is only counted: the explorer tries all orders of timers anyway. */
+function normalize(state: MembershipState, probes: number, hasHelpers: boolean): void {
+  const { sequence, probe, relayed } = state.probing;
+  const isLast = sequence > probes; // the ping that follows the last suspicion carries news, and is never judged
+  Object.assign(state, {
+    counters: { ...state.counters, accused: 0, refuted: 0 },
+    probing: { sequence, slowness: 0, probe: isLast ? null : probe, relayed },
+    timers: { ...state.timers, ...((isLast || !hasHelpers) && { help: Infinity }) },
+  } satisfies Partial<MembershipState>);
+  if (probes > 0 && !isLast) return;
+  // The order of members says whom it probes next. For all else each of them is drawn.
+  const members = state.members.toSorted((a, b) => (a.update.member.name < b.update.member.name ? -1 : 1));
+  Object.assign(state, { members, cursor: 0 } satisfies Partial<MembershipState>);
+}
+
+/** Real machines that suspect each other, rightly and wrongly. */
 export function membershipModel(
-  nodes: readonly NodeId[],
-  { probes, hasGhost = true, maxInFlight = 2 }: { probes: number; hasGhost?: boolean; maxInFlight?: number },
-): MachineModel<MembershipMessage, MembershipCommand, MembershipOutput, never, MembershipState> {
-  const views = ({ nodes: all }: State, of: NodeId): Member[] =>
-    Object.values(all).flatMap(({ state }) =>
-      state.members.map(({ update }) => update.member).filter(({ name }) => name === of),
-    );
+  bounds: Bounds,
+): MachineModel<MembershipMessage, MembershipCommand, MembershipOutput, never, MembershipState, boolean> {
+  const { living, dead = [], probes, hasHelpers = true, maxInFlight = Infinity } = bounds;
+  const others = living.length + dead.length - 1;
+  const suspicions = Object.values(probes).reduce((sum, count) => sum + count, 0);
+  const views = ({ nodes }: State): Member[] =>
+    Object.values(nodes).flatMap(({ state }) => state.members.map(({ update }) => update.member));
+  const incarnations = ({ nodes }: State): number =>
+    Object.values(nodes).reduce((sum, { state }) => sum + state.self.incarnation, 0);
   return {
-    nodes,
+    nodes: living,
     initialState(id) {
       const state = initialState(optionsOf(id));
-      const others = [...nodes, ...(hasGhost ? [GHOST] : [])].filter((name) => name !== id);
-      const members = others.map((name) => ({
-        update: { member: memberOf(name), accuser: null },
-        suspicion: null,
-        goneAt: Infinity,
-      }));
-      return { ...state, members, timers: { ...state.timers, probe: 0 } };
+      const members = [...living, ...dead]
+        .filter((name) => name !== id)
+        .map((name) => ({ member: initialState(optionsOf(name)).self, accuser: null }))
+        .map((update) => ({ update, suspicion: null, goneAt: Infinity }));
+      const updates = members
+        .filter(({ update }) => id === living.at(-1) && dead.includes(update.member.name))
+        .map(({ update }) => ({ key: update.member.name, value: update, bytes: 100, sent: 0 }));
+      const timers = { ...state.timers, probe: id in probes ? 1 : Infinity, gossip: updates.length > 0 ? 1 : Infinity };
+      return { ...state, members, updates, timers };
     },
     create: (id, state) => create(optionsOf(id), state),
     network: { lossy: true, maxInFlight },
-    draws: hasGhost ? [0, 0.4, 0.8] : [0],
-    mayFire: (_, timer, state) =>
-      timer === 'probe' ? state.probing.sequence <= probes : timer !== 'sync' && timer !== 'heal',
-    normalize(state) {
-      const changed = state as { -readonly [Name in keyof MembershipState]: MembershipState[Name] };
-      changed.counters = { ...state.counters, accused: 0, refuted: 0, pauses: 0 };
-      changed.members = state.members.map((member) => ({
-        ...member,
-        goneAt: member.goneAt === Infinity ? Infinity : 0,
-      }));
+    draws: Array.from({ length: others }, (_, i) => (i + 0.5) / others),
+    mayFire: (id, timer, state) => timer !== 'probe' || state.probing.sequence <= probes[id]!,
+    normalize: (state) => normalize(state, probes[state.self.name] ?? 0, hasHelpers),
+    history: {
+      initial: false,
+      output: (isBack, _, output) => isBack || (output.type === 'recovered' && dead.includes(output.member.name)),
     },
     always: {
-      'no live member stays dead, and no dead one comes back': ({ messages, nodes: all }: State) => {
-        if (messages.length > 0) return true;
-        const isKnown = Object.values(all).some(({ state }) =>
-          state.members.some(({ update }) => update.member.name === GHOST && update.member.state === 'failed'),
-        );
-        return afterExchange(all).every(({ name, state }) =>
-          name === GHOST ? !isKnown || state !== 'alive' : state === 'alive',
-        );
-      },
-      'incarnations do not fight': ({ nodes: all }: State) =>
-        Object.values(all).every(({ state }) => state.self.incarnation <= nodes.length * probes),
+      // Any message may be lost, so these states have all that the members can know.
+      'no live member stays dead, and no dead one stays alive': ({ messages, nodes }) =>
+        messages.length > 0 || comesToRest(nodes),
+      'no dead member comes back': ({ history }) => !history,
+      'incarnations do not fight': (state) => incarnations(state) <= suspicions,
     },
     sometimes: {
-      'a live member is taken for dead': (state: State) =>
-        nodes.some((name) => views(state, name).some((member) => member.state === 'failed')),
-      'all know that the dead one is': (state: State) =>
-        views(state, GHOST).every((member) => member.state === 'failed'),
+      'a live member is taken for dead': (state) =>
+        views(state).some(({ name, state }) => state === 'failed' && living.includes(name)),
+      'each suspicion is refuted': (state) => incarnations(state) === suspicions,
     },
   };
 }

@@ -2,6 +2,7 @@ import type { Mutant } from '../mutants.js';
 
 const rules = 'test/membership/rules.test.ts';
 const faults = 'test/membership/faults.test.ts';
+const explored = 'test/membership/explored.test.ts';
 
 /** Bugs that implementations of SWIM have had, or might. Each must be found by its suite. */
 export const membershipMutants: readonly Mutant[] = [
@@ -194,5 +195,54 @@ export const membershipMutants: readonly Mutant[] = [
     file: 'membership/send-at.ts',
     find: 'transport.setAddress(id, usual);',
     replace: 'void usual;',
+  },
+  {
+    name: 'a live member stays dead, because it does not refute',
+    suite: explored,
+    file: 'membership/own-record.ts',
+    find: "    this.say({ state: 'alive' }, now);\n",
+    replace: '',
+  },
+  {
+    name: 'a live member stays dead, because nothing replaces a failure',
+    suite: explored,
+    file: 'membership/member.ts',
+    find: '  if (said.incarnation !== known.incarnation) return',
+    replace: "  if (known.state === 'failed') return false;\n  if (said.incarnation !== known.incarnation) return",
+  },
+  {
+    name: 'live members stay dead, because nobody speaks to a failed one',
+    suite: explored,
+    file: 'membership/exchange.ts',
+    find: '    else this.#tryOne();\n',
+    replace: '',
+  },
+  {
+    name: 'a dead member stays alive, because a suspicion has no end',
+    suite: explored,
+    file: 'membership/beliefs.ts',
+    find: "const failed = withState(member, 'failed');",
+    replace: "const failed = withState(member, 'suspect');",
+  },
+  {
+    name: 'a dead member comes back by old news of the same incarnation',
+    suite: explored,
+    file: 'membership/member.ts',
+    find: 'RANKS[said.state] > RANKS[known.state]',
+    replace: 'RANKS[said.state] !== RANKS[known.state]',
+  },
+  {
+    name: 'incarnations fight, because a member refutes its own refutation',
+    suite: explored,
+    file: 'membership/own-record.ts',
+    find: 'if (supersedes(said, self)) this.#refute',
+    replace: 'if (said.incarnation >= self.incarnation) this.#refute',
+  },
+  {
+    name: 'incarnations fight, because a member refutes a suspicion again',
+    suite: explored,
+    file: 'membership/own-record.ts',
+    find: "else if (said.state !== 'alive') this.introduce(from);",
+    replace: "else if (said.state !== 'alive') this.say({}, now);",
   },
 ];

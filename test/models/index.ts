@@ -5,6 +5,7 @@ import {
   type ExploreResult,
   type Model,
 } from '../../src/testing/index.js';
+import { membershipModel, twoSuspicions } from '../membership/explored.js';
 import { atomicCommitment } from './atomic-commitment.js';
 import { backupManager } from './backup-manager.js';
 import { multiPaxos } from './multi-paxos.js';
@@ -172,6 +173,12 @@ export const models: Readonly<Record<string, NamedModel>> = {
         multiPaxos({ ballots: 3, crashes: 1, network: { maxInFlight, lossy: 1, duplicating: 1 } }),
         options,
       ),
+  },
+  membership: {
+    sizeOf: 'messages in flight',
+    defaultSize: 2,
+    maxSize: 10,
+    run: (maxInFlight, options) => exploreMachines(membershipModel(twoSuspicions(maxInFlight)), options),
   },
 };
 
