@@ -77,6 +77,8 @@ export class MergeStore {
   #news = { context: emptyContext(), entries: new Set<Entry>() };
   /** Runs that were forgotten since this object was made: sessions may still name them. */
   readonly forgotten = new Set<NodeId>();
+  /** Under which name each removal counts as an event, so that sessions can wait for it; `null` when it does not. */
+  remover: NodeId | null = null;
   #size = 0;
   #listener: StoreListener | null = null;
 
@@ -137,7 +139,7 @@ export class MergeStore {
   /** Writes a value, in place of entries that this replica has seen. Returns the number of the write. */
   write(actor: NodeId, path: Path, value: Uint8Array, replaced: readonly Entry[]): number {
     const count = newestCount(this.#context, actor) + 1;
-    for (const entry of replaced) this.remove(entry);
+    for (const entry of replaced) this.#remove(entry);
     addDots(this.#context, actor, count);
     this.#news.entries.add(this.#add(path, { actor, count, value }));
     this.#note(actor, count);
@@ -152,20 +154,29 @@ export class MergeStore {
 
   /** Forgets what all others have retired, too. */
   endRetirements(): void {
-    for (const entry of this.retirements) this.remove(entry);
+    for (const entry of this.retirements) this.#remove(entry);
     this.#updateRetired();
   }
 
   /** Notes that so many retirements have begun or ended. */
   countRetirements(count: number): void {
-    for (let next = newestCount(this.#context, RETIREMENTS) + 1; next <= count; next++) {
-      addDots(this.#context, RETIREMENTS, next);
-      this.#note(RETIREMENTS, next);
-    }
+    while (newestCount(this.#context, RETIREMENTS) < count) this.#addEvent(RETIREMENTS);
   }
 
   /** Removes an entry, here and, by the next delta, elsewhere. */
   remove(entry: Entry): void {
+    this.#remove(entry);
+    if (this.remover !== null) this.#addEvent(this.remover);
+  }
+
+  /** The next event of an actor, which leaves no entry. */
+  #addEvent(actor: NodeId): void {
+    const count = newestCount(this.#context, actor) + 1;
+    addDots(this.#context, actor, count);
+    this.#note(actor, count);
+  }
+
+  #remove(entry: Entry): void {
     this.#drop(entry);
     this.#note(entry.actor, entry.count);
   }

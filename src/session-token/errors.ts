@@ -1,4 +1,4 @@
-import { QuorateError } from '../core/index.js';
+import { QuorateError, type Outcome } from '../core/index.js';
 import type { Position } from './token.js';
 
 /**
@@ -31,4 +31,11 @@ export class ReplicaBehindError extends QuorateError {
 export function sessionLostError(shard: string, { epoch, index }: Position, end: number): QuorateError {
   const problem = `the session has seen index ${index} of epoch ${epoch} of shard ${JSON.stringify(shard)}, which ended at ${end}`;
   return new QuorateError('session-lost', `${problem}: the rest was lost; begin a new session with an empty token`);
+}
+
+/** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */
+export function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
+  const remedy =
+    'use fewer shards; with merged values, write the values of earlier runs again, so that these runs are forgotten';
+  return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });
 }

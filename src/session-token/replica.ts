@@ -9,9 +9,18 @@ import {
   onDeadline,
   OverloadedError,
   type Clock,
+  type Outcome,
 } from '../core/index.js';
-import { ReplicaBehindError, sessionLostError } from './errors.js';
-import { comparePositions, formatToken, parseToken, type Position, type SessionToken } from './token.js';
+import { ReplicaBehindError, sessionLostError, tokenTooLargeError } from './errors.js';
+import {
+  comparePositions,
+  formatToken,
+  MAX_SHARDS,
+  parseToken,
+  withRetired,
+  type Position,
+  type SessionToken,
+} from './token.js';
 
 /** Options of {@link SessionReplica}. */
 export interface SessionReplicaOptions {
@@ -44,6 +53,19 @@ export interface SessionReplicaOptions {
    * `session-lost`. @defaultValue nothing is ever lost, which holds as long as the shard is not restored from a backup
    */
   readonly endOf?: (shard: string, epoch: number) => number | undefined;
+  /**
+   * Whether no replica has to wait for a shard any more, now or later: all have its changes, or `positions` counts them under another
+   * name. Answers then tell sessions to drop it. A wrong `true` breaks the guarantees.
+   *
+   * @defaultValue none is: right where the shards stay the same
+   */
+  readonly isRetired?: (shard: string) => boolean;
+  /**
+   * How long the token of an answer may be, in bytes. Set it where something would drop a longer one without a word: 4000 for cookies.
+   *
+   * @defaultValue as long as 1000 shards make it
+   */
+  readonly maxTokenBytes?: number;
   /**
    * How long a call waits for this replica to catch up, in milliseconds.
    * @defaultValue 1000: longer than replicas of one place are behind, and short enough to ask another one then
@@ -79,12 +101,17 @@ export class SessionReplica {
 
   /** @throws InvalidOptionError */
   constructor(options: SessionReplicaOptions) {
-    const { positions, onChange, settle, endOf, timeoutMs, maxWaiting, clock } = checkOptions('options', options);
+    const { positions, onChange, settle, endOf, isRetired, maxTokenBytes, timeoutMs, maxWaiting, clock } = checkOptions(
+      'options',
+      options,
+    );
     this.#options = {
       positions: checkFunction('positions', positions),
       flush: async () => options.flush?.(), // a method of merged replicas
       settle: settle === undefined ? async (call) => call() : checkFunction('settle', settle),
       endOf: endOf === undefined ? () => undefined : checkFunction('endOf', endOf),
+      isRetired: isRetired === undefined ? () => false : checkFunction('isRetired', isRetired),
+      maxTokenBytes: maxTokenBytes === undefined ? Infinity : checkNumber('maxTokenBytes', maxTokenBytes, { min: 2 }),
       timeoutMs: checkNumber('timeoutMs', timeoutMs ?? 1000, { min: 0, integer: false }),
       maxWaiting: checkNumber('maxWaiting', maxWaiting ?? 1000, { min: 1 }),
       clock: checkClock(clock),
@@ -103,7 +130,7 @@ export class SessionReplica {
    *
    * @param token - what the client sent; `undefined` or the empty text if it sent none
    * @throws ReplicaBehindError when it is still behind after `timeoutMs`: it says how far it is. The call was not made
-   * @throws QuorateError with code `session-lost` when no replica will ever have it, `overloaded`, `closed`
+   * @throws QuorateError with code `session-lost` when no replica will ever have it, `token-too-large`, `overloaded`, `closed`
    * @throws MalformedError for what is not a token
    */
   async run<Value>(
@@ -111,16 +138,18 @@ export class SessionReplica {
     call: () => Value | Promise<Value>,
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<SessionAnswer<Value>> {
-    await this.#reached(parseToken(token ?? ''), checkSignal(options.signal));
+    const seen = parseToken(token ?? '');
+    await this.#reached(seen, checkSignal(options.signal));
+    this.#format(this.#options.positions([]), 'failed'); // no call is made that cannot be answered
     const value = await this.#options.settle(call);
-    const answer = { value, token: this.token };
+    const answer = { value, token: this.#tokenFor(seen) };
     await this.#options.flush();
     return answer;
   }
 
-  /** How far this replica is, as a token. */
+  /** How far this replica is, as a token. @throws QuorateError with code `token-too-large` */
   get token(): string {
-    return formatToken(this.#options.positions([]));
+    return this.#format(this.#options.positions([]), 'failed');
   }
 
   /** Rejects the calls that wait. Harmless when called twice. */
@@ -128,6 +157,26 @@ export class SessionReplica {
     this.#closed = true;
     this.#stopListening();
     this.#checkAll();
+  }
+
+  /** How far this replica is after a call, and which shards the session can drop. */
+  #tokenFor(seen: SessionToken): string {
+    const { isRetired, maxTokenBytes } = this.#options;
+    const positions = this.#options.positions([]);
+    const retired = Object.entries(seen)
+      .filter(([shard, { epoch, index }]) => epoch + index > 0 && !Object.hasOwn(positions, shard) && isRetired(shard))
+      .map(([shard]) => shard);
+    return withRetired(this.#format(positions, 'unknown'), retired, maxTokenBytes);
+  }
+
+  #format(positions: SessionToken, outcome: Outcome): string {
+    const { maxTokenBytes } = this.#options;
+    const shards = Object.keys(positions).length;
+    if (shards > MAX_SHARDS)
+      throw tokenTooLargeError(`would name ${shards} shards, and has room for ${MAX_SHARDS}`, outcome);
+    const text = formatToken(positions);
+    if (text.length <= maxTokenBytes) return text;
+    throw tokenTooLargeError(`would take ${text.length} bytes, and maxTokenBytes is ${maxTokenBytes}`, outcome);
   }
 
   async #reached(token: SessionToken, signal: AbortSignal | undefined): Promise<void> {

@@ -19,6 +19,12 @@ export const MAX_SHARDS = 1000;
 
 const VERSION = '1';
 
+/**
+ * Stands in place of the position of a shard that sessions are to drop. No position is written like this. To earlier versions it is
+ * the position 0.0, which asks nothing of a replica and takes nothing from a session.
+ */
+const RETIRED = '=00.0';
+
 /** Negative when `a` comes first, positive when `b` does, 0 when they are equal. By epoch, then by index. */
 export function comparePositions(a: Position, b: Position): number {
   return a.epoch - b.epoch || a.index - b.index;
@@ -70,10 +76,35 @@ export function formatToken(token: SessionToken): string {
 export function parseToken(text: string): SessionToken {
   if (text === '') return {};
   if (typeof text !== 'string' || !text.startsWith(`${VERSION}:`)) throw malformed();
-  const parts = text.slice(VERSION.length + 1).split(';', MAX_SHARDS + 1);
+  const parts = partsOf(text);
   if (parts.length > MAX_SHARDS) throw malformed();
-  if (parts[0] === '') return {};
   return Object.fromEntries(parts.map(parseShard));
+}
+
+/** The text of a token, with as many retired shards as the limits leave room for. */
+export function withRetired(text: string, retired: readonly string[], maxBytes: number): string {
+  if (retired.length === 0) return text;
+  const parts = partsOf(text);
+  let bytes = text.length;
+  for (const shard of retired) {
+    const part = encodeURIComponent(shard) + RETIRED;
+    bytes += 1 + part.length;
+    if (bytes > maxBytes || parts.length === MAX_SHARDS) break;
+    parts.push(part);
+  }
+  return `${VERSION}:${parts.join(';')}`;
+}
+
+/** The retired shards in a text that {@link parseToken} takes. */
+export function retiredIn(text: string): string[] {
+  return partsOf(text)
+    .filter((part) => part.endsWith(RETIRED))
+    .map((part) => parseShard(part)[0]);
+}
+
+function partsOf(text: string): string[] {
+  const parts = text.slice(VERSION.length + 1).split(';', MAX_SHARDS + 1);
+  return parts[0] === '' ? [] : parts;
 }
 
 const SHARD = /^([^=;]*)=(\d{1,16})\.(\d{1,16})$/;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../src/core/index.js';
-import { SessionReplica } from '../../src/session-token/index.js';
+import { parseToken, Session, SessionReplica } from '../../src/session-token/index.js';
 import { MemoryJournal } from '../../src/storage/memory.js';
 import { Group, textOf, type Replica } from './group.js';
 
@@ -72,15 +72,16 @@ describe('replicas beside one of an older version', () => {
     for (const id of ids) await group.start(id, ids);
     group.replicas.get('b')!.data.tags.add('old');
     await group.equal();
+    const [first] = runsOf(group.replicas.get('b')!, 'b');
     const b = await group.start('b', ids);
     b.data.tags.delete('old');
     await group.clock.run(2 * HOUR_MS);
-    expect(runsOf(b, 'b')).toHaveLength(1);
+    expect(runsOf(b, 'b')).toContain(first);
 
     group.older.clear();
     await group.start('c', ids);
     await group.clock.run(2 * HOUR_MS);
-    expect(runsOf(b, 'b')).toEqual([]);
+    expect(runsOf(b, 'b')).not.toContain(first);
 
     group.older.add('c');
     const c = await group.start('c', ids);
@@ -111,6 +112,22 @@ describe('a session that has seen a run which is forgotten since', () => {
     expect(await read(b)).toMatchObject({ value: 'here' });
   });
 
+  it('drops it, so that its token does not grow with each start of a program', async () => {
+    const group = new DurableGroup();
+    const ids = ['a', 'b'];
+    const a = await group.start('a', ids);
+    const session = new Session();
+    for (let i = 0; i < 10; i++) {
+      const b = await group.start('b', ids);
+      b.data.title.set(`title ${i}`);
+      await group.clock.run(2 * HOUR_MS);
+      const sessions = new SessionReplica({ ...a, clock: group.clock });
+      session.receive((await group.settled(sessions.run(session.token, () => {}))).token);
+    }
+    expect(Object.keys(parseToken(session.token))).toEqual(Object.keys(a.positions()).sort());
+    expect(runsOf(a, 'b')).toHaveLength(1);
+  });
+
   it('goes on a moment later on replicas that do not remember it', async () => {
     const group = new DurableGroup();
     for (const id of ['a', 'b']) await group.start(id, ['a', 'b']);
@@ -121,6 +138,13 @@ describe('a session that has seen a run which is forgotten since', () => {
     expect(position()).toBe(0); // what this replica has not heard of yet may still be under way
     await group.clock.run(600_000);
     expect(position()).toBeGreaterThan(0);
+  });
+});
+
+describe('a session that has seen a run which a replica has not heard of yet', () => {
+  it('is not told to drop it', async () => {
+    const a = await new DurableGroup().start('a', ['a', 'b']);
+    expect(['merge/b~00000000', 'other/b~00000000'].map(a.isRetired)).toEqual([false, false]);
   });
 });
 

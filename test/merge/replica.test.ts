@@ -155,6 +155,18 @@ describe('replicas of merged values', () => {
     expect(onB!.waiting).toBe(1);
     expect((await group.settled(read)).value).toBe(true);
   });
+
+  it('keep the guarantees of a session: it does not read from another one what it removed', async () => {
+    const group = await Group.start();
+    const { clock } = group;
+    const [a, b] = group.all;
+    b!.data.tags.add('red');
+    await group.equal();
+    const [onA, onB] = [a!, b!].map((replica) => new SessionReplica({ ...pick(replica), clock }));
+    const { token } = await onA!.run('', () => a!.data.tags.delete('red'));
+    const read = onB!.run(token, () => b!.data.tags.has('red'));
+    expect((await group.settled(read)).value).toBe(false);
+  });
 });
 
 const pick = ({ positions, onChange }: Replica): Pick<Replica, 'positions' | 'onChange'> => ({ positions, onChange });

@@ -72,4 +72,25 @@ export const sessionTokenMutants: readonly Mutant[] = [
     find: 'await this.#options.flush();',
     replace: '',
   },
+  {
+    name: 'a session drops a shard because a late answer had nothing of it',
+    suite: 'test/session-token/token.test.ts',
+    file: 'session-token/token.ts',
+    find: 'part.endsWith(RETIRED)',
+    replace: "part.endsWith('0.0')",
+  },
+  {
+    name: 'a session is told to drop the shards of others',
+    suite: 'test/session-token/replica.test.ts',
+    file: 'session-token/replica.ts',
+    find: '&& isRetired(shard)',
+    replace: '&& isRetired !== undefined',
+  },
+  {
+    name: 'a session reads what it removed',
+    suite: 'test/merge/replica.test.ts',
+    file: 'merge/replica/replica.ts',
+    find: '    store.remover = replica.actor;\n',
+    replace: '',
+  },
 ];

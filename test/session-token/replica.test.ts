@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import {
+  parseToken,
   positionsOf,
   Session,
   SessionReplica,
@@ -141,6 +142,54 @@ const store = defineState(
   { put: ({ values }, key: string, value: number) => void values.set(key, value) },
   { get: ({ values }, key: string) => values.get(key) },
 );
+
+describe('the token of an answer', () => {
+  const many = (count: number): Record<string, Position> =>
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [`s${i}`, { epoch: 0, index: 1 }]));
+  const tokenOf = async (sent: string, options: Partial<SessionReplicaOptions>): Promise<string> =>
+    (await new Shard({ epoch: 1, index: 5 }, options).sessions.run(sent, () => {})).token;
+  const isRetired = (shard: string): boolean => shard.startsWith('old');
+
+  it('names the retired shards that the session has, and no shards of others', async () => {
+    expect(await tokenOf('1:old=0.3;other=0.3', { isRetired })).toBe('1:s=1.5;old=00.0');
+  });
+
+  it('does not name a retired shard again to a client that only sends it back', async () => {
+    expect(await tokenOf('1:s=1.5;old=00.0', { isRetired })).toBe('1:s=1.5');
+  });
+
+  it('keeps the position of a shard that the replica still has', async () => {
+    expect(await tokenOf('1:s=1.5', { isRetired: () => true })).toBe('1:s=1.5');
+  });
+
+  it('names as many retired shards as fit into maxTokenBytes', async () => {
+    expect(await tokenOf('1:old1=0.3;old2=0.3', { isRetired, maxTokenBytes: 17 })).toBe('1:s=1.5;old1=00.0');
+  });
+
+  it('names as many retired shards as fit into 1000 shards', async () => {
+    const token = await tokenOf('1:old1=0.3;old2=0.3', { isRetired, positions: () => many(999) });
+    expect(Object.keys(parseToken(token))).toHaveLength(1000);
+  });
+
+  it.each<[string, Partial<SessionReplicaOptions>]>([
+    ['maxTokenBytes is 6', { maxTokenBytes: 6 }],
+    ['1001 shards', { positions: () => many(1001) }],
+  ])('is never cut short: the call is not made (%s)', async (problem, options) => {
+    let calls = 0;
+    await expect(new Shard({ epoch: 1, index: 5 }, options).sessions.run('', () => calls++)).rejects.toMatchObject({
+      code: 'token-too-large',
+      outcome: 'failed',
+      message: expect.stringContaining(problem),
+    });
+    expect(calls).toBe(0);
+  });
+
+  it('ends a call with an unknown outcome when it becomes too long meanwhile', async () => {
+    const shard = new Shard({ epoch: 1, index: 9 }, { maxTokenBytes: 7 });
+    const run = shard.sessions.run('', () => shard.move(1, 10));
+    await expect(run).rejects.toMatchObject({ code: 'token-too-large', outcome: 'unknown' });
+  });
+});
 
 describe('a session on members of a Raft cluster', () => {
   it('reads what it wrote from a follower, and never older data from another one', async () => {

@@ -67,6 +67,22 @@ describe('session tokens', () => {
     expect(session.token).toBe('1:s=1.5;t=1.1');
   });
 
+  it('of a session lose the shards that an answer calls retired', () => {
+    const session = new Session();
+    for (const text of ['1:s=1.5;t=1.1', '1:t=1.2;s=00.0']) session.receive(text);
+    expect(session.token).toBe('1:t=1.2');
+  });
+
+  it('of a session keep a shard of which a late answer had nothing yet', () => {
+    const session = new Session();
+    for (const text of ['1:s=1.5', '1:s=0.0']) session.receive(text);
+    expect(session.token).toBe('1:s=1.5');
+  });
+
+  it('ask nothing of retired shards, when a client of an earlier version or a cookie keeps them', () => {
+    expect(parseToken('1:s=00.0')).toEqual({ s: at(0, 0) });
+  });
+
   it('of a session end at 1000 shards', () => {
     const session = new Session();
     session.receive(`1:${Array.from({ length: 1000 }, (_, i) => `s${i}=1.1`).join(';')}`);

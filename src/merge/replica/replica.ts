@@ -79,6 +79,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
     const machine = new MergeMachine({ store, compareEveryMs, forgetAfterMs: FORGET_AFTER_MS, maxMessageBytes }, state);
     replica.past = machine.past;
+    store.remover = replica.actor;
     store.listen({ ...machine.indexed, written: () => this.#written() });
     this.#driver = new ChannelDriver({
       ...options,
@@ -126,6 +127,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       .map((shard) => [shard, this.#forgotten.has(shard.slice(prefix.length)) ? Number.MAX_SAFE_INTEGER : 0] as const);
     const known = Object.entries(vector).map(([actor, count]) => [prefix + actor, count] as const);
     return Object.fromEntries([...unknown, ...known].map(([shard, index]) => [shard, { epoch: 0, index }]));
+  };
+
+  /** Whether a shard of `positions` is a run that the replicas have forgotten, so that sessions can drop it. For `SessionReplica`. */
+  readonly isRetired = (shard: string): boolean => {
+    const prefix = `${this.#options.group}/`;
+    return shard.startsWith(prefix) && this.#store.isForgotten(shard.slice(prefix.length));
   };
 
   /** Calls a function whenever values change, here or elsewhere, until what it returns is called. It must not throw. */
