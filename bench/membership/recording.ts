@@ -39,6 +39,9 @@ export class RecordingMachine extends MembershipMachine {
   }
 }
 
+/** So many steps are decoded and then timed: they are still in the cache, as a real message is, and reading the clock counts little. */
+const BATCH = 64;
+
 const codec = messagePackCodec();
 
 /** A message as it comes from the network: it shares no object and no string with earlier ones. */
@@ -51,12 +54,15 @@ function received({ input, now }: Step): Step {
 /** Gives a new machine the same inputs. Returns the processor time of its steps and of taking their effects, in nanoseconds. */
 export function replay(recording: Recording): number {
   const machine = create(recording.options, recording.state);
-  const steps = recording.steps.map(received);
-  for (let i = 0; i < 2; i++) gc!({ type: 'minor' }); // the machine is not to pay for moving what was just decoded
-  const before = process.cpuUsage();
-  run(machine, steps);
-  const { user, system } = process.cpuUsage(before);
-  return 1000 * (user + system);
+  let ns = 0;
+  for (let first = 0; first < recording.steps.length; first += BATCH) {
+    const steps = recording.steps.slice(first, first + BATCH).map(received);
+    const before = process.cpuUsage();
+    run(machine, steps);
+    const { user, system } = process.cpuUsage(before);
+    ns += 1000 * (user + system);
+  }
+  return ns;
 }
 
 /** A new machine after the same inputs. */
