@@ -16,7 +16,7 @@ const SIZE = 1000;
 interface Scenario {
   /** Whether the members know each other from the start. */
   readonly isFounded: boolean;
-  run(group: SimulatedGroup): void;
+  readonly run: (group: SimulatedGroup) => void;
 }
 
 const scenarios = {
