@@ -39,7 +39,7 @@ export class Exchange {
 
   start(now: number): void {
     this.#syncAt = this.#soon(now); // of those that join at once none finds all
-    this.#healAt = this.#nextHeal(now);
+    this.#healAt = this.#joining ? now : this.#nextHeal(now);
   }
 
   stop(): void {
@@ -64,18 +64,19 @@ export class Exchange {
       this.#askOne();
     }
     if (this.#healAt > now) return;
-    this.#healAt = this.#joining ? now + this.#group.options.probeIntervalMs : this.#nextHeal(now);
-    if (this.#group.standing === 'displaced') this.#askOne();
-    else if (this.#joining) this.#trySeeds();
+    const isDisplaced = this.#group.standing === 'displaced';
+    this.#healAt = this.#joining && !isDisplaced ? now + this.#group.options.probeIntervalMs : this.#nextHeal(now);
+    if (this.#joining) this.#trySeeds();
+    else if (isDisplaced) this.#askOne();
     else this.#tryOne();
   }
 
-  /** Asks another member for what it knows, and tells it what this one does by hashes. */
+  /** Asks another member for what it knows, and tells it what this one does by hashes. Its own record says where it is. */
   ask(to: NodeId): void {
     const { self, members, size } = this.#group;
     const parts = partsFor(size, this.#room - updateBytes({ member: self, accuser: null }));
-    if (parts === 0) this.#send(to, true, [...this.#self, ...members.members()]);
-    else this.#send(to, true, this.#self, this.#digest(parts));
+    if (parts === 0) this.#send(to, true, [self, ...members.members()]);
+    else this.#send(to, true, [self], this.#digest(parts));
   }
 
   /** Answers with what a digest of the other one lacks, or has otherwise; with all when it sent none. */
@@ -83,14 +84,21 @@ export class Exchange {
     const { members, size } = this.#group;
     if (theirs === undefined) return this.#send(to, false, [...this.#self, ...members.members()]);
     const parts = partsFor(size, this.#room);
-    this.#send(to, false, [...this.#self, ...(this.#differing(theirs) ?? [])], this.#digest(parts));
+    const ours = this.#digestLike(theirs);
+    const differing = members.differing(theirs, ours) ?? [];
+    this.#send(
+      to,
+      false,
+      this.#self.concat(differing),
+      parts * BYTES_A_PART === ours.length ? ours : this.#digest(parts),
+    );
   }
 
   /** Another member has answered, and may lack something, too. Returns whether both know the same now. */
   answered(from: NodeId, { members, digest }: Sync, now: number): boolean {
     this.#joining = false;
     if (digest === undefined) return false;
-    const differing = this.#differing(digest);
+    const differing = this.#group.members.differing(digest, this.#digestLike(digest));
     // Where two differ others do.
     if (differing !== null || members.length > 1) this.#syncAt = Math.min(this.#syncAt, this.#soon(now));
     if (differing !== null && differing.length > 0) this.#send(from, false, differing);
@@ -111,8 +119,9 @@ export class Exchange {
     return this.#group.members.digest(this.#self[0] ?? null, parts);
   }
 
-  #differing(theirs: Uint8Array): Member[] | null {
-    return this.#group.members.differing(theirs, this.#digest(theirs.length / BYTES_A_PART));
+  /** With as many parts as another one. */
+  #digestLike(theirs: Uint8Array): Uint8Array {
+    return this.#digest(theirs.length / BYTES_A_PART);
   }
 
   /** Sends what is known of members, in as many messages as it takes. The last one has the digest. */

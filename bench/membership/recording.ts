@@ -1,0 +1,80 @@
+import { messagePackCodec } from 'quorate/codec';
+import type { Input } from 'quorate/core';
+import {
+  create,
+  MembershipMachine,
+  packMessage,
+  parseMessage,
+  type MembershipCommand,
+  type MembershipMachineOptions,
+  type MembershipMessage,
+  type MembershipState,
+} from 'quorate/membership';
+
+/** An input of a machine, and when it came. */
+interface Step {
+  readonly input: Input<MembershipMessage, MembershipCommand>;
+  readonly now: number;
+}
+
+/** What one member of a simulated group began with, and all its inputs. */
+export interface Recording {
+  readonly options: MembershipMachineOptions;
+  readonly state: MembershipState;
+  readonly steps: Step[];
+}
+
+/** A machine that notes its inputs. */
+export class RecordingMachine extends MembershipMachine {
+  readonly recording: Recording;
+
+  constructor(options: MembershipMachineOptions, state: MembershipState) {
+    super(options, state);
+    this.recording = { options, state, steps: [] };
+  }
+
+  override step(input: Step['input'], now: number): void {
+    if (input.type !== 'peer') this.recording.steps.push({ input, now }); // gossip transports have no such inputs
+    super.step(input, now);
+  }
+}
+
+/** So many steps are decoded and then timed: they are still in the cache, as a real message is, and reading the clock counts little. */
+const BATCH = 64;
+
+const codec = messagePackCodec();
+
+/** A message as it comes from the network: it shares no object and no string with earlier ones. */
+function received({ input, now }: Step): Step {
+  if (input.type !== 'message') return { input, now };
+  const message = parseMessage(codec.decode(codec.encode(packMessage(input.message))))!;
+  return { input: { ...input, message }, now };
+}
+
+/** Gives a new machine the same inputs. Returns the processor time of its steps and of taking their effects, in nanoseconds. */
+export function replay(recording: Recording): number {
+  const machine = create(recording.options, recording.state);
+  let ns = 0;
+  for (let first = 0; first < recording.steps.length; first += BATCH) {
+    const steps = recording.steps.slice(first, first + BATCH).map(received);
+    const before = process.cpuUsage();
+    run(machine, steps);
+    const { user, system } = process.cpuUsage(before);
+    ns += 1000 * (user + system);
+  }
+  return ns;
+}
+
+/** A new machine after the same inputs. */
+export function restore({ options, state, steps }: Recording): MembershipMachine {
+  const machine = create(options, state);
+  run(machine, steps.map(received));
+  return machine;
+}
+
+function run(machine: MembershipMachine, steps: readonly Step[]): void {
+  for (const { input, now } of steps) {
+    machine.step(input, now);
+    machine.take();
+  }
+}
