@@ -1,6 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import * as transaction from 'quorate/transaction';
 import {
   Fence,
   HeldBranches,
@@ -14,19 +13,31 @@ import {
   type SqlDialect,
 } from 'quorate/transaction';
 import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/transaction/databases.js';
-import { median, type MeasuredCase, type Suite } from '../harness.js';
+import type { MeasuredCase, Suite } from '../harness.js';
+import { ByHand } from '../transaction/by-hand.js';
+import { takeTurns, withFloor, type Ratios, type Work } from '../transaction/turns.js';
 
 /*
- * What a saga costs: a transfer of two steps, beside the same two statements in one local transaction. Both take turns, so that what disturbs the
- * machine disturbs both. The same by two-phase commit (XA) and by transactions that are held open. Then how long a new process takes to go on with all
- * transactions that another one left, and how much memory those take that wait for their next attempt.
+ * What a transfer of two steps costs, beside the same two statements in one local transaction, and beside the protocol written by hand: as a saga,
+ * by two-phase commit (XA), and by transactions that are held open. Each commit waits for the disk. Then how long a new process takes to go on with
+ * all transactions that another one left, and how much memory those take that wait for their next attempt.
  */
 
 /** Each coordinator knows its own transactions only, and would say so of the others. */
 const onProblem = (): void => {};
 
 const ACCOUNTS = 64;
+const CALLERS = 32;
 const OPEN = 10_000;
+
+/** Transactions that are left open have a table of their own: coordinators of transfers would read past them. */
+const LEFT_OPEN = 'left_open';
+
+const add = (id: number, amount: number): string =>
+  `UPDATE accounts SET balance = balance + ${amount} WHERE id = ${id}`;
+
+/** Transfers that run at the same time share no account, so that none waits for another one. */
+const accountOf = (slot: number): number => (2 * slot) % ACCOUNTS;
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
@@ -44,28 +55,31 @@ class Bank {
   readonly #database;
   readonly #fence: Fence;
   readonly #store: TransactionTable;
+  readonly #leftOpen: TransactionTable;
+  readonly #byHand: ByHand;
   #transfers = 0;
 
   private constructor(host: DatabaseHost) {
     this.#host = host;
-    this.#database = host.open(transaction);
+    this.#byHand = new ByHand(host);
+    this.#database = this.#byHand.database;
     this.#fence = new Fence(this.#database);
     this.#store = new TransactionTable(this.#database);
+    this.#leftOpen = new TransactionTable(this.#database, { table: LEFT_OPEN });
   }
 
   static async open(dialect: SqlDialect): Promise<Bank> {
-    const bank = new Bank(await startDatabase(dialect));
+    const bank = new Bank(await startDatabase(dialect, { isDurable: true }));
     await bank.#fence.createTable();
     await bank.#store.createTables();
+    await bank.#leftOpen.createTables();
+    await bank.#byHand.createTable();
     await bank.#database.connection(async (query) => {
       await query('CREATE TABLE accounts (id integer PRIMARY KEY, balance integer NOT NULL)');
       for (let id = 0; id < ACCOUNTS; id++) await query(`INSERT INTO accounts VALUES (${id}, 1000000)`);
     });
     return bank;
   }
-
-  readonly #add = (id: number, amount: number) => (query: Query) =>
-    query(`UPDATE accounts SET balance = balance + ${amount} WHERE id = ${id}`);
 
   #kindOf(mode: Mode) {
     const [database, store, fence] = [this.#database, this.#store, this.#fence];
@@ -76,8 +90,8 @@ class Bank {
           ? new HeldBranches(database, { store })
           : null;
     const change = (id: number, amount: number): Branch<unknown> => {
-      const run = this.#add(id, amount);
-      return branches?.branch(run) ?? inDatabase(fence, { run, cancel: this.#add(id, -amount) });
+      const run = (query: Query) => query(add(id, amount));
+      return branches?.branch(run) ?? inDatabase(fence, { run, cancel: (query) => query(add(id, -amount)) });
     };
     return saga(`transfer by ${mode}`, async (step, from: number) => {
       await step('debit', change(from, -1));
@@ -85,28 +99,34 @@ class Bank {
     });
   }
 
+  /** Gives `use` a function that makes a transfer. */
+  async #withTransfers<Result>(mode: Mode, use: (transfer: Work) => Promise<Result>): Promise<Result> {
+    const kind = this.#kindOf(mode);
+    await using coordinator = openCoordinator({ store: this.#store, transactions: [kind], onProblem });
+    return await use((slot) => coordinator.run(kind, `transfer-${++this.#transfers}`, accountOf(slot)));
+  }
+
   /** @returns how many times as long transfers take as local transactions, that many at a time */
-  async compare(seconds: number, atOnce: number, mode: Mode = 'saga'): Promise<number> {
-    const transfer = this.#kindOf(mode);
-    const coordinator = openCoordinator({ store: this.#store, transactions: [transfer], onProblem });
-    const times = { saga: [] as number[], local: [] as number[] };
-    const time = async (into: number[], work: (from: number) => Promise<unknown>): Promise<void> => {
-      const began = performance.now();
-      // Neighbours do not share an account, so that none waits for another one.
-      await Promise.all(Array.from({ length: atOnce }, (_, i) => work((2 * i) % ACCOUNTS)));
-      into.push(performance.now() - began);
-    };
-    for (const end = performance.now() + seconds * 1000; performance.now() < end;) {
-      await time(times.local, (from) =>
-        this.#database.transaction(async (query) => {
-          await this.#add(from, -1)(query);
-          await this.#add(from + 1, 1)(query);
-        }),
-      );
-      await time(times.saga, (from) => coordinator.run(transfer, `transfer-${++this.#transfers}`, from));
-    }
-    await coordinator.close();
-    return median(times.saga) / median(times.local);
+  compare(mode: Mode, seconds: number, atOnce: number): Promise<Ratios> {
+    const byHand = (protocol: 'local' | 'saga' | 'xa') => (slot: number) =>
+      this.#byHand[protocol]([add(accountOf(slot), -1), add(accountOf(slot) + 1, 1)]);
+    const floor = { saga: byHand('saga'), XA: byHand('xa'), held: undefined }[mode];
+    const name = `${this.#host.dialect} ${mode} ${atOnce}`;
+    return this.#withTransfers(mode, (ours) =>
+      takeTurns(name, { local: byHand('local'), ours, floor }, seconds, atOnce),
+    );
+  }
+
+  /** @returns transfers a second, of so many callers who each begin the next one when theirs has ended */
+  throughput(mode: Mode, seconds: number, callers: number): Promise<number> {
+    return this.#withTransfers(mode, async (transfer) => {
+      const [before, began] = [this.#transfers, performance.now()];
+      const call = async (slot: number): Promise<void> => {
+        while (performance.now() < began + seconds * 1000) await transfer(slot);
+      };
+      await Promise.all(Array.from({ length: callers }, (_, slot) => call(slot)));
+      return ((this.#transfers - before) * 1000) / (performance.now() - began);
+    });
   }
 
   async #leaveOpen(name: string, count: number, part = ''): Promise<void> {
@@ -114,7 +134,7 @@ class Bank {
       const columns = 'id, name, state, token, input, attempts, began, due';
       for (let i = 0; i < count; i++)
         await query(
-          `INSERT INTO quorate_transactions (${columns}) VALUES ('${name}-${part}${i}', '${name}', 'open', 1, '{}', 0, 1, 1)`,
+          `INSERT INTO ${LEFT_OPEN} (${columns}) VALUES ('${name}-${part}${i}', '${name}', 'open', 1, '{}', 0, 1, 1)`,
         );
     });
   }
@@ -129,7 +149,7 @@ class Bank {
     };
     const pauses = { firstPauseMs: 3_600_000, maxPauseMs: 3_600_000 };
     const waiting = saga(name, (step) => step('call', fail), pauses);
-    const coordinator = openCoordinator({ store: this.#store, transactions: [waiting], onProblem });
+    const coordinator = openCoordinator({ store: this.#leftOpen, transactions: [waiting], onProblem });
     const open = async (part: string, count: number): Promise<number> => {
       const finished = new Promise<void>((resolve) => (finish = resolve));
       left = count;
@@ -153,7 +173,7 @@ class Bank {
     const finished = new Promise<void>((resolve) => (finish = resolve));
     const resumed = saga(name, (step) => step('go on', () => void (--left === 0 && finish())));
     const began = performance.now();
-    const coordinator = openCoordinator({ store: this.#store, transactions: [resumed], onProblem });
+    const coordinator = openCoordinator({ store: this.#leftOpen, transactions: [resumed], onProblem });
     await finished;
     const took = performance.now() - began;
     await coordinator.close();
@@ -165,19 +185,30 @@ class Bank {
   }
 }
 
+function transferCases(dialect: SqlDialect, bank: Bank): MeasuredCase[] {
+  const ratios = (mode: Mode, atOnce: number): MeasuredCase[] =>
+    withFloor(`${dialect}: ${mode} beside a local transaction, ${atOnce} at a time`, (seconds) =>
+      bank.compare(mode, seconds, atOnce),
+    );
+  const throughput = (mode: Mode): MeasuredCase => ({
+    name: `${dialect}: transfers by ${mode}, ${CALLERS} callers`,
+    unit: 'ops/s',
+    measure: (seconds) => bank.throughput(mode, seconds, CALLERS),
+  });
+  const sagas = [...ratios('saga', 1), ...ratios('saga', 8), throughput('saga')];
+  if (dialect === 'sqlite') return sagas;
+  const held: MeasuredCase = {
+    name: `${dialect}: held beside a local transaction, 1 at a time`,
+    unit: 'ratio',
+    measure: async (seconds) => (await bank.compare('held', seconds, 1)).ours,
+  };
+  return [...sagas, ...ratios('XA', 1), throughput('XA'), held];
+}
+
 const suite: Suite = async () => {
   const banks = await Promise.all(dialectsHere.map(async (dialect) => ({ dialect, bank: await Bank.open(dialect) })));
   return banks.flatMap(({ dialect, bank }): MeasuredCase[] => [
-    ...[1, 8, 32].map((atOnce): MeasuredCase => ({
-      name: `${dialect}: saga beside a local transaction, ${atOnce} at a time`,
-      unit: 'ratio',
-      measure: (seconds) => bank.compare(seconds, atOnce),
-    })),
-    ...(dialect === 'sqlite' ? [] : (['XA', 'held'] as const)).map((mode): MeasuredCase => ({
-      name: `${dialect}: ${mode} beside a local transaction`,
-      unit: 'ratio',
-      measure: (seconds) => bank.compare(seconds, 1, mode),
-    })),
+    ...transferCases(dialect, bank),
     {
       name: `${dialect}: memory of each saga that waits, of ${OPEN}`,
       unit: 'bytes',

@@ -31,14 +31,18 @@ async function emptyDatabase(): Promise<string> {
   return folder;
 }
 
-/** Starts MariaDB for tests, with a database called `test` and the user `root` without a password. */
-export async function startMariadb(): Promise<EngineServer & { readonly port: number }> {
+/**
+ * Starts MariaDB for tests, with a database called `test` and the user `root` without a password.
+ *
+ * @param isDurable - with the default settings of InnoDB, by which a commit waits for the disk
+ */
+export async function startMariadb(isDurable = false): Promise<EngineServer & { readonly port: number }> {
   const [port] = (await freePorts(1)) as [number];
   const server = await startServer({
     command: findProgram('mariadbd')!,
     args: (folder) => [
       ...['--no-defaults', `--datadir=${folder}/data`, `--socket=${folder}/socket`, `--pid-file=${folder}/pid`],
-      ...[`--port=${port}`, '--bind-address=127.0.0.1', '--skip-name-resolve', ...asRoot, ...SMALL],
+      ...[`--port=${port}`, '--bind-address=127.0.0.1', '--skip-name-resolve', ...asRoot, ...(isDurable ? [] : SMALL)],
     ],
     async prepare(folder) {
       await cp(await emptyDatabase(), join(folder, 'data'), { recursive: true });

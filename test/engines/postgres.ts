@@ -16,13 +16,18 @@ async function user(): Promise<{ readonly uid?: number; readonly gid?: number }>
   return { uid: await idOf('-u'), gid: await idOf('-g') };
 }
 
-/** Starts PostgreSQL for tests, with a database and a user called `postgres`. */
-export async function startPostgres(): Promise<EngineServer & { readonly port: number }> {
+/**
+ * Starts PostgreSQL for tests, with a database and a user called `postgres`.
+ *
+ * @param isDurable - whether a commit waits for the disk, as it does for users
+ */
+export async function startPostgres(isDurable = false): Promise<EngineServer & { readonly port: number }> {
   const [port] = (await freePorts(1)) as [number];
   const as = await user();
+  const fsync = `fsync=${isDurable ? 'on' : 'off'}`;
   const server = await startServer({
     command: findProgram('postgres')!,
-    args: (folder) => ['-D', `${folder}/data`, '-p', `${port}`, '-h', '127.0.0.1', '-k', folder, '-c', 'fsync=off'],
+    args: (folder) => ['-D', `${folder}/data`, '-p', `${port}`, '-h', '127.0.0.1', '-k', folder, '-c', fsync],
     options: as,
     stopSignal: 'SIGINT', // ends connections, too
     killSignal: 'SIGQUIT', // as a crash, but with the processes of all connections

@@ -39,7 +39,7 @@ export interface DatabaseHost {
 /** What the tests of {@link onEachDatabase} get: filled in before the first of them. */
 export type DatabasesHere = DatabaseHost & { readonly database: Database };
 
-function sqliteHost(): DatabaseHost {
+function sqliteHost(isDurable: boolean): DatabaseHost {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-sqlite-'));
   const handles: { close(): void }[] = [];
   return {
@@ -49,6 +49,7 @@ function sqliteHost(): DatabaseHost {
     open(by = drivers) {
       const handle = new Sqlite(join(folder, 'test.db'));
       handle.exec('PRAGMA journal_mode = WAL');
+      if (isDurable) handle.exec('PRAGMA synchronous = FULL');
       handles.push(handle);
       return by.sqliteDatabase(handle);
     },
@@ -59,8 +60,8 @@ function sqliteHost(): DatabaseHost {
   };
 }
 
-async function postgresHost(): Promise<DatabaseHost> {
-  const server = await startPostgres();
+async function postgresHost(isDurable: boolean): Promise<DatabaseHost> {
+  const server = await startPostgres(isDurable);
   const pools: pg.Pool[] = [];
   return {
     dialect: 'postgres',
@@ -79,8 +80,8 @@ async function postgresHost(): Promise<DatabaseHost> {
   };
 }
 
-async function mysqlHost(): Promise<DatabaseHost> {
-  const server = await startMariadb();
+async function mysqlHost(isDurable: boolean): Promise<DatabaseHost> {
+  const server = await startMariadb(isDurable);
   const pools: ReturnType<typeof createPool>[] = [];
   return {
     dialect: 'mysql',
@@ -99,7 +100,7 @@ async function mysqlHost(): Promise<DatabaseHost> {
   };
 }
 
-const hosts: Readonly<Record<SqlDialect, () => DatabaseHost | Promise<DatabaseHost>>> = {
+const hosts: Readonly<Record<SqlDialect, (isDurable: boolean) => DatabaseHost | Promise<DatabaseHost>>> = {
   sqlite: sqliteHost,
   postgres: postgresHost,
   mysql: mysqlHost,
@@ -112,9 +113,9 @@ export const dialectsHere: readonly SqlDialect[] = [
   ...(isInstalled('mariadb') ? (['mysql'] as const) : []),
 ];
 
-/** Starts a database for a test or a program. */
-export async function startDatabase(dialect: SqlDialect): Promise<DatabaseHost> {
-  return hosts[dialect]();
+/** Starts a database for a test or a program. Commits of a server wait for the disk only with `isDurable`. */
+export async function startDatabase(dialect: SqlDialect, { isDurable = false } = {}): Promise<DatabaseHost> {
+  return hosts[dialect](isDurable);
 }
 
 /** Those of them that are servers. */
