@@ -44,6 +44,13 @@ export const branchesMutants: readonly Mutant[] = [
     replace: 'return;',
   },
   {
+    name: 'XA: a yes of MariaDB to XA COMMIT from another connection is trusted',
+    suite: 'test/transaction/xa/kept-connections.test.ts',
+    file: 'transaction/xa/mysql.ts',
+    find: "return isOwn || decision === 'abort' ||",
+    replace: 'return true ||',
+  },
+  {
     name: 'T11: a branch that was cancelled early works late',
     suite: held,
     file: 'transaction/finish.ts',

@@ -60,7 +60,7 @@ export interface TransactionBounds {
   readonly end: (query: Query) => Promise<unknown>;
   /** Takes it back; also when the database did so already, and then it may fail. */
   readonly undo: (query: Query) => Promise<unknown>;
-  /** Whether the connection is closed afterwards. @defaultValue `false` */
+  /** Whether the connection is closed afterwards; read when the transaction has ended. @defaultValue `false` */
   readonly closes?: boolean;
 }
 
@@ -112,9 +112,12 @@ export class Database {
   ): Promise<Result> {
     for (let attempt = 0; ; attempt++) {
       try {
-        return await this.connection((query, discard) => {
-          if (bounds.closes === true) discard();
-          return this.#attempt(query, work, bounds);
+        return await this.connection(async (query, discard) => {
+          try {
+            return await this.#attempt(query, work, bounds);
+          } finally {
+            if (bounds.closes === true) discard();
+          }
         });
       } catch (error) {
         if (attempt >= this.#maxRetries || faultOf(error) !== 'conflict') throw error;
@@ -136,9 +139,7 @@ export class Database {
       const result = await work(statements.run);
       await statements.end();
       await end(query).catch((error: unknown) => {
-        if (!isQuorateError(error, 'database-unavailable')) throw error;
-        const message = 'the connection ended before the answer to COMMIT; look whether the rows are there';
-        throw new QuorateError('commit-unknown', message, { cause: error, outcome: 'unknown' });
+        throw lostAnswer(error);
       });
       committed();
       return result;
@@ -182,6 +183,13 @@ export class Database {
       throw unavailable(error);
     }
   }
+}
+
+/** What an error of a statement that commits means: if the connection has ended, it may have committed. */
+export function lostAnswer(error: unknown): unknown {
+  if (!isQuorateError(error, 'database-unavailable')) return error;
+  const message = 'the connection ended before the answer to COMMIT; look whether the rows are there';
+  return new QuorateError('commit-unknown', message, { cause: error, outcome: 'unknown' });
 }
 
 function unavailable(cause: unknown): QuorateError {

@@ -13,11 +13,16 @@ export type DriverQuery = (text: string, values: unknown[]) => unknown;
 /** How many rows a statement changed, by the empty list of its rows, where the driver says so. */
 const changes = new WeakMap<readonly Row[], number>();
 
+/** What PostgreSQL says that it did, by the empty list of rows that `pg` gives. */
+const commands = new WeakMap<readonly Row[], unknown>();
+
 /** The rows in what a driver resolved with. */
 export function rowsOf(result: unknown): readonly Row[] {
   if (!Array.isArray(result)) {
-    const { rows } = Object(result) as { readonly rows?: unknown };
-    return Array.isArray(rows) ? (rows as Row[]) : noRows(result);
+    const { rows, command } = Object(result) as { readonly rows?: unknown; readonly command?: unknown };
+    if (!Array.isArray(rows)) return noRows(result);
+    if (rows.length === 0) commands.set(rows as Row[], command);
+    return rows as Row[];
   }
   const [first] = result as readonly unknown[];
   if (Array.isArray(first)) return first as Row[];
@@ -30,6 +35,16 @@ function noRows(summary: unknown): readonly Row[] {
   const { affectedRows, changes: changed = affectedRows } = Object(summary) as Readonly<Record<string, unknown>>;
   if (typeof changed === 'number') changes.set(rows, changed);
   return rows;
+}
+
+/**
+ * What PostgreSQL says that it did for a statement without rows, such as `ROLLBACK`; `''` where the driver does not pass it on.
+ *
+ * @param rows - what the statement resolved with
+ */
+export function commandOf(rows: readonly Row[]): string {
+  const command = commands.get(rows) ?? (rows as { readonly command?: unknown }).command; // the package postgres has it on the list
+  return typeof command === 'string' ? command : '';
 }
 
 /**

@@ -10,11 +10,14 @@ import type { Branch, BranchContext } from '../branch.js';
 import { Fence } from '../fence.js';
 import { checkStore, decisionOf, type DecisionStore } from '../decision.js';
 import { endBranch, nameOf, workOn } from '../finish.js';
+import { preparedBranches } from '../prepared.js';
 import type { Database } from '../sql/database.js';
+import type { Query } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
 import { storableReason } from '../sql/text.js';
 import type { BranchWork } from '../work.js';
 import type { BranchId, PreparedBranch, XaEngine } from './engine.js';
+import { KeptConnections } from './kept-connections.js';
 import { mysqlXa } from './mysql.js';
 import { postgresXa } from './postgres.js';
 
@@ -27,6 +30,13 @@ export interface XaOptions {
   readonly coordinator: string;
   /** How long the work waits for rows that other transactions have changed. MariaDB and MySQL count whole seconds. @defaultValue 3000 */
   readonly lockTimeoutMs?: number;
+  /**
+   * In MariaDB and MySQL: how many connections of the pool may wait with their prepared branches for the decision, each for at most 100 ms. Those of
+   * other branches are closed, which is slower. Keep it below the size of the pool.
+   *
+   * @defaultValue 4
+   */
+  readonly maxKept?: number;
   /** The table of the fence. @defaultValue `'quorate_fence'` */
   readonly table?: string;
 }
@@ -76,12 +86,15 @@ export class XaBranches {
   readonly #engine: XaEngine;
   readonly #coordinator: string;
   readonly #lockTimeoutMs: number;
+  readonly #maxKept: number;
+  /** `null` in PostgreSQL, where a prepared branch leaves its connection. */
+  readonly #kept: KeptConnections | null;
   readonly #table: string;
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: XaOptions) {
     const given = checkOptions('options', options, 'an object with coordinator');
-    const { coordinator, lockTimeoutMs = 3000, table = 'quorate_fence' } = given;
+    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = given;
     if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
       const allowed = 'a UUID, or another random text of 16 to 36 letters, digits, _ and -';
       throw new InvalidOptionError('coordinator', coordinator, allowed);
@@ -89,8 +102,10 @@ export class XaBranches {
     this.#coordinator = coordinator;
     this.#table = table;
     this.#lockTimeoutMs = checkNumber('lockTimeoutMs', lockTimeoutMs, { min: 1 });
+    this.#maxKept = checkNumber('maxKept', maxKept, { min: 0, integer: true });
     this.#fence = new Fence(database, { table });
     this.#engine = engineOf(database, table);
+    this.#kept = database.dialect === 'mysql' ? KeptConnections.of(database) : null;
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -112,29 +127,34 @@ export class XaBranches {
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
     const { database } = this.#fence;
-    return {
+    const branch: Required<Branch<Result>> = {
       run: async (context) => {
-        const bounds = this.#engine.bounds(this.#idOf(context), this.#lockTimeoutMs);
-        return database.transaction((query) => workOn(this.#fence, query, context, () => work(query, context)), bounds);
+        const id = this.#idOf(context);
+        const bounds = this.#engine.bounds(id, this.#lockTimeoutMs);
+        const run = (query: Query) => workOn(this.#fence, query, context, () => work(query, context));
+        return this.#kept?.prepare(keyOf(id), bounds, this.#maxKept, run) ?? database.transaction(run, bounds);
       },
-      confirm: (context) => this.#end(context, 'commit'),
-      cancel: (context) => this.#end(context, 'abort'),
+      confirm: (context) => this.#end(this.#idOf(context), 'commit', context.signal),
+      cancel: (context) => this.#end(this.#idOf(context), 'abort', context.signal),
     };
+    preparedBranches.add(branch);
+    return branch;
   }
 
   #idOf({ transaction, branch }: BranchContext): BranchId {
     return { coordinator: this.#coordinator, transaction, branch };
   }
 
-  #end(context: BranchContext, decision: 'commit' | 'abort'): Promise<void> {
-    const id = this.#idOf(context);
-    return endBranch(this.#fence, context, decision, () => this.#endPrepared(id, decision));
+  /** Resolves when it has ended in this way, by this call or by another one. */
+  #end(id: BranchId, decision: 'commit' | 'abort', signal = new AbortController().signal): Promise<void> {
+    return endBranch(this.#fence, { ...id, signal }, decision, () => this.#endPrepared(id, decision));
   }
 
   /** @returns whether it was there */
   async #endPrepared(id: BranchId, decision: 'commit' | 'abort'): Promise<boolean> {
+    if (await this.#kept?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true))) return true;
     try {
-      return await this.#fence.database.connection((query) => this.#engine.end(query, id, decision));
+      return await this.#fence.database.connection((query) => this.#engine.end(query, id, decision, false));
     } catch (error) {
       if (isQuorateError(error, 'invalid-option')) return false; // it was refused for its name
       throw error;
@@ -155,6 +175,7 @@ export class XaBranches {
    * @param branch - one of {@link prepared}
    * @param reason - who does it and why: kept in the table of the fence, see {@link settled}
    * @throws InvalidOptionError; QuorateError with code `not-prepared`, or `settled` when it was to be ended by hand in the other way
+   * @throws QuorateError with code `branch-busy`: in MariaDB and MySQL, the connection that prepared it is still open
    */
   async settle(branch: BranchId, decision: 'commit' | 'abort', reason: string): Promise<void> {
     const { transaction, coordinator } = checkOptions('branch', branch, 'one of those that prepared() lists');
@@ -176,7 +197,7 @@ export class XaBranches {
     const { result } = await this.#fence.run(operation, () => record);
     if (result!.decision !== decision)
       throw new QuorateError('settled', `it was decided by hand to ${result!.decision} ${name}: ${result!.reason}`);
-    await this.#endPrepared(branch, decision);
+    await this.#end(branch, decision);
   }
 
   /** The branches that operators ended by hand in this database, the last one first, until `clean` of the fence deletes them. */
@@ -219,13 +240,16 @@ export class XaBranches {
     const decision = await decisionOf(store, found.transaction);
     if (decision === 'open') return { ...found, state: 'open' };
     try {
-      await this.#endPrepared(found, decision); // if it is not there, the coordinator was faster
+      await this.#end(found, decision);
     } catch (error) {
       return { ...found, state: 'failed', error };
     }
     return { ...found, state: decision === 'commit' ? 'committed' : 'rolled-back' };
   }
 }
+
+const keyOf = ({ coordinator, transaction, branch }: BranchId): string =>
+  JSON.stringify([coordinator, transaction, branch]);
 
 function engineOf(database: Database, table: string): XaEngine {
   const { dialect } = database;

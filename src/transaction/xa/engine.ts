@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../core/index.js';
-import type { TransactionBounds } from '../sql/database.js';
 import type { Query } from '../sql/query.js';
+import type { BranchBounds } from './kept-connections.js';
 
 /** What a prepared branch is found by. */
 export interface BranchId {
@@ -25,9 +25,14 @@ export interface XaEngine {
    * @param lockTimeoutMs - how long its statements wait for locks
    * @throws InvalidOptionError when the names are too long for the database
    */
-  bounds(id: BranchId, lockTimeoutMs: number): TransactionBounds;
-  /** Commits it or rolls it back. @returns whether it was there */
-  end(query: Query, id: BranchId, decision: 'commit' | 'abort'): Promise<boolean>;
+  bounds(id: BranchId, lockTimeoutMs: number): BranchBounds;
+  /**
+   * Commits it or rolls it back.
+   *
+   * @param isOwn - whether this is the connection that prepared it
+   * @returns whether it was there
+   */
+  end(query: Query, id: BranchId, decision: 'commit' | 'abort', isOwn: boolean): Promise<boolean>;
   /** Lists those of this package. */
   list(query: Query): Promise<PreparedBranch[]>;
 }

@@ -1,7 +1,8 @@
 import { InvalidOptionError } from '../../core/index.js';
-import type { TransactionBounds } from '../sql/database.js';
+import { limitWaits } from '../finish.js';
 import type { Query, Row } from '../sql/query.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
+import type { BranchBounds } from './kept-connections.js';
 
 /** Says that an id is of this package. */
 const FORMAT = 7_697_013;
@@ -34,11 +35,11 @@ function nameOf({ coordinator, transaction, branch }: BranchId): string {
  */
 export function mysqlXa(fenceTable: string): XaEngine {
   return {
-    bounds(id, lockTimeoutMs): TransactionBounds {
+    bounds(id, lockTimeoutMs): BranchBounds {
       const name = nameOf(id);
       return {
         async begin(query) {
-          await query(`SET innodb_lock_wait_timeout = ${Math.ceil(lockTimeoutMs / 1000)}`);
+          await limitWaits.mysql.begin(query, lockTimeoutMs);
           await query(`XA START ${name}`).catch((error: unknown) => {
             throw numberOf(error) === 1440 ? alreadyPrepared(id) : error;
           });
@@ -51,13 +52,14 @@ export function mysqlXa(fenceTable: string): XaEngine {
           await query(`XA END ${name}`).catch(() => {}); // after a deadlock it has ended
           await query(`XA ROLLBACK ${name}`);
         },
-        closes: true, // other connections can end the branch only when this one is gone
+        restore: limitWaits.mysql.end,
       };
     },
-    async end(query, id, decision) {
+    async end(query, id, decision, isOwn) {
       try {
         await query(`XA ${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} ${nameOf(id)}`);
-        return true;
+        // MariaDB says yes and commits nothing if it is just clearing away the connection of the branch.
+        return isOwn || decision === 'abort' || (await isCommitted(query, fenceTable, id));
       } catch (error) {
         const number = numberOf(error);
         if (number === 1402) return decision === 'abort'; // it was rolled back
@@ -78,12 +80,19 @@ export function mysqlXa(fenceTable: string): XaEngine {
   };
 }
 
+const OF_BRANCH = "transaction_id = ? AND branch = ? AND operation = 'run'";
+
+/** Whether others see the row of a branch in the fence, also where the pool has them read what is not committed. */
+async function isCommitted(query: Query, table: string, { transaction, branch }: BranchId): Promise<boolean> {
+  await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED'); // for the next statement
+  return (await query(`SELECT 1 FROM ${table} WHERE ${OF_BRANCH}`, [transaction, branch])).length > 0;
+}
+
 /** MySQL does not say when a branch was prepared, but its row in the fence does, for those who read what is not committed. */
 async function ageOf(query: Query, table: string, { transaction, branch }: BranchId): Promise<number | null> {
   await query('SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED'); // for the next statement
   const age = '(UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(created)) * 1000';
-  const where = "transaction_id = ? AND branch = ? AND operation = 'run'";
-  const [row] = await query(`SELECT ${age} AS age FROM ${table} WHERE ${where}`, [transaction, branch]);
+  const [row] = await query(`SELECT ${age} AS age FROM ${table} WHERE ${OF_BRANCH}`, [transaction, branch]);
   return row === undefined ? null : Math.max(Number(row['age']), 0);
 }
 

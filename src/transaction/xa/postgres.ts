@@ -1,6 +1,6 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../core/index.js';
 import type { TransactionBounds } from '../sql/database.js';
-import type { Row } from '../sql/query.js';
+import { commandOf, type Row } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
 
@@ -37,9 +37,10 @@ export const postgresXa: XaEngine = {
         throw alreadyPrepared(id);
       },
       async end(query) {
-        await query(`PREPARE TRANSACTION '${name}'`).catch((error: unknown) => {
+        const answer = await query(`PREPARE TRANSACTION '${name}'`).catch((error: unknown) => {
           throw explain(error);
         });
+        if (commandOf(answer).startsWith('PREPARE')) return;
         // In a transaction that has ended or failed, PostgreSQL answers ROLLBACK, and no error.
         const found = await query(`SELECT 1 FROM pg_prepared_xacts WHERE gid = '${name}'`);
         if (found.length > 0) return;
