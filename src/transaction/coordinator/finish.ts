@@ -1,4 +1,5 @@
 import { pause, reasonOf } from '../../core/index.js';
+import { preparedBranches } from '../prepared.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, isFinal } from './errors.js';
 import { MARK, type Ledger } from './ledger.js';
@@ -18,7 +19,10 @@ export interface Finished {
 /** How often each is tried before the others have their turn. */
 const FIRST_ATTEMPTS = 3;
 
-/** Confirms or undoes steps, one after the other. One that fails does not hold up the others. */
+/** How many prepared branches are confirmed at the same time. */
+export const MAX_TOGETHER = 8;
+
+/** Confirms or undoes steps, one after the other; prepared branches are confirmed together. One that fails does not hold up the others. */
 export async function finishSteps(
   operation: 'confirm' | 'cancel',
   steps: readonly PlayedStep[],
@@ -29,9 +33,9 @@ export async function finishSteps(
   const done: StepRecord[] = [];
   const problems: string[] = [];
   let hasFinal = false;
-  for (const { label, branch, isPivot } of steps) {
+  const finish = async ({ label, branch, isPivot }: PlayedStep): Promise<void> => {
     const mark = `${MARK}${operation} ${label}`;
-    if (ledger.isMarked(mark)) continue;
+    if (ledger.isMarked(mark)) return;
     const context = contextOf(ledger.id, label, operation, signal);
     for (let attempt = 1; !signal.aborted; attempt++) {
       try {
@@ -50,6 +54,20 @@ export async function finishSteps(
         break;
       }
     }
-  }
+  };
+  const turns = operation === 'confirm' ? turnsOf(steps) : steps.map((step) => [step]);
+  for (const turn of turns) await Promise.all(turn.map(finish));
   return { done, problems, isFinal: hasFinal };
+}
+
+/** Joins prepared branches that follow each other. Other steps keep their place: they may count on what was confirmed before them. */
+function turnsOf(steps: readonly PlayedStep[]): PlayedStep[][] {
+  const turns: PlayedStep[][] = [];
+  for (const step of steps) {
+    const last = turns.at(-1) ?? [];
+    const arePrepared = [step, ...last].every(({ branch }) => preparedBranches.has(branch));
+    if (arePrepared && last.length > 0 && last.length < MAX_TOGETHER) last.push(step);
+    else turns.push([step]);
+  }
+  return turns;
 }

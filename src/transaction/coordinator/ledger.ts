@@ -58,6 +58,8 @@ export class Ledger {
   readonly #unseen: Set<string>;
   /** Errors of steps that the function has got: they matter only if it goes on. */
   #failures: StepRecord[] = [];
+  /** Results that the function has got, and that go with the next write. */
+  #results: readonly StepRecord[] = [];
   #state: TransactionState;
   readonly #beginning: Beginning | null;
   #openStep: OpenStep | null = null;
@@ -108,31 +110,44 @@ export class Ledger {
     return failures;
   }
 
-  async storeFailures(): Promise<void> {
-    if (this.#failures.length > 0) await this.write({ steps: this.takeFailures() });
+  /** A step is done. That is stored before another one begins, or with the decision that follows. */
+  addResult(result: StepRecord): void {
+    this.#results = [...this.#results, result];
+  }
+
+  /** Stores the results and errors that the function has got. They stay here until then, so that steps that begin together all wait. */
+  async storeWhatWasGiven(): Promise<void> {
+    const failures = [...this.#failures];
+    if (failures.length > 0 || this.#results.length > 0) await this.write({ steps: failures });
+    this.#failures = this.#failures.filter((failure) => !failures.includes(failure));
   }
 
   /**
    * Changes the transaction in the store, and asks again for as long as the claim holds when there is no answer.
    *
+   * @param isForced - `false` if it does no harm that a crash of the store takes the change back
    * @throws ClaimLost
    */
-  async write(change: TransactionChange): Promise<void> {
+  async write(given: TransactionChange, isForced = true): Promise<void> {
+    const results = this.#results;
+    const change = results.length === 0 ? given : { ...given, steps: [...results, ...(given.steps ?? [])] };
     if (!(await this.closeStep(change))) {
       await this.begin();
-      await this.#update(change);
+      await this.#update(change, isForced);
     }
+    this.#results = this.#results.filter((result) => !results.includes(result));
     this.#state = change.state ?? this.#state;
     this.attempts = change.attempts ?? this.attempts;
   }
 
-  async #update(change: TransactionChange): Promise<void> {
+  async #update(change: TransactionChange, isForced: boolean): Promise<void> {
     const { store, clock, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
     for (let pauseMs = 50; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
       let isDone: boolean | null = null;
       try {
-        isDone = await store.update(this.id, this.#token, change);
+        const unforced = !isForced && isLocal(store) ? store.updateUnforced?.(this.id, this.#token, change) : undefined;
+        isDone = await (unforced ?? store.update(this.id, this.#token, change));
       } catch (error) {
         if (clock.now() + pauseMs > deadline) throw new ClaimLost('the store does not answer', { cause: error });
       }

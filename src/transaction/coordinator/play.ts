@@ -1,5 +1,6 @@
 import { InvalidOptionError, isQuorateError, pause, QuorateError, reasonOf, type Clock } from '../../core/index.js';
 import type { Branch, RecallingBranch } from '../branch.js';
+import { preparedBranches } from '../prepared.js';
 import type { Query } from '../sql/query.js';
 import { checkResponse, isFinal, restoredError } from './errors.js';
 import type { JointWork } from './joint-work.js';
@@ -164,7 +165,7 @@ export class Play {
     try {
       await this.#ledger.closeStep();
       if (this.#isRewinding) return (result = await this.#recall(step));
-      await this.#ledger.storeFailures();
+      await this.#ledger.storeWhatWasGiven();
       return (result = await this.#repeat(step, options));
     } catch (error) {
       if (error instanceof NotCommitted) this.interrupt(this.#restart(error));
@@ -257,8 +258,15 @@ export class Play {
     const value = encodeResult(step.label, result);
     const steps = step.branch.recall === undefined ? [{ name: step.label, value }] : [];
     if (step.isPivot) await this.#ledger.write({ state: 'committing', steps });
+    else if (this.#mayStoreLater(step)) this.#ledger.addResult(steps[0]!);
     else if (steps.length > 0) await this.#ledger.write({ steps });
     return this.#done(step, value);
+  }
+
+  /** Whether the next write comes at once, and may be the decision. A crash before it aborts the transaction, as one right after PREPARE does. */
+  #mayStoreLater({ branch }: PlayedStep): boolean {
+    const isLast = this.#running.size === 1 && this.#interruption === null;
+    return isLast && preparedBranches.has(branch) && branch.recall === undefined && this.#ledger.state === 'open';
   }
 
   #done(step: PlayedStep, value: string): unknown {

@@ -1,4 +1,5 @@
 import { pause, QuorateError, reasonOf } from '../../core/index.js';
+import { preparedBranches } from '../prepared.js';
 import { storableReason } from '../sql/text.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
 import type { Beginning } from './beginning.js';
@@ -27,8 +28,8 @@ export class Run {
   readonly #ledger: Ledger;
   readonly #beginning: Beginning | null;
   readonly #input: unknown;
-  /** The reason to abort, if that was decided before. */
-  readonly #output: string;
+  /** What was stored with an earlier decision: the reason to abort, or the result. */
+  readonly #output: string | null;
   readonly #remainingMs: number;
   readonly #stopped = new AbortController();
   #play: Play;
@@ -40,7 +41,7 @@ export class Run {
     this.#beginning = beginning;
     this.#ledger = new Ledger(history, settings, beginning);
     this.#input = (JSON.parse(history.input) as StoredResult).value;
-    this.#output = history.output ?? '{}';
+    this.#output = history.output;
     this.#remainingMs = definition.options.timeoutMs - history.ageMs;
     this.#play = new Play(definition, this.#ledger, settings);
   }
@@ -79,7 +80,7 @@ export class Run {
     if (ledger.state === 'aborting' || isOutOfTime) {
       const interruption = await this.#play.rewind(this.#input);
       if (interruption !== null) return this.#interrupted(interruption);
-      if (ledger.state === 'aborting') return this.#undo(this.#output);
+      if (ledger.state === 'aborting') return this.#undo(this.#output ?? '{}');
       if (!this.#play.isAtPivot) return this.#abort(this.#timeout());
       this.#play = new Play(this.#definition, ledger, this.#settings); // what cannot be undone is finished first
     }
@@ -121,9 +122,13 @@ export class Run {
 
   async #commit(output: string): Promise<RunEnd> {
     const steps = this.#play.steps.filter(({ effect, branch }) => effect === 'done' && branch.confirm !== undefined);
-    if (steps.length > 0 && this.#ledger.state === 'open')
-      await this.#ledger.write({ state: 'committing', attempts: 0, steps: this.#ledger.takeFailures() });
-    return this.#finish('committed', steps, output);
+    if (steps.length === 0 || this.#ledger.state !== 'open')
+      return this.#finish('committed', steps, this.#output ?? output);
+    // With the result in the decision, an end that is lost only has prepared branches confirmed again.
+    const isTwoPhase = steps.every(({ branch }) => preparedBranches.has(branch));
+    const result = isTwoPhase ? { output } : {};
+    await this.#ledger.write({ state: 'committing', ...result, attempts: 0, steps: this.#ledger.takeFailures() });
+    return this.#finish('committed', steps, output, !isTwoPhase);
   }
 
   async #abort(error: unknown): Promise<RunEnd> {
@@ -138,7 +143,12 @@ export class Run {
     return this.#finish('aborted', this.#play.steps.filter(needsUndo).reverse(), output);
   }
 
-  async #finish(state: 'committed' | 'aborted', steps: readonly PlayedStep[], output: string): Promise<RunEnd> {
+  async #finish(
+    state: 'committed' | 'aborted',
+    steps: readonly PlayedStep[],
+    output: string,
+    isForced = true,
+  ): Promise<RunEnd> {
     const { options } = this.#definition;
     const ledger = this.#ledger;
     const settings = { ...this.#settings, options, signal: this.#stopped.signal };
@@ -148,7 +158,7 @@ export class Run {
     const lost = state === 'aborted' ? ledger.unseen : [];
     for (const step of lost) problems.push(`${step} was done, and its function does not have it now: undo it yourself`);
     if (problems.length === 0) {
-      await ledger.write({ state, output, problem: null });
+      await ledger.write({ state, output, problem: null }, isForced);
       return { type: 'ended', state, output };
     }
     const attempts = ledger.attempts + 1;

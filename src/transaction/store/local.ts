@@ -9,6 +9,8 @@ export interface LocalStore extends TransactionStore {
   createIn(query: Query, transaction: NewTransaction): Promise<TransactionRecord | null>;
   /** As `update`. */
   updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean>;
+  /** As `update`, for a change that a crash of the database may take back. */
+  updateUnforced?(id: string, token: number, change: TransactionChange): Promise<boolean>;
 }
 
 export function isLocal(store: TransactionStore): store is LocalStore {

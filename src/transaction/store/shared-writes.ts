@@ -1,10 +1,12 @@
 import { isQuorateError } from '../../core/index.js';
 import { Batch } from '../messages/batch.js';
-import type { Database } from '../sql/database.js';
+import { lostAnswer, type Database } from '../sql/database.js';
 import type { Query } from '../sql/query.js';
 
 interface Write {
   readonly work: (query: Query) => Promise<unknown>;
+  /** Whether only one of its statements writes. */
+  readonly isSingle: boolean;
   /** Gives what came of it, or throws it. */
   end: () => unknown;
 }
@@ -21,9 +23,12 @@ export class SharedWrites {
     this.#database = database;
   }
 
-  /** @param work - runs statements of which one writes; it may run again */
-  async add<Result>(work: (query: Query) => Promise<Result>): Promise<Result> {
-    const write: Write = { work, end: () => undefined };
+  /**
+   * @param work - runs statements; it may run again
+   * @param isSingle - whether only one of them writes
+   */
+  async add<Result>(work: (query: Query) => Promise<Result>, isSingle = true): Promise<Result> {
+    const write: Write = { work, isSingle, end: () => undefined };
     await this.#batch.add(write);
     return write.end() as Result;
   }
@@ -43,17 +48,30 @@ export class SharedWrites {
     }
   }
 
-  /** In PostgreSQL it needs no transaction around it: that saves two ways to the server. */
+  /** In PostgreSQL a single one needs no transaction around it: that saves two ways to the server. */
   async #runAlone(write: Write): Promise<void> {
     const database = this.#database;
     try {
-      const isPostgres = database.dialect === 'postgres';
-      const result = await (isPostgres ? database.connection(write.work) : database.transaction(write.work));
+      const isBare = write.isSingle && database.dialect === 'postgres';
+      const result = await (isBare ? writeBare(database, write.work) : database.transaction(write.work));
       write.end = () => result;
     } catch (error) {
       write.end = () => fail(error);
     }
   }
+}
+
+/**
+ * Runs statements that each commit by themselves.
+ *
+ * @throws QuorateError with code `commit-unknown` when the connection ends: the write may have arrived
+ */
+export function writeBare<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
+  return database.connection((query) =>
+    work(query).catch((error: unknown) => {
+      throw lostAnswer(error);
+    }),
+  );
 }
 
 function fail(error: unknown): never {

@@ -4,7 +4,7 @@ import { faultOf } from '../sql/errors.js';
 import { changedRows, type Query, type Row } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
 import { checkName, SqlTable } from '../sql/table.js';
-import { SharedWrites } from './shared-writes.js';
+import { SharedWrites, writeBare } from './shared-writes.js';
 import {
   hasEnded,
   statesBefore,
@@ -160,7 +160,16 @@ export class TransactionTable implements TransactionStore {
     if (steps.length === 0) return this.#writes.add((query) => this.#change(query, id, token, others));
     if (steps.length === 1 && Object.keys(others).length === 0)
       return this.#writes.add((query) => this.#addStep(query, id, token, steps[0]!));
-    return this.database.transaction((query) => this.updateIn(query, id, token, change));
+    const write = (query: Query): Promise<boolean> => this.updateIn(query, id, token, change);
+    return steps.length === 1 ? this.#writes.add(write, false) : this.database.transaction(write);
+  }
+
+  /** As {@link update}, for a change that a crash of the database may take back: PostgreSQL then does not wait for its disk. @internal */
+  updateUnforced(id: string, token: number, change: TransactionChange): Promise<boolean> {
+    const { steps = [], ...others } = change;
+    if (this.database.dialect !== 'postgres' || steps.length > 0) return this.update(id, token, change);
+    const unforced = "set_config('synchronous_commit', 'off', true)"; // for the transaction of this statement alone
+    return writeBare(this.database, (query) => this.#change(query, id, token, others, unforced));
   }
 
   /** As {@link update}, in a transaction of the database that is under way. @internal */
@@ -187,7 +196,14 @@ export class TransactionTable implements TransactionStore {
     return `INTO ${this.#steps.name} (transaction_id, step, value)`;
   }
 
-  async #change(query: Query, id: string, token: number, change: Omit<TransactionChange, 'steps'>): Promise<boolean> {
+  /** @param returning - what PostgreSQL computes if the row is changed */
+  async #change(
+    query: Query,
+    id: string,
+    token: number,
+    change: Omit<TransactionChange, 'steps'>,
+    returning = '1',
+  ): Promise<boolean> {
     const { dueInMs, state, ...columns } = change;
     const now = NOW[this.database.dialect];
     const values: unknown[] = [id, token];
@@ -199,7 +215,8 @@ export class TransactionTable implements TransactionStore {
     if (set.length === 0) set.push('token = token'); // locks the row
     const update = `UPDATE ${this.#table.name} SET ${set.join(', ')} WHERE id = $1 AND token = $2 AND ${allowing(state)}`;
     const { dialect } = this.database;
-    if (dialect === 'postgres') return (await this.#run(query, `${update} RETURNING 1 AS done`, values)).length > 0;
+    if (dialect === 'postgres')
+      return (await this.#run(query, `${update} RETURNING ${returning} AS done`, values)).length > 0;
     const rows = await this.#run(query, update, values);
     return (await changedRows(dialect, query, rows)) > 0 || this.#allows(query, id, token, state); // a row that was as wished does not count
   }

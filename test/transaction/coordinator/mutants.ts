@@ -31,8 +31,8 @@ export const coordinatorMutants: readonly Mutant[] = [
     name: 'T21: an undo that fails keeps others from being undone',
     suite: saga,
     file: 'transaction/coordinator/finish.ts',
-    find: 'reasonOf(error)}`);\n        break;',
-    replace: 'reasonOf(error)}`);\n        return { done, problems, isFinal: hasFinal };',
+    find: 'for (const turn of turns) await',
+    replace: 'for (const turn of turns) if (problems.length === 0) await',
   },
   {
     name: 'T22: steps are undone after the pivot',
@@ -59,8 +59,8 @@ export const coordinatorMutants: readonly Mutant[] = [
     name: 'reservations are confirmed before the decision is stored',
     suite: crashes,
     file: 'transaction/coordinator/run.ts',
-    find: "if (steps.length > 0 && this.#ledger.state === 'open')",
-    replace: "if (steps.length > 9 && this.#ledger.state === 'open')",
+    find: "if (steps.length === 0 || this.#ledger.state !== 'open')",
+    replace: "if (steps.length < 9 || this.#ledger.state !== 'open')",
   },
   {
     name: 'after a crash only steps with a result are undone',

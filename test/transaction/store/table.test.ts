@@ -1,5 +1,6 @@
-import { beforeAll } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { TransactionTable } from '../../../src/transaction/index.js';
+import { cutConnection } from '../cut.js';
 import { onEachDatabase } from '../databases.js';
 import { storeConformance } from './conformance.js';
 
@@ -16,5 +17,16 @@ onEachDatabase('a table of transactions', (here) => {
       query(`UPDATE quorate_transactions SET began = began - ${ms}, due = ${due}`),
     );
   };
+  it('does not say that a write failed when only its answer was lost', async () => {
+    for (let at = 0; at < 3; at++) {
+      const id = `cut at ${at}`;
+      const cut = new TransactionTable(cutConnection(here.database, at, 'after').database, { table: 'cut' });
+      const whole = new TransactionTable(here.database, { table: 'cut' });
+      await whole.createTables();
+      const creation = cut.create({ id, name: 'cut', input: '', dueInMs: 0 });
+      const outcome = await creation.catch((error: { readonly outcome: string }) => error.outcome);
+      expect([at, outcome === 'failed']).toEqual([at, (await whole.get(id)) === null]);
+    }
+  });
   storeConformance('as a store', () => ({ store, pass }));
 });
