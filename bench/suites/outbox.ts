@@ -60,7 +60,7 @@ class Shop {
       ours: () => this.#orderWithMessage(),
     };
     const relay = isSent ? this.#outbox.relay(() => {}) : null;
-    const ratios = await takeTurns(`${this.#host.dialect} outbox ${atOnce} ${isSent}`, contenders, seconds, atOnce);
+    const ratios = await takeTurns(`${this.#host.dialect} outbox`, contenders, seconds, atOnce);
     await relay?.close();
     await this.#database.connection((query) => query('DELETE FROM quorate_outbox'));
     return ratios;

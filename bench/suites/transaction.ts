@@ -111,7 +111,7 @@ class Bank {
     const byHand = (protocol: 'local' | 'saga' | 'xa') => (slot: number) =>
       this.#byHand[protocol]([add(accountOf(slot), -1), add(accountOf(slot) + 1, 1)]);
     const floor = { saga: byHand('saga'), XA: byHand('xa'), held: undefined }[mode];
-    const name = `${this.#host.dialect} ${mode} ${atOnce}`;
+    const name = `${this.#host.dialect} ${mode}`;
     return this.#withTransfers(mode, (ours) =>
       takeTurns(name, { local: byHand('local'), ours, floor }, seconds, atOnce),
     );

@@ -17,7 +17,7 @@ export interface Ratios {
 }
 
 /** Transactions of each contender that are not counted: they open connections, and have the code compiled. */
-const WARM_UP = 300;
+const WARM_UP = 1500;
 
 const warm = new Set<string>();
 
