@@ -19,6 +19,9 @@ export interface Ratios {
 /** Transactions of each contender that are not counted: they open connections, and have the code compiled. */
 const WARM_UP = 1500;
 
+/** A slow machine stops warming up after this time. */
+const MAX_WARM_UP_MS = 10_000;
+
 const warm = new Set<string>();
 
 /**
@@ -35,7 +38,9 @@ export async function takeTurns(
   const { local, ours, floor } = contenders;
   const works = floor === undefined ? [local, ours] : [local, ours, floor];
   const all = (work: Work) => Promise.all(Array.from({ length: atOnce }, (_, slot) => work(slot)));
-  if (!warm.has(name)) for (let done = 0; done < WARM_UP; done += atOnce) for (const work of works) await all(work);
+  const warmBy = performance.now() + (warm.has(name) ? 0 : MAX_WARM_UP_MS);
+  for (let done = 0; done < WARM_UP && performance.now() < warmBy; done += atOnce)
+    for (const work of works) await all(work);
   warm.add(name);
   const times = works.map((): number[] => []);
   for (const end = performance.now() + seconds * 1000; performance.now() < end;) {

@@ -5,6 +5,9 @@ import type { Query } from '../sql/query.js';
 /** How long a connection stays with its prepared branch. Until then no other one can end the branch, and others may wait for the pool. */
 export const KEEP_MS = 100;
 
+/** How long none is kept after one has waited in vain: steps are slow, or the pool is short of connections. */
+export const REST_MS = 1000;
+
 /** How long a branch is left alone after its connection was closed: MariaDB loses track of one that is ended while it clears that connection away. */
 export const CLOSING_MS = 20;
 
@@ -31,6 +34,7 @@ export class KeptConnections {
   readonly #database: Database;
   readonly #kept = new Map<string, Kept>();
   readonly #closing = new Map<string, Promise<void>>();
+  #restsUntil = -Infinity;
 
   private constructor(database: Database) {
     this.#database = database;
@@ -58,7 +62,7 @@ export class KeptConnections {
       let isReusable = false;
       const end = async (query: Query): Promise<void> => {
         await bounds.end(query);
-        if (this.#kept.size >= limit) return this.#noteClosing(key);
+        if (this.#kept.size >= limit || this.#database.clock.now() < this.#restsUntil) return this.#noteClosing(key);
         const released = this.#keep(key, query);
         resolve(result);
         if (!(await released)) return;
@@ -84,7 +88,11 @@ export class KeptConnections {
         if (!isEnded) this.#noteClosing(key);
         resolve(isEnded);
       };
-      const cancelTimer = this.#database.clock.after(KEEP_MS, () => this.#take(key)?.release(false));
+      const { clock } = this.#database;
+      const cancelTimer = clock.after(KEEP_MS, () => {
+        this.#restsUntil = clock.now() + REST_MS;
+        this.#take(key)?.release(false);
+      });
       this.#take(key)?.release(false); // an earlier attempt whose branch was ended from outside
       this.#kept.set(key, { query, release, cancelTimer });
     });

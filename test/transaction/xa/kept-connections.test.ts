@@ -1,7 +1,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/testing/index.js';
 import { XaBranches, type Database, type Query, type XaOptions } from '../../../src/transaction/index.js';
-import { CLOSING_MS, KEEP_MS } from '../../../src/transaction/xa/kept-connections.js';
+import { CLOSING_MS, KEEP_MS, REST_MS } from '../../../src/transaction/xa/kept-connections.js';
 import { onEachDatabase, serversHere } from '../databases.js';
 import { cut, intercept, withClock } from '../intercept.js';
 import { TestCoordinator } from '../test-coordinator.js';
@@ -18,7 +18,9 @@ onEachDatabase(
     const isOpen = async (id: number) =>
       (await read(`(SELECT COUNT(*) FROM information_schema.processlist WHERE id = ${id})`)) === 1;
     const isCommitted = async ({ transaction }: { readonly transaction: string }) =>
-      (await read(`(SELECT COUNT(*) FROM quorate_fence WHERE transaction_id = '${transaction}')`)) === 1;
+      (await read(
+        `(SELECT COUNT(*) FROM quorate_fence WHERE transaction_id = '${transaction}' AND operation = 'run')`,
+      )) === 1;
     const idOfConnection = (query: Query) => select(query, 'CONNECTION_ID()');
 
     /** Lets time pass until a branch has ended. */
@@ -65,6 +67,20 @@ onEachDatabase(
       await finish(clock, Promise.all([branch().confirm(first), branch().confirm(second)]));
     });
 
+    it('is closed at once for a while after another one has waited in vain', async () => {
+      const clock = new VirtualClock();
+      const branch = open(withClock(here.database, clock)).branch(idOfConnection);
+      const [slow, soon, later] = [await start(), await start(), await start()];
+      await branch.run(slow);
+      await clock.run(KEEP_MS);
+      const closed = await branch.run(soon);
+      await expect.poll(() => isOpen(closed)).toBe(false);
+      await clock.run(REST_MS);
+      const kept = await branch.run(later);
+      await finish(clock, Promise.all([slow, soon, later].map((context) => branch.confirm(context))));
+      expect(await isOpen(kept)).toBe(true);
+    });
+
     it('has time to go before another one ends the branch', async () => {
       const clock = new VirtualClock();
       const times: number[] = [];
@@ -103,8 +119,9 @@ onEachDatabase(
         await coordinator.decide(context.transaction, 'commit');
         if (way === 'confirm') await branch.confirm(context);
         if (way === 'recover') await xa.recover({ store: coordinator.store, olderThanMs: 0 });
-        if (way === 'settle') await xa.settle((await xa.prepared())[0]!, 'commit', 'ann: it cannot wait');
-        expect(await xa.prepared()).toEqual([]);
+        if (way === 'settle')
+          await xa.settle({ ...context, coordinator: coordinator.id }, 'commit', 'ann: it cannot wait');
+        expect(await isCommitted(context)).toBe(true);
       },
     );
 
