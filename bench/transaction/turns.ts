@@ -43,8 +43,10 @@ export async function takeTurns(
     for (const work of works) await all(work);
   warm.add(name);
   const times = works.map((): number[] => []);
+  const order = [...works.entries()];
   for (const end = performance.now() + seconds * 1000; performance.now() < end;) {
-    for (const [i, work] of works.entries()) {
+    order.push(...order.splice(1).reverse()); // each follows each other one as often: it may pay for what that left to do
+    for (const [i, work] of order) {
       const began = performance.now();
       await all(work);
       times[i]!.push(performance.now() - began);
