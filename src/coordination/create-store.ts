@@ -3,9 +3,11 @@ import {
   checkOptions,
   checkSignal,
   ClosedError,
+  holdProcess,
   isQuorateError,
   onAbort,
   withAnySignal,
+  type Cancel,
   type Clock,
 } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
@@ -15,6 +17,7 @@ import type { Entry } from './entry.js';
 import { linkAbort } from './link-abort.js';
 import { persist } from './retry.js';
 import { checkTtl, keepSession, loseSession, type Session, type SessionOptions } from './session.js';
+import { noteAttempt, partOf } from './setbacks.js';
 import type {
   CoordinationStore,
   Enqueued,
@@ -51,6 +54,10 @@ class EngineStore implements CoordinationStore {
 
   get cluster(): string | undefined {
     return this.#engine.cluster;
+  }
+
+  get hasAnswered(): boolean {
+    return this.#engine.hasAnswered ?? true;
   }
 
   get caps(): StoreCapabilities {
@@ -140,18 +147,29 @@ class EngineStore implements CoordinationStore {
 
   watch(prefix: string, options: CallOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(options);
-    return signal === undefined ? this.#watch(prefix, this.#over.signal) : this.#watchUntil(prefix, signal);
+    return this.#watchUntil(prefix, this.#begin(options));
   }
 
-  async *#watchUntil(prefix: string, signal: AbortSignal): AsyncGenerator<WatchEvent, void, undefined> {
+  async *#watchUntil(prefix: string, signal: AbortSignal | undefined): AsyncGenerator<WatchEvent, void, undefined> {
     const over = new AbortController();
     const unlink = linkAbort(over, [signal, this.#over.signal]);
+    let release = this.#holdProcess();
     try {
-      yield* this.#watch(prefix, over.signal);
+      for await (const event of this.#watch(prefix, partOf(signal, over.signal))) {
+        noteAttempt(signal);
+        release(); // the reader may never ask again
+        yield event;
+        release = this.#holdProcess();
+      }
     } finally {
+      release();
       unlink();
     }
+  }
+
+  /** Keeps the process alive while it waits for other processes: an engine that polls or connects again has nothing open. */
+  #holdProcess(): Cancel {
+    return this.#engine.isInProcess === true ? () => {} : holdProcess(this.clock);
   }
 
   #watch(prefix: string, signal: AbortSignal): AsyncIterable<WatchEvent> {
@@ -173,9 +191,10 @@ class EngineStore implements CoordinationStore {
     checkKey(this, key);
     const engine = this.#engine;
     if (engine.untilGone !== undefined) {
-      return withAnySignal([this.#begin(options), this.#over.signal], (signal) =>
-        persist(engine.clock, signal, () => engine.untilGone!(key, signal)),
-      );
+      const given = this.#begin(options);
+      return withAnySignal([given, this.#over.signal], (signal) =>
+        persist(engine.clock, partOf(given, signal), () => engine.untilGone!(key, signal)),
+      ).finally(this.#holdProcess());
     }
     for await (const event of this.watch(key, options)) {
       if (event.type === 'delete' && event.key === key) return;

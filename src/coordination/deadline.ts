@@ -1,9 +1,10 @@
 import { checkNumber, checkOptions, checkSignal, TimeoutError, withAnySignal, type Clock } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
+import { keepSetback, type Setback } from './setbacks.js';
 
 /** Options of calls that wait for others. */
 export interface LockOptions extends CallOptions {
-  /** How long to wait, in milliseconds. @defaultValue `Infinity` */
+  /** How long to wait, in milliseconds, for other processes and for a store that is away. @defaultValue `Infinity` */
   readonly timeoutMs?: number;
 }
 
@@ -12,7 +13,7 @@ export interface LockOptions extends CallOptions {
  * locks are free, and signals would take a tenth of their time.
  *
  * @param what - what is waited for, for the error message
- * @throws TimeoutError with outcome `failed`; InvalidOptionError
+ * @throws TimeoutError with outcome `failed`, and with the error of the store if that held it up; InvalidOptionError
  */
 export async function withDeadline<Result>(
   clock: Clock,
@@ -25,9 +26,14 @@ export async function withDeadline<Result>(
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
   const late = new AbortController();
-  const cancel = clock.after(timeoutMs, () => late.abort(new TimeoutError(what, timeoutMs, { outcome: 'failed' })));
+  const setback: Setback = {};
+  const cancel = clock.after(timeoutMs, () => {
+    const error = new TimeoutError(what, timeoutMs, { outcome: 'failed', cause: setback.error });
+    if (setback.error !== undefined) error.message += `; the last error was: ${setback.error.message}`;
+    late.abort(error);
+  });
   try {
-    return await withAnySignal([signal, late.signal], wait);
+    return await withAnySignal([signal, late.signal], (either) => wait(keepSetback(either, setback)));
   } finally {
     cancel();
   }

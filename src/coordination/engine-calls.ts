@@ -1,4 +1,12 @@
-import { ClosedError, onAbort, onDeadline, OverloadedError, TimeoutError, type Clock } from '../core/index.js';
+import {
+  ClosedError,
+  holdProcess,
+  onAbort,
+  onDeadline,
+  OverloadedError,
+  TimeoutError,
+  type Clock,
+} from '../core/index.js';
 
 /** What {@link EngineCalls} are made with. */
 export interface EngineCallsOptions {
@@ -23,7 +31,7 @@ export class EngineCalls {
   }
 
   /**
-   * Waits for an answer.
+   * Waits for an answer, and keeps the process alive: a driver that has lost its connection may have nothing open.
    *
    * @param action - gets a signal that aborts when the caller has given up
    * @throws TimeoutError; ClosedError; OverloadedError; the reason of the signal
@@ -38,9 +46,11 @@ export class EngineCalls {
     const cancel = onDeadline(clock, timeoutMs, () => call.abort(new TimeoutError(engine, timeoutMs)));
     const unwatch = given && onAbort(given, () => call.abort(given.reason));
     const givenUp = new Promise<never>((_, reject) => onAbort(call.signal, () => reject(call.signal.reason)));
+    const release = holdProcess(clock);
     try {
       return await Promise.race([action(call.signal), givenUp]);
     } finally {
+      release();
       cancel();
       unwatch?.();
       this.#open.delete(call);

@@ -38,6 +38,10 @@ export interface StoreEngine {
   readonly name: string;
   /** Which of the clusters with this engine it is, as soon as the engine has said so. @defaultValue unknown */
   readonly cluster?: string | undefined;
+  /** As of `CoordinationStore`. @defaultValue `true`: it has connected before it is made a store */
+  readonly hasAnswered?: boolean;
+  /** Whether its data is in this process alone: then its watches do not keep the process alive. @defaultValue `false` */
+  readonly isInProcess?: boolean;
   readonly caps: StoreCapabilities;
   readonly clock: Clock;
   /** The shortest TTL that it grants, in milliseconds. @defaultValue 1000 */

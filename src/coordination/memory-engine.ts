@@ -28,6 +28,7 @@ interface Row {
 /** What is in the memory of this process. */
 export class MemoryEngine implements StoreEngine {
   readonly name = 'memory';
+  readonly isInProcess = true;
   readonly caps: StoreCapabilities = {
     expiry: 'server',
     watch: 'push',

@@ -1,4 +1,5 @@
-import { isQuorateError, pause, type Clock } from '../core/index.js';
+import { holdProcess, isQuorateError, pause, type Clock, type QuorateError } from '../core/index.js';
+import { noteAttempt } from './setbacks.js';
 
 const MIN_PAUSE_MS = 50;
 /** The longest pause between two attempts of a call: it goes on at most this long after an outage. The same as for sessions. */
@@ -23,7 +24,7 @@ const PASSING: ReadonlySet<string> = new Set([
   'node-failed',
 ]);
 
-/** Waits before the next attempt. @throws the error when it would come again, or the reason of the signal */
+/** Waits before the next attempt, and keeps the process alive. @throws the error when it would come again, or the reason of the signal */
 export async function pauseAfter(
   error: unknown,
   failures: number,
@@ -32,20 +33,31 @@ export async function pauseAfter(
 ): Promise<void> {
   signal?.throwIfAborted();
   if (!isQuorateError(error) || !PASSING.has(error.code)) throw error;
+  noteAttempt(signal, error);
+  const release = holdProcess(clock);
   await pause(clock, pauseMs(failures, MAX_PAUSE_MS), signal);
+  release();
   signal?.throwIfAborted();
 }
 
-/** Tries until it succeeds, fails for good, or the signal aborts. */
+/**
+ * Tries until it succeeds, fails for good, or the signal aborts.
+ *
+ * @param isFinal - which errors are thrown though they may pass
+ */
 export async function persist<Result>(
   clock: Clock,
   signal: AbortSignal | undefined,
   attempt: () => Promise<Result>,
+  isFinal?: (error: QuorateError) => boolean,
 ): Promise<Result> {
   for (let failures = 0; ; failures++) {
     try {
-      return await attempt();
+      const result = await attempt();
+      noteAttempt(signal);
+      return result;
     } catch (error) {
+      if (isQuorateError(error) && isFinal?.(error) === true) throw error;
       await pauseAfter(error, failures, clock, signal);
     }
   }

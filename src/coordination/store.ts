@@ -102,6 +102,11 @@ export interface CoordinationStore extends AsyncDisposable {
   readonly engine: string;
   /** Which of the clusters with this engine it is, as soon as the engine has said so; most say nothing. */
   readonly cluster?: string | undefined;
+  /**
+   * `false` until the engine has answered for the first time. So long the address may be wrong, and locks fail instead of waiting for the
+   * end of an outage.
+   */
+  readonly hasAnswered?: boolean;
   /** What the engine promises. */
   readonly caps: StoreCapabilities;
   /** Times sessions and pauses. */
@@ -125,7 +130,8 @@ export interface CoordinationStore extends AsyncDisposable {
   enqueue(prefix: string, name: string, value: string | Uint8Array, options?: EnqueueOptions): Promise<Enqueued>;
   /**
    * Follows the keys that begin with a text: begins with `resync`, and goes on with each change, in order. Lasts until the signal
-   * aborts or the store closes, and rejects then. When the engine does not answer it waits, and goes on.
+   * aborts or the store closes, and rejects then. When the engine does not answer it waits, and goes on. The process stays
+   * alive while the next event is awaited.
    */
   watch(prefix: string, options?: CallOptions): AsyncIterable<WatchEvent>;
   /**

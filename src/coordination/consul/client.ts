@@ -104,5 +104,5 @@ function refusal(status: number, message: string, url: string): QuorateError {
 
 function wrongServerError(status: number, url: string): QuorateError {
   const remedy = 'check the endpoints: the HTTP API of an agent, by default at port 8500';
-  return new QuorateError('wrong-server', `${url} answers as Consul does not, with status ${status}; ${remedy}`);
+  return new QuorateError('wrong-server', `${url} does not answer like Consul (status ${status}); ${remedy}`);
 }

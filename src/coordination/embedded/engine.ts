@@ -26,6 +26,7 @@ export class EmbeddedEngine implements StoreEngine {
     maxValueBytes: 1024 * 1024,
   };
   readonly clock: Clock;
+  hasAnswered = false;
   readonly #access: StoreAccess;
   readonly #calls: Calls<typeof storeState>;
 
@@ -40,8 +41,14 @@ export class EmbeddedEngine implements StoreEngine {
     return signal === undefined ? this.#calls : this.#access.with({ signal });
   }
 
+  /** Notes that the store is there. */
+  #answered<Answer>(answer: Answer): Answer {
+    this.hasAnswered = true;
+    return answer;
+  }
+
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
-    const id = await answerTo('openSession', 'reads', this.#with(signal).grant(ttlMs));
+    const id = this.#answered(await answerTo('openSession', 'reads', this.#with(signal).grant(ttlMs)));
     return {
       id,
       ttlMs,
@@ -51,7 +58,7 @@ export class EmbeddedEngine implements StoreEngine {
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
-    const row = await this.#with(signal).get(toBinary(key));
+    const row = this.#answered(await this.#with(signal).get(toBinary(key)));
     return row === null ? null : toEntry([toBinary(key), row]);
   }
 
@@ -60,7 +67,7 @@ export class EmbeddedEngine implements StoreEngine {
       const calls = this.#with(signal);
       const { session } = conditions;
       const revision = calls.put(toBinary(key), toBinary(value), session, plain(conditions));
-      return BigInt(await answerTo('put', 'writes', revision));
+      return BigInt(this.#answered(await answerTo('put', 'writes', revision)));
     } catch (error) {
       throw explained(error, key, conditions);
     }
@@ -77,7 +84,7 @@ export class EmbeddedEngine implements StoreEngine {
     try {
       const calls = this.#with(signal);
       const place = calls.enqueue(toBinary(prefix), toBinary(key), toBinary(value), session);
-      const [revision, previous] = await answerTo('enqueue', 'writes', place);
+      const [revision, previous] = this.#answered(await answerTo('enqueue', 'writes', place));
       return { revision: BigInt(revision), previous: previous && toEntry(previous) };
     } catch (error) {
       throw explained(error, key, { ifRevision: 0n });
@@ -86,7 +93,9 @@ export class EmbeddedEngine implements StoreEngine {
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
     try {
-      return await answerTo('delete', 'writes', this.#with(signal).remove(toBinary(key), plain(conditions)));
+      return this.#answered(
+        await answerTo('delete', 'writes', this.#with(signal).remove(toBinary(key), plain(conditions))),
+      );
     } catch (error) {
       throw explained(error, key, conditions);
     }
@@ -95,12 +104,12 @@ export class EmbeddedEngine implements StoreEngine {
   async list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing> {
     const range = rangeOf(toBinary(prefix));
     const listing = this.#with(signal).range({ ...range, ...(limit !== undefined && { limit }) });
-    const { rows, revision } = await answerTo('list', 'reads', listing);
+    const { rows, revision } = this.#answered(await answerTo('list', 'reads', listing));
     return { entries: rows.map(toEntry), revision: BigInt(revision) };
   }
 
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
-    const row = await this.#with(signal).previous(toBinary(prefix), Number(revision));
+    const row = this.#answered(await this.#with(signal).previous(toBinary(prefix), Number(revision)));
     return row && toEntry(row);
   }
 

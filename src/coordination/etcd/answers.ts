@@ -73,7 +73,7 @@ export function readAnswer<Answer, Result>(
     if (isQuorateError(error)) throw error;
   }
   const remedy = 'check the endpoints: the JSON gateway of etcd 3.4 or newer, with https if the server has TLS';
-  throw new QuorateError('wrong-server', `${url} answers as etcd does not, with status ${status}; ${remedy}`);
+  throw new QuorateError('wrong-server', `${url} does not answer like etcd (status ${status}); ${remedy}`);
 }
 
 function parseObject(text: string): Record<string, unknown> | null {
@@ -102,6 +102,11 @@ function etcdError(code: number, message: string): QuorateError {
   if (isAboutUser || code === CODES.PermissionDenied || code === CODES.Unauthenticated) {
     const remedy = 'check username and password, and the roles of the user';
     return new QuorateError('unauthorized', `etcd refuses the request: ${message}; ${remedy}`);
+  }
+  if (message.includes('database space exceeded')) {
+    const remedy = 'compact and defragment it, then run etcdctl alarm disarm';
+    const cause = new QuorateError('store-full', message);
+    return new QuorateError('unavailable', `etcd is full: ${message}; ${remedy}`, { cause });
   }
   if (code === CODES.InvalidArgument) return new QuorateError('not-supported', `etcd refuses the request: ${message}`);
   return unavailableError('etcd', message, { outcome: REFUSALS.includes(code) ? 'failed' : 'unknown' });

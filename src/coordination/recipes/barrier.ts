@@ -42,7 +42,7 @@ export class Barrier {
    */
   wait(options: LockOptions = {}): Promise<void> {
     return withDeadline(this.#store.clock, `the barrier ${this.#places.prefix}`, options, (signal) =>
-      this.#places.join((turn) => this.#pass(turn), signal),
+      this.#places.join((turn) => this.#pass(turn), signal, { waits: true }),
     );
   }
 

@@ -31,10 +31,10 @@ export class Election {
   }
 
   /**
-   * Waits until this process leads. It does as long as the signal of the grant has not aborted.
+   * Waits until this process leads, also while the store is away. It does as long as the signal of the grant has not aborted.
    *
    * @throws TimeoutError with outcome `failed` when `timeoutMs` are over; ClosedError after `resign`
-   * @throws QuorateError with code `unavailable` when the engine cannot be reached
+   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
    */
   async campaign({ signal: given, ...options }: LockOptions = {}): Promise<Grant> {
     const { signal: resigned } = this.#resignation;

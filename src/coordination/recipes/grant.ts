@@ -1,4 +1,4 @@
-import { ClosedError, holdProcess, isQuorateError, pause } from '../../core/index.js';
+import { ClosedError, holdProcess, isQuorateError, pause, type Clock } from '../../core/index.js';
 import type { Fenced } from './fence.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
@@ -117,14 +117,17 @@ export async function leave(store: CoordinationStore, session: Session, key: str
   }
 }
 
-/** Does something under a lock, and gives it back. */
+/** Does something under a lock, and gives it back. Keeps the process alive: the action may wait for nothing but the loss. */
 export async function whileHeld<Result>(
+  clock: Clock,
   grant: Grant,
   action: (grant: Grant) => Result | Promise<Result>,
 ): Promise<Result> {
+  const release = holdProcess(clock);
   try {
     return await action(grant);
   } finally {
+    release();
     await grant.release();
   }
 }

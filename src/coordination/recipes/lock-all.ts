@@ -3,6 +3,7 @@ import type { Grant } from './grant.js';
 import type { QueueLock } from './queue-lock.js';
 import { withDeadline, type LockOptions } from '../deadline.js';
 import { linkAbort } from '../link-abort.js';
+import { partOf } from '../setbacks.js';
 
 /** Several locks that are held together. */
 export class HeldLocks implements AsyncDisposable {
@@ -53,7 +54,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
       try {
         for (const lock of ordered) {
           const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
-          held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any })));
+          held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: partOf(signal, any) })));
         }
         for (const grant of held.values()) grant.requireHeld();
         return new HeldLocks(given.map((lock) => held.get(lock)!));

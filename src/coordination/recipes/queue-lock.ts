@@ -41,16 +41,16 @@ export class QueueLock {
   }
 
   /**
-   * Waits for the lock.
+   * Waits for the lock, also while the store is away.
    *
    * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
-   * @throws QuorateError with code `unavailable` when the engine cannot be reached
+   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
    */
   lock(options?: LockOptions): Promise<Grant> {
     return this.#queue.wait((turn) => this.#untilFirst(turn), options, this.#kind);
   }
 
-  /** Takes the lock if it is free; otherwise resolves with null. */
+  /** Takes the lock if it is free; otherwise resolves with null. Throws when the store is away. */
   tryLock({ signal }: CallOptions = {}): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {
       if ((await this.#rivalBefore(turn)) === null) return turn.place;
@@ -62,7 +62,7 @@ export class QueueLock {
 
   /** Waits for the lock, does something under it, and releases it. Look at the signal of the grant: it may be lost meanwhile. */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return whileHeld(await this.lock(options), action);
+    return whileHeld(this.store.clock, await this.lock(options), action);
   }
 
   async #untilFirst(turn: Turn): Promise<Grant> {

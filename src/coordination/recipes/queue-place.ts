@@ -16,6 +16,8 @@ export interface QueuePlaceOptions {
   readonly owner: string;
   readonly isShared: boolean;
   readonly session: Session;
+  /** Whether it asks again when the store refuses for now. After a lost answer it does in any case. */
+  readonly waits: boolean;
 }
 
 /** A place in a queue. It becomes a lock when it is its turn. */
@@ -41,7 +43,7 @@ export async function takePlace(
   options: QueuePlaceOptions,
   signal: AbortSignal,
 ): Promise<{ readonly place: QueuePlace; readonly previous: Entry | null }> {
-  const { prefix, name, owner, session } = options;
+  const { prefix, name, owner, session, waits } = options;
   const key = prefix + name;
   /** Whether a request without an answer may put the key there, also when it was deleted. */
   let mayArrive = false;
@@ -62,7 +64,12 @@ export async function takePlace(
     return { revision, previous: await store.previous(prefix, revision, { signal }) };
   };
   try {
-    const { revision, previous } = await persist(store.clock, signal, attempt);
+    const { revision, previous } = await persist(
+      store.clock,
+      signal,
+      attempt,
+      ({ outcome }) => !waits && outcome === 'failed',
+    );
     return { place: new QueuePlace(store, options, { key, token: revision }, cleanUp), previous };
   } catch (error) {
     void leave(store, session, key).then(cleanUp);

@@ -11,9 +11,9 @@ import { requireFencing } from '../checks.js';
 import { withDeadline, type LockOptions } from '../deadline.js';
 import type { Entry } from '../entry.js';
 import { takePlace, type QueuePlace } from './queue-place.js';
-import { persist } from '../retry.js';
 import type { Session } from '../session.js';
-import { sharedSession } from './shared-session.js';
+import { partOf } from '../setbacks.js';
+import { awaitSession, sharedSession } from './shared-session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 
 /** Options of locks, elections and all else that processes wait for in a queue. */
@@ -57,6 +57,12 @@ export interface PlaceKind {
   readonly isShared?: boolean;
 }
 
+/** How a queue is joined. */
+interface JoinOptions extends PlaceKind {
+  /** Whether it waits while the store is away. @defaultValue `false`: it asks again only when an answer was lost */
+  readonly waits?: boolean;
+}
+
 /** Places that are taken here get numbers, so that each has a name of its own. */
 let places = 0;
 
@@ -85,16 +91,17 @@ export class Queue {
   async join<Result>(
     action: (turn: Turn) => Promise<Result>,
     given?: AbortSignal,
-    { group = '', isShared = false }: PlaceKind = {},
+    { group = '', isShared = false, waits = false }: JoinOptions = {},
   ): Promise<Result> {
     const { store, prefix } = this;
     const release = holdProcess(store.clock);
     try {
-      const session = await this.#openSession(given);
-      return await withAnySignal([given, session.signal], async (signal) => {
+      const session = await this.#openSession(waits, given);
+      return await withAnySignal([given, session.signal], async (either) => {
+        const signal = partOf(given, either);
         // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
         const name = `${group}${session.id}-${++places}.`;
-        const turn = await takePlace(store, { prefix, name, owner: this.#owner, isShared, session }, signal);
+        const turn = await takePlace(store, { prefix, name, owner: this.#owner, isShared, session, waits }, signal);
         try {
           return await action({ ...turn, signal });
         } catch (error) {
@@ -107,9 +114,9 @@ export class Queue {
     }
   }
 
-  async #openSession(signal: AbortSignal | undefined): Promise<Session> {
+  async #openSession(waits: boolean, signal: AbortSignal | undefined): Promise<Session> {
     try {
-      return await sharedSession(this.store, this.#ttlMs, signal);
+      return await (waits ? awaitSession : sharedSession)(this.store, this.#ttlMs, signal);
     } catch (error) {
       if (!isQuorateError(error, 'timeout') || signal?.aborted === true) throw error;
       throw new QuorateError('timeout', `the lock ${this.prefix} is not taken: ${error.message}`, { cause: error });
@@ -117,10 +124,10 @@ export class Queue {
   }
 
   /**
-   * As `join`, for what takes long: begins again, at the end of the queue, when the place is lost.
+   * As `join`, for what takes long: waits while the store is away, and begins again, at the end of the queue, when the place is lost.
    *
    * @throws TimeoutError with outcome `failed`
-   * @throws QuorateError with code `unavailable` when the first attempt does not reach the engine
+   * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
   async wait<Result>(
     action: (turn: Turn) => Promise<Result>,
@@ -129,10 +136,9 @@ export class Queue {
   ): Promise<Result> {
     const { clock } = this.store;
     return withDeadline(clock, `the lock ${this.prefix}`, options, async (signal) => {
-      const join = (): Promise<Result> => this.join(action, signal, kind);
-      for (let attempt = join; ; attempt = () => persist(clock, signal, join)) {
+      for (;;) {
         try {
-          return await attempt();
+          return await this.join(action, signal, { ...kind, waits: true });
         } catch (error) {
           if (signal?.aborted === true || !isQuorateError(error, 'session-lost')) throw error;
         }

@@ -39,10 +39,10 @@ export class Semaphore {
   }
 
   /**
-   * Waits for a permit.
+   * Waits for a permit, also while the store is away.
    *
    * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
-   * @throws QuorateError with code `unavailable` when the engine cannot be reached
+   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
    */
   acquire(options: LockOptions = {}): Promise<Grant> {
     return withDeadline(this.#store.clock, `a permit of ${this.#permits.prefix}`, options, async (signal) => {
@@ -68,7 +68,7 @@ export class Semaphore {
 
   /** Waits for a permit, does something with it, and gives it back. */
   async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return whileHeld(await this.acquire(options), action);
+    return whileHeld(this.#store.clock, await this.acquire(options), action);
   }
 
   async #untilFree(turn: Turn): Promise<Grant> {

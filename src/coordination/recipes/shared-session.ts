@@ -1,4 +1,5 @@
-import { checkSignal, onAbort } from '../../core/index.js';
+import { checkSignal, isQuorateError, onAbort, type QuorateError } from '../../core/index.js';
+import { persist } from '../retry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 
@@ -19,6 +20,21 @@ export async function sharedSession(store: CoordinationStore, ttlMs: number, sig
     const unwatch = onAbort(signal, () => reject(signal.reason as Error)); // the others go on waiting
     opening.then(resolve, reject).finally(unwatch);
   });
+}
+
+/** As {@link sharedSession}, and waits for the end of an outage. Not for a store that has never answered, or is full: that takes a person. */
+export async function awaitSession(store: CoordinationStore, ttlMs: number, signal?: AbortSignal): Promise<Session> {
+  const isFinal = ({ cause }: QuorateError): boolean =>
+    store.hasAnswered === false || isQuorateError(cause, 'store-full');
+  for (;;) {
+    const session = await persist(store.clock, signal, () => sharedSession(store, ttlMs, signal), isFinal);
+    try {
+      session.requireValid();
+      return session;
+    } catch {
+      // It was asked for during the outage, and its time is over already.
+    }
+  }
 }
 
 function open(store: CoordinationStore, ttlMs: number, ofStore: Map<number, Promise<Session>>): Promise<Session> {

@@ -44,7 +44,7 @@ it('a write that may have happened says what to do', async () => {
 });
 
 it('a lock without an answer says which one it is, and is not taken', async () => {
-  const error = await unanswered((store) => new Mutex(store, 'nightly').lock());
+  const error = await unanswered((store) => new Mutex(store, 'nightly').tryLock());
   expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
   expect(String(error)).toMatch(/the lock locks\/nightly\/ .* openSession had no answer within/);
 });
