@@ -44,7 +44,7 @@ async function answer(access: StoreAccess, request: Request): Promise<Response> 
   if (request.method === 'GET') return answerGet(access, path);
   if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
   const method = methods[path];
-  if (method === undefined && path !== '/v3/watch') return notFound();
+  if (method === undefined && path !== '/v3/watch') return notFound('POST', path);
   const text = await request.text();
   if (text.length > MAX_REQUEST_BYTES) throw malformed('request is too large');
   const fields = new Fields(parseJson(text));
@@ -56,13 +56,15 @@ async function answer(access: StoreAccess, request: Request): Promise<Response> 
 
 async function answerGet(access: StoreAccess, path: string): Promise<Response> {
   if (path === '/version') return Response.json({ etcdserver: '3.4.0', etcdcluster: '3.4.0' });
-  if (path !== '/health') return notFound();
+  if (path !== '/health') return notFound('GET', path);
   await access.with({}).head();
   return Response.json({ health: 'true' });
 }
 
-function notFound(): Response {
-  return new Response('Not Found\n', { status: 404 });
+function notFound(method: string, path: string): Response {
+  const known = `POST ${[...Object.keys(methods), '/v3/watch'].join(', ')}, and GET /version, /health`;
+  const message = `this gateway does not have ${method} ${path}; it has ${known}`;
+  return Response.json({ error: message, message, code: 5 }, { status: 404 });
 }
 
 function parseJson(text: string): unknown {
@@ -111,7 +113,18 @@ const methods: Readonly<Record<string, Method | undefined>> = {
   '/v3/kv/lease/revoke': revokeLease,
   '/v3/lease/timetolive': timeToLive,
   '/v3/kv/lease/timetolive': timeToLive,
+  '/v3/lease/leases': listLeases,
+  '/v3/kv/lease/leases': listLeases,
 };
+
+async function listLeases(access: StoreAccess, _: Fields, signal: AbortSignal): Promise<object> {
+  const calls = access.with({ signal });
+  const leases: { readonly ID: string }[] = [];
+  for (let some = await calls.leasesAfter(0); some.length > 0; some = await calls.leasesAfter(some.at(-1)![0])) {
+    for (const [, id] of some) leases.push({ ID: id });
+  }
+  return { ...(await headed(access)), ...compact({ leases }) };
+}
 
 async function revokeLease(access: StoreAccess, fields: Fields): Promise<object> {
   if (!(await access.with({}).revoke(fields.id('ID')))) throw noLease();

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { accessOf } from '../../../src/coordination/embedded/access.js';
 import { etcdGateway, type GatewayHandler } from '../../../src/coordination/etcd-gateway.js';
 import { memoryStore, type CoordinationStore } from '../../../src/coordination/index.js';
 import type { StorePlace } from '../../../src/testing/index.js';
@@ -79,6 +80,20 @@ describe('the gateway for clients of etcd', () => {
     const response = await ask('/v3/kv/range', body);
     expect(response.status).toBe(400);
     expect(await response.json()).toMatchObject({ code: 3, message: expect.stringContaining(message) as string });
+  });
+
+  it('lists all leases, also more than are read at a time', async () => {
+    const calls = accessOf(store).with({});
+    const ids = await Promise.all(Array.from({ length: 1001 }, () => calls.grant(60_000)));
+    const { leases } = (await (await ask('/v3/lease/leases', '')).json()) as { leases: { ID: string }[] };
+    expect(leases.map(({ ID }) => ID).sort()).toEqual(ids.sort());
+  });
+
+  it.each(['GET', 'POST'])('answers %s of a path that it does not have with those that it has', async (method) => {
+    const response = await gateway(new Request('http://localhost/v3/lock/lock', { method }));
+    expect(response.status).toBe(404);
+    const message = expect.stringMatching(/\/v3\/lock\/lock.*\/v3\/kv\/range.*\/v3\/watch/) as string;
+    expect(await response.json()).toMatchObject({ code: 5, message });
   });
 
   it('is for an embedded store alone', () => {
