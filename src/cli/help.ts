@@ -6,20 +6,23 @@ const CLUSTER = `  quorate cluster start --id ID --directory DIRECTORY --member 
       --join                  waits for a running cluster to add it
       --etcd-port PORT        answers clients of etcd too, on loopback
   quorate cluster status
-      Says who leads, how far each member is, and what is wrong.
+      Says who leads, how far each member is, and what is wrong. Not for --store.
 `;
 
 const KEYS = `  quorate kv get KEY | put KEY VALUE | delete KEY | list [PREFIX] | watch [PREFIX]
-      Reads and changes keys. get and delete exit with 1 when there is no such key.
+      Reads and changes keys. get and delete exit with 1 when there is no such key. Put -- before a key or a value
+      that begins with a dash and is not a number.
 `;
 
 const LOCKS = `  quorate lock NAME -- COMMAND ...
-      Waits for a lock, and runs the command while it is held, with the fencing token in QUORATE_TOKEN. Ends the command when the
-      lock is lost (exit code 75).
+      Waits for a lock, and runs the command while it is held, with the fencing token in QUORATE_TOKEN. When the lock is lost
+      (exit code 75), or quorate is stopped or killed, the command gets SIGTERM, and SIGKILL after the grace period. After a loss
+      it can run beside the next owner for that long.
   quorate elect NAME -- COMMAND ...
       As lock, and competes again after the loss, until the command ends by itself.
       --ttl SECONDS           how long the lock outlives a dead owner; default 15
-      --wait SECONDS          how long to wait for the lock (exit code 1); default: for ever
+      --wait SECONDS          how long to wait for the lock (exit code 1); default: for ever, also while the store is away
+      --grace SECONDS         the time between SIGTERM and SIGKILL; default 5. With 0 the command is killed before the lock expires
 `;
 
 const STORE = `  --member ID=HOST:PORT       a member of the store; repeated. Or QUORATE_MEMBERS=a=HOST:PORT,b=HOST:PORT

@@ -14,7 +14,13 @@ import { runTransactionCommand } from './transactions/run.js';
 import { UsageError } from './usage.js';
 
 /** Errors that say that the call is wrong, and not what it looked at. */
-const WRONG_CALL = new Set(['invalid-option', 'journal-directory', 'journal-permission', 'journal-mismatch']);
+const WRONG_CALL = new Set([
+  'invalid-option',
+  'invalid-key',
+  'journal-directory',
+  'journal-permission',
+  'journal-mismatch',
+]);
 
 /**
  * Runs one command and resolves to its exit code: 0 as wished, 1 what was checked does not hold or could not be done,

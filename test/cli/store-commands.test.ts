@@ -48,6 +48,16 @@ describe('the commands that use a store', () => {
     expect(await quorate('kv', 'get', 'greeting')).toEqual({ code: 1, out: '', error: '' });
   });
 
+  it.each([
+    [['n', '-5'], 'n', '-5'],
+    [['n', '--json', '-.5'], 'n', '-.5'],
+    [['n', '--', '--help'], 'n', '--help'],
+    [['--', '-n', '--'], '-n', '--'],
+  ])('store what begins with a dash: %j', async (args, key, value) => {
+    expect((await quorate('kv', 'put', ...args)).code).toBe(0);
+    expect((await store.get(key))?.text).toBe(value);
+  });
+
   it('run a command under a lock, with its token, and end as it does', async () => {
     const file = join(folder, 'token');
     const { code } = await quorate('lock', 'job', '--', 'sh', '-c', `echo $QUORATE_TOKEN > ${file}; exit 3`);
@@ -67,6 +77,18 @@ describe('the commands that use a store', () => {
     const pid = (await readFile(file, 'utf8')).trim();
     const commandOf = (): Promise<string> => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
     await expect.poll(commandOf).toBe(''); // gone, or dead and not yet forgotten by its parent
+  });
+
+  it('kill a command that ignores SIGTERM when its grace period is over', async () => {
+    const file = join(folder, 'stubborn');
+    const script = `trap '' TERM; echo > ${file}; sleep 4; echo late > ${file}`;
+    const running = quorate('lock', 'stubborn', '--ttl', '1', '--grace', '0', '--', 'sh', '-c', script);
+    await expect.poll(() => readFile(file, 'utf8').catch(() => null), { timeout: 20_000 }).toBe('\n');
+    const [place] = (await store.list('locks/stubborn/')).entries;
+    const calls = accessOf(store).with({});
+    await calls.revoke((await calls.get(place!.key))![4]);
+    expect((await running).code).toBe(75);
+    expect(await readFile(file, 'utf8')).toBe('\n');
   });
 
   it('give up when another process holds the lock for too long', async () => {
@@ -95,6 +117,10 @@ describe('the commands that use a store', () => {
   it.each([
     [['kv', 'get'], 'kv get needs a key'],
     [['kv', 'put', 'a'], 'kv put takes a key and a value'],
+    [['kv', 'put', '', 'a'], 'it must be a text that is not empty'],
+    [['kv', 'get', 'k'.repeat(4097)], 'takes 4097 bytes'],
+    [['kv', 'put', 'a', '-x'], "Unknown option '-x'"],
+    [['lock', 'job', '--grace', 'x', '--', 'true'], '--grace must be a number'],
     [['kv', 'take', 'a'], 'found take'],
     [['lock', 'job'], 'lock needs a command'],
     [['lock', 'job', '--ttl', 'x', '--', 'true'], '--ttl must be a number'],
@@ -132,6 +158,13 @@ describe('the commands that use a store', () => {
     let error = '';
     await runCommand(['cluster', 'stop'], { out: () => {}, error: (text) => void (error += text) });
     expect(error).toContain('cluster needs start or status, found stop');
+  });
+
+  it('say that cluster status is not for other engines, before they connect', async () => {
+    let error = '';
+    const streams = { out: () => {}, error: (text: string) => void (error += text) };
+    expect(await runCommand(['cluster', 'status', '--store', `etcd://${member.slice(2)}`], streams)).toBe(2);
+    expect(error).toContain('name them with --member');
   });
 
   it('name the ways to say where the store is', async () => {

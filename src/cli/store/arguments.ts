@@ -23,7 +23,12 @@ export const START_OPTIONS = {
 } as const;
 
 /** The options of commands that run another one under a lock. */
-export const LOCK_OPTIONS = { ...STORE_OPTIONS, ttl: { type: 'string' }, wait: { type: 'string' } } as const;
+export const LOCK_OPTIONS = {
+  ...STORE_OPTIONS,
+  ttl: { type: 'string' },
+  wait: { type: 'string' },
+  grace: { type: 'string' },
+} as const;
 
 /** Where the store is, as the call or the environment says. */
 export interface StoreChoice {
@@ -62,6 +67,8 @@ export type StoreCommand = { readonly json: boolean } & (
       readonly ttlMs: number;
       /** How long to wait for the lock; `Infinity` without a limit. */
       readonly waitMs: number;
+      /** How long the command has to end after SIGTERM. */
+      readonly graceMs: number;
     }
 );
 
@@ -72,16 +79,14 @@ export function isStoreCommand([noun = '']: readonly string[]): boolean {
 
 /** Understands the command lines that begin with `cluster`, `kv`, `lock` and `elect`. @throws UsageError */
 export function parseStoreCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
-  const end = args.indexOf('--');
-  const [own, command] = end < 0 ? [args, []] : [args.slice(0, end), args.slice(end + 1)];
-  const [noun, ...others] = own;
+  const [noun, ...others] = args;
   switch (noun) {
     case 'cluster':
       return clusterCommand(others, environment);
     case 'kv':
       return keyCommand(others, environment);
     default:
-      return lockCommand(noun as 'lock' | 'elect', others, command, environment);
+      return lockCommand(noun as 'lock' | 'elect', others, environment);
   }
 }
 
@@ -94,6 +99,10 @@ function clusterCommand(args: readonly string[], environment: NodeJS.ProcessEnv)
   if (verb !== 'start' && verb !== 'status')
     throw wrong(`cluster needs start or status, found ${verb === undefined ? 'nothing' : shown(verb)}`);
   const store = storeChoice(values, environment);
+  if (verb === 'status' && store.url !== null) {
+    const remedy = 'name them with --member ID=HOST:PORT, or ask the tools of the other engine';
+    throw wrong(`cluster status is for members that quorate runs, not for --store or QUORATE_STORE: ${remedy}`);
+  }
   if (verb === 'status') return { type: 'status', json, store };
   const keys = journalKeysOf(values);
   const { id, directory, listen = null, join = false, 'etcd-port': port } = values;
@@ -106,11 +115,16 @@ function clusterCommand(args: readonly string[], environment: NodeJS.ProcessEnv)
   return { type: 'start', json, store, id, directory, keys, listen, join, etcdPort };
 }
 
+/** Stands before a negative number, so that it is not taken for an option. No argument of a process has it. */
+const MARK = '\0';
+
 function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
-  const { values, positionals } = parseOptions(args, STORE_OPTIONS);
+  const isOperand = (at: number): boolean => !/^--(store|member|secret-file)$/.test(args[at - 1] ?? '');
+  const marked = args.map((arg, at) => (/^-\.?\d/.test(arg) && isOperand(at) ? MARK + arg : arg));
+  const { values, positionals } = parseOptions(marked, STORE_OPTIONS);
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', topic: 'kv', json };
-  const [verb, key, value, ...rest] = positionals;
+  const [verb, key, value, ...rest] = positionals.map((arg) => arg.replace(MARK, ''));
   if (verb !== 'get' && verb !== 'put' && verb !== 'delete' && verb !== 'list' && verb !== 'watch') {
     throw wrong(`kv needs get, put, delete, list or watch, found ${verb === undefined ? 'nothing' : shown(verb)}`);
   }
@@ -122,13 +136,10 @@ function keyCommand(args: readonly string[], environment: NodeJS.ProcessEnv): St
   return { type: verb, json, store: storeChoice(values, environment), key: key ?? '', value: value ?? '' };
 }
 
-function lockCommand(
-  type: 'lock' | 'elect',
-  args: readonly string[],
-  command: readonly string[],
-  environment: NodeJS.ProcessEnv,
-): StoreCommand {
-  const { values, positionals } = parseOptions(args, LOCK_OPTIONS);
+function lockCommand(type: 'lock' | 'elect', args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
+  const end = args.indexOf('--');
+  const [own, command] = end < 0 ? [args, []] : [args.slice(0, end), args.slice(end + 1)];
+  const { values, positionals } = parseOptions(own, LOCK_OPTIONS);
   const json = values.json ?? false;
   if (values.help === true) return { type: 'help', topic: type, json };
   const [name, ...rest] = positionals;
@@ -137,7 +148,8 @@ function lockCommand(
   if (command.length === 0) throw wrong(`${type} needs a command, such as: quorate ${type} ${shown(name)} -- ./job.sh`);
   const ttlMs = 1000 * numberOf('--ttl', values.ttl ?? '15', 86_400, 1);
   const waitMs = values.wait === undefined ? Infinity : 1000 * numberOf('--wait', values.wait, 86_400);
-  return { type, json, store: storeChoice(values, environment), name, command, ttlMs, waitMs };
+  const graceMs = 1000 * numberOf('--grace', values.grace ?? '5', 86_400);
+  return { type, json, store: storeChoice(values, environment), name, command, ttlMs, waitMs, graceMs };
 }
 
 type StoreValues = { store?: string | undefined; member?: string[] | undefined; 'secret-file'?: string | undefined };

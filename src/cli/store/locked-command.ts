@@ -5,11 +5,9 @@ import { Mutex, type CoordinationStore, type Grant } from '../../coordination/in
 import { isQuorateError, pause, systemClock } from '../../core/index.js';
 import type { StoreCommand } from './arguments.js';
 import { untilSignal } from './signals.js';
+import { startWatchdog } from './watchdog.js';
 
 type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
-
-/** How long a command has to end after SIGTERM, in milliseconds. */
-const GRACE_MS = 5000;
 
 /** As `flock` and `timeout` have them. */
 const EXIT = { busy: 1, lost: 75, notFound: 127, signal: 128 } as const;
@@ -35,12 +33,12 @@ export async function runLocked(
       grant = await mutex.lock({ timeoutMs: call.waitMs, signal: stopped });
     } catch (error) {
       if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
-      if (!isQuorateError(error, 'timeout')) throw error;
+      if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // with a cause, the store is to blame
       const holder = await mutex.holder();
       tell(`quorate: another process holds ${call.name}${holder?.owner ? `: ${holder.owner}` : ''}\n`);
       return EXIT.busy;
     }
-    const code = await runUnder(grant, call, stopped);
+    const code = await runUnder(grant, call, stopped, tell);
     await grant.release();
     if (code !== EXIT.lost) return code;
     tell(`quorate: ${call.name} was lost, and ${call.command[0]} ended\n`);
@@ -50,20 +48,30 @@ export async function runLocked(
 
 async function runUnder(
   grant: Grant,
-  { command: [file, ...args], name }: LockCommand,
+  { command: [file, ...args], name, ttlMs, graceMs }: LockCommand,
   stopped: AbortSignal,
+  tell: (text: string) => void,
 ): Promise<number> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
   // With a process group of its own all that it started ends with it; a terminal, though, talks to one group only.
   const ownGroup = process.stdin.isTTY !== true;
-  const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });
-  const ended = exitOf(child);
-  const end = (): void => void endChild(child, ownGroup, ended);
-  for (const signal of [grant.signal, stopped]) signal.addEventListener('abort', end, { once: true });
-  if (grant.signal.aborted || stopped.aborted) end();
-  const code = await ended;
-  for (const signal of [grant.signal, stopped]) signal.removeEventListener('abort', end);
-  return grant.signal.aborted ? EXIT.lost : code;
+  // A lock is renewed after a third of its TTL, so it outlives this process by more than half of that.
+  const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
+    tell(`quorate: WARNING: ${file} will run on if this process is killed: ${message}\n`),
+  );
+  try {
+    const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });
+    if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
+    const ended = exitOf(child);
+    const end = (): void => void endChild(child, ownGroup, ended, graceMs);
+    for (const signal of [grant.signal, stopped]) signal.addEventListener('abort', end, { once: true });
+    if (grant.signal.aborted || stopped.aborted) end();
+    const code = await ended;
+    for (const signal of [grant.signal, stopped]) signal.removeEventListener('abort', end);
+    return grant.signal.aborted ? EXIT.lost : code;
+  } finally {
+    watchdog.dismiss();
+  }
 }
 
 async function exitOf(child: ChildProcess): Promise<number> {
@@ -76,7 +84,12 @@ async function exitOf(child: ChildProcess): Promise<number> {
   }
 }
 
-async function endChild(child: ChildProcess, ownGroup: boolean, ended: Promise<unknown>): Promise<void> {
+async function endChild(
+  child: ChildProcess,
+  ownGroup: boolean,
+  ended: Promise<unknown>,
+  graceMs: number,
+): Promise<void> {
   const send = (signal: NodeJS.Signals): void => {
     try {
       if (ownGroup && child.pid !== undefined) process.kill(-child.pid, signal);
@@ -86,6 +99,6 @@ async function endChild(child: ChildProcess, ownGroup: boolean, ended: Promise<u
     }
   };
   send('SIGTERM');
-  await Promise.race([ended, pause(systemClock, GRACE_MS)]);
+  await Promise.race([ended, pause(systemClock, graceMs)]);
   send('SIGKILL'); // also what it has left behind
 }
