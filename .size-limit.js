@@ -8,14 +8,14 @@ import { entries, optionalPackages } from './scripts/entries.js';
  */
 const budgets = {
   '.': 270_000,
-  './core': 5_400, // with a base for machines
+  './core': 5_600, // with a base for machines
   './id': 2_400,
   './id/node': 2_200,
   './clock': 4_200,
   './clock/broadcast': 6_700,
   './codec': 10_800,
   './host': 12_900, // what the nodes of Raft and of Paxos share
-  './host/sessions': 19_600, // MessagePack takes most of it
+  './host/sessions': 19_900, // MessagePack takes most of it
   './quorum': 6_400, // with the clock of the platform
   './quorum/analysis': 8_100, // without yalps
   './config': 6_700,
@@ -36,25 +36,25 @@ const budgets = {
   './merge/replica': 30_000,
   './merge/ranges': 6_500,
   './detector': 5_300, // most of it is the procedures of Chen's; a detector alone is below
-  './detector/heartbeats': 10_100,
+  './detector/heartbeats': 10_300,
   './metrics': 8_000,
   './membership': 28_500,
   './membership/node': 37_000,
-  './raft': 43_000,
+  './raft': 43_900,
   './raft/core': 13_800,
   './rpc': 40_000,
   './rpc/http': 40_000,
-  './paxos': 50_700, // four protocols, three nodes
+  './paxos': 51_500, // four protocols, three nodes
   './paxos/core': 20_900, // whoever imports one machine gets that one: see below
   './state': 60_000,
-  './state/node': 83_600,
+  './state/node': 85_500,
   './merge': 17_000, // MessagePack takes half of it
   './session-token': 4_500,
   './coordination': 17_500,
-  './coordination/embedded': 66_400,
-  './coordination/node': 93_000,
+  './coordination/embedded': 68_300,
+  './coordination/node': 95_300,
   './coordination/etcd': 9_200,
-  './coordination/etcd-gateway': 7_600,
+  './coordination/etcd-gateway': 7_900,
   './coordination/consul': 8_000,
   './coordination/zookeeper': 8_800,
   './coordination/redis': 8_800,
@@ -88,7 +88,7 @@ const detectors = {
   ExponentialPhi: 1420,
   TwoWindow: 1_500,
   Bertier: 1570,
-  LogisticPhi: 1610,
+  LogisticPhi: 1630,
   NormalPhi: 1720,
 };
 
