@@ -10,7 +10,7 @@ export default {
         'examples/*/main.ts',
         'test/commands/*.ts',
         'test/browser/page.ts',
-        'test/{process/{file-journal-writer,stopping-member},id/print-gpid,transport/cluster-workers,supervisor/upgrading-agent}.ts',
+        'test/{process/{file-journal-writer,stopping-member,store-waiter},id/print-gpid,transport/cluster-workers,supervisor/upgrading-agent}.ts',
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],
       // Tests load them by name.

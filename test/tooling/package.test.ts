@@ -180,7 +180,8 @@ describe('the packed tarball', () => {
 
   it('holds what is built and nothing else', () => {
     const unexpected = readdirSync(packed).filter(
-      (file) => !['dist', 'docs', 'package.json', 'README.md', 'LICENSE', 'CHANGELOG.md'].includes(file),
+      (file) =>
+        !['dist', 'docs', 'package.json', 'README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md'].includes(file),
     );
     expect(unexpected).toEqual([]);
     const sources = readdirSync(join(packed, 'dist'), { recursive: true, encoding: 'utf8' });
