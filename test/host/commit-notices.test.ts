@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Clock, NodeId } from '../../src/core/index.js';
 import { commitRoleOf, CommitNotices } from '../../src/host/commit-notices.js';
+import { MultiPaxosNode } from '../../src/paxos/index.js';
+import { RaftNode } from '../../src/raft/index.js';
+import { MemoryJournal } from '../../src/storage/memory.js';
 import { VirtualClock } from '../../src/testing/index.js';
+import { MemoryNetwork } from '../../src/transport/memory.js';
+import { VirtualTime } from '../virtual-time.js';
+import { line, Notebook } from './log-cluster.js';
 
 /** A leader whose messages are words: their role, and a number. */
 class Leader {
@@ -85,5 +91,58 @@ describe('a notice of the commit index', () => {
   it('is a message without entries that is not a heartbeat', () => {
     const messages = [0, 1].flatMap((round) => [[], ['entry']].map((entries) => ({ entries, round })));
     expect(messages.map(commitRoleOf)).toEqual(['notice', 'append', 'append', 'append']);
+  });
+});
+
+describe.each([
+  ['Raft', RaftNode],
+  ['Multi-Paxos', MultiPaxosNode],
+])('a busy leader of %s', (_, Node) => {
+  /** Proposes 200 commands, each when the one before is applied. */
+  async function work() {
+    const time = new VirtualTime();
+    const clock: Clock = {
+      now: () => time.clock.now(),
+      wall: () => 0,
+      after: (ms, callback) => time.clock.after(ms, callback),
+      soon: (callback) => void time.clock.after(0, callback),
+    };
+    const network = new MemoryNetwork({ clock, latencyMs: 0.1 });
+    const members = { a: null, b: null };
+    const open = async (id: NodeId) => {
+      const transport = network.transport(id);
+      const parts = { transport, clock, members, journal: new MemoryJournal(), stateMachine: new Notebook() };
+      return { transport, node: await Node.open(parts) };
+    };
+    const both = [await open('a'), await open('b')];
+    const leads = ({ node }: (typeof both)[number]): boolean => node.status().role === 'leader';
+    await time.until(() => both.some(leads));
+    const [leader, follower] = [both.find(leads)!, both.find((member) => !leads(member))!];
+    const sentBefore = leader.transport.status().peers[0]!.sent;
+    let isDone = false;
+    void (async () => {
+      for (let i = 0; i < 200; i++) await leader.node.propose(line('x'));
+      isDone = true;
+    })();
+    while (!isDone) await time.clock.run(0.05);
+    const lag = (): number => leader.node.status().appliedIndex - follower.node.status().appliedIndex;
+    return { time, leader, lag, sent: leader.transport.status().peers[0]!.sent - sentBefore };
+  }
+
+  it('sends a follower little more than one message for each proposal', async () => {
+    expect((await work()).sent).toBeLessThan(250);
+  });
+
+  it('tells the last commit within 2 ms', async () => {
+    const { time, lag } = await work();
+    await time.clock.run(2.2);
+    expect(lag()).toBe(0);
+  });
+
+  it('tells the last commit when it closes', async () => {
+    const { time, leader, lag } = await work();
+    await leader.node.close();
+    await time.clock.run(0.2);
+    expect(lag()).toBe(0);
   });
 });
