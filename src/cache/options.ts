@@ -111,8 +111,8 @@ export interface CacheStatus {
   readonly staleHits: number;
   /** Calls of `get` and `fetch` that did not. */
   readonly misses: number;
-  /** Those of them that returned an expired value in place of an error, within `staleIfErrorMs`. */
-  readonly staleOnError: number;
+  /** Those of them that returned an expired value in place of an error, within `staleIfErrorMs`. A `Cache` always says it. */
+  readonly staleOnError?: number;
   /** Entries that were given up because the cache was full. */
   readonly evictions: number;
   /** Loads that are under way. */

@@ -72,15 +72,16 @@ export interface MemberOptions<State extends AnyState = AnyState>
 }
 
 /** A member of a cluster that replicates a state. Made by {@link openMember}. */
-export interface Member<State extends AnyState = AnyState, Node extends ReplicaNode = Replica['node']> extends Replica<
-  State,
-  Node
-> {
+export interface Member<State extends AnyState = AnyState> extends Replica<State> {
   /** Open until the member closes. */
   readonly transport: TcpTransport;
   /** Open until the member closes. */
   readonly journal: FileJournal;
 }
+
+/** A {@link Member} with another node than that of Raft. Made by {@link openMemberOn}. */
+export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica<State, Node> &
+  Pick<Member, 'transport' | 'journal'>;
 
 /**
  * Opens a member of a cluster that replicates a state: listens on TCP, opens the journal and restores the state from it, takes part,
@@ -103,7 +104,7 @@ export function openMember<State extends AnyState>(options: MemberOptions<State>
 export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   options: MemberOptions<State>,
   openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
-): Promise<Member<State, Node>> {
+): Promise<MemberOn<State, Node>> {
   return openMemberBy(options, (all, closeAll) => {
     const { callTimeoutMs: _, ...others } = all;
     return openLogReplica(all, (parts) => openNode({ ...others, ...parts }), closeAll);
@@ -113,7 +114,7 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
 async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   options: MemberOptions<State>,
   open: (options: ReplicaOptions<State>, closeAll: () => Promise<void>) => Promise<Replica<State, Node>>,
-): Promise<Member<State, Node>> {
+): Promise<MemberOn<State, Node>> {
   const { members, cluster, listen } = checkMemberOptions(options);
   const { directory, join = false, members: _, encryption, ...others } = options;
   const file = await openFileJournal({ directory, cluster, node: options.id });
@@ -133,7 +134,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
       const release = stopOnSignals(() => replica.stop());
       opened.push({ close: async () => release() });
     }
-    return replica as Member<State, Node>;
+    return replica as MemberOn<State, Node>;
   } catch (error) {
     await closeAll();
     throw error;
