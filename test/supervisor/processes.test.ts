@@ -37,11 +37,14 @@ describe('a process', () => {
   });
 
   it('is not alive as a zombie, which a signal 0 reaches', async () => {
-    // The shell becomes a program that does not ask about its child.
-    const parent = spawn('sh', ['-c', 'sleep 0 & echo $!; exec sleep 1000'], { stdio: ['ignore', 'pipe', 'ignore'] });
+    // The shell becomes a program that does not ask about its child. Until then it would, so the child ends later.
+    const parent = spawn('sh', ['-c', 'sleep 1000 & echo $!; exec cat'], { stdio: ['pipe', 'pipe', 'ignore'] });
     const [line] = (await once(parent.stdout, 'data')) as [Buffer];
     const pid = Number(line.toString());
-    await expect.poll(() => readProcess(pid)?.state).toBe('Z');
+    parent.stdin.write('are you cat?');
+    await once(parent.stdout, 'data');
+    process.kill(pid, 'SIGKILL');
+    await expect.poll(() => readProcess(pid)?.state, { timeout: 30_000 }).toBe('Z');
     expect(process.kill(pid, 0)).toBe(true);
     expect(isAlive(processIdOf(pid)!)).toBe(false);
     parent.kill();
