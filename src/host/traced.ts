@@ -80,7 +80,7 @@ export function trace<Context extends TracedWork, Result>(
   return channel.tracePromise(() => context.around?.(run) ?? run(), context);
 }
 
-/** Whether somebody subscribes to the channel of requests. */
+/** Whether the channel of requests has subscribers. */
 export function tracesRequests(): boolean {
   return traced.request?.hasSubscribers === true;
 }

@@ -16,7 +16,7 @@ export interface QueuePlaceOptions {
   readonly owner: string;
   readonly isShared: boolean;
   readonly session: Session;
-  /** Whether it asks again when the store refuses for now. After a lost answer it does in any case. */
+  /** Whether it asks again after a temporary refusal of the store. After a lost answer it does in any case. */
   readonly waits: boolean;
 }
 
