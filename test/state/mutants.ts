@@ -1,6 +1,7 @@
 import type { Mutant } from '../mutants.js';
 
 const pages = 'test/state/sorted-pages.test.ts';
+const keys = 'test/state/sorted-keys.test.ts';
 const collections = 'test/state/collections.test.ts';
 const machine = 'test/state/machine.test.ts';
 const snapshot = 'test/state/snapshot.test.ts';
@@ -29,6 +30,27 @@ export const stateMutants: readonly Mutant[] = [
     file: 'state/collections/sorted-pages.ts',
     find: 'this.#size--;\n    this.#sought = null;',
     replace: 'this.#size--;',
+  },
+  {
+    name: 'lets the units behind a large one decide',
+    suite: keys,
+    file: 'state/collections/sorted-keys.ts',
+    find: 'if (unit < 0xff) unit =',
+    replace: 'unit =',
+  },
+  {
+    name: 'abbreviates a key that begins otherwise than the others',
+    suite: keys,
+    file: 'state/collections/sorted-keys.ts',
+    find: "const fits = typeof key === 'string' && key.startsWith(this.#prefix);",
+    replace: 'const fits = true;',
+  },
+  {
+    name: 'keeps the bound of another page than the one that stays',
+    suite: pages,
+    file: 'state/collections/sorted-pages.ts',
+    find: 'Math.min(place, this.#pages.length - 1)',
+    replace: 'Math.max(place - 1, 0)',
   },
   {
     name: 'takes changes back in the order in which they were made',

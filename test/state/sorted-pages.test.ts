@@ -115,6 +115,15 @@ describe('SortedPages', () => {
     fc.assert(property, { numRuns: budget(30, 300) });
   });
 
+  it('finds texts in so many pages that their bounds are abbreviated', () => {
+    const pages = new SortedPages<string, number>();
+    const numbers = Array.from({ length: 20_000 }, (_, i) => (i * 7919) % 20_000);
+    const stays = (n: number): boolean => n % 1000 < 300;
+    for (const n of numbers) pages.set(`k/${n}`, n);
+    for (const n of numbers) if (!stays(n)) pages.delete(`k/${n}`);
+    expect(numbers.filter((n) => pages.get(`k/${n}`) !== (stays(n) ? n : undefined))).toEqual([]);
+  });
+
   it('keeps few pages when most of its keys are gone', () => {
     const pages = new SortedPages<number, number>();
     for (let i = 0; i < 100_000; i++) pages.set(i, i);

@@ -9,6 +9,7 @@ const ASCII = /^[\0-\x7F]*$/;
 export function toBinary(value: string | Uint8Array): string {
   if (typeof value === 'string' && ASCII.test(value)) return value;
   const bytes = typeof value === 'string' ? encoder.encode(value) : value;
+  if (bytes.length <= CHUNK) return textOf(bytes);
   let text = '';
   for (let at = 0; at < bytes.length; at += CHUNK) text += textOf(bytes.subarray(at, at + CHUNK));
   return text;

@@ -22,8 +22,8 @@ export interface OrderedMap<K extends Key = Key, V = unknown> extends OrderedMap
 }
 
 /**
- * A collection of values by key, in the order of the keys, with ranges: numbers before texts, texts by their UTF-16 units. Reading
- * and writing take about 3 µs at a million keys.
+ * A collection of values by key, in the order of the keys, with ranges: numbers before texts, texts by their UTF-16 units. At a million
+ * keys, reading takes 1 to 2 µs and adding a key about 4.
  */
 export function orderedMap<K extends Key = string, V = unknown>(): CollectionKind<
   OrderedMap<K, V>,

@@ -1,5 +1,6 @@
 import { checkOptions } from '../../core/index.js';
 import { isBefore, type Key } from '../key.js';
+import { insert, placeOf, SortedKeys } from './sorted-keys.js';
 
 /** How many entries a page has at most. A change copies its page once after each snapshot and each loop. */
 const PAGE_ENTRIES = 256;
@@ -10,11 +11,23 @@ export interface Page<K, V> {
   readonly values: readonly V[];
 }
 
-interface OwnPage<K, V> extends Page<K, V> {
-  readonly keys: K[];
+class OwnPage<K extends Key, V> extends SortedKeys<K> implements Page<K, V> {
   readonly values: V[];
   /** The number of snapshots that were taken before it was made. They do not contain it. */
   readonly epoch: number;
+
+  constructor(keys: K[], values: V[], epoch: number) {
+    super(keys);
+    this.values = values;
+    this.epoch = epoch;
+  }
+
+  /** A copy that takes its place. */
+  copy(epoch: number): OwnPage<K, V> {
+    const copy = new OwnPage(this.keys.slice(), this.values.slice(), epoch);
+    copy.inherit(this);
+    return copy;
+  }
 }
 
 /** Which entries a loop visits. */
@@ -34,6 +47,8 @@ export interface Range<K> {
 export class SortedPages<K extends Key, V> {
   /** Ascending; none is empty. */
   #pages: OwnPage<K, V>[] = [];
+  /** For each page but the last one, the highest key that belongs there. */
+  readonly #bounds = new SortedKeys<K>([]);
   #isShared = false;
   #epoch = 0;
   #size = 0;
@@ -64,8 +79,8 @@ export class SortedPages<K extends Key, V> {
 
   #seek(key: K): void {
     if (key === this.#sought) return;
-    this.#place = pageOf(this.#pages, key);
-    this.#at = placeOf(this.#pages[this.#place]?.keys ?? [], key);
+    this.#place = this.#bounds.placeOf(key);
+    this.#at = this.#pages[this.#place]?.placeOf(key) ?? 0;
     this.#sought = key;
   }
 
@@ -80,18 +95,22 @@ export class SortedPages<K extends Key, V> {
     return before;
   }
 
-  #insert(place: number, { keys, values, epoch }: OwnPage<K, V>, at: number, key: K, value: V): void {
+  #insert(place: number, page: OwnPage<K, V>, at: number, key: K, value: V): void {
+    const { keys, values, epoch } = page;
     this.#size++;
     this.#sought = null;
     if (at === PAGE_ENTRIES && place === this.#pages.length - 1) {
-      this.#pages.push({ keys: [key], values: [value], epoch }); // keys that only grow leave full pages behind
+      this.#bounds.insertKey(place, keys[at - 1]!);
+      this.#pages.push(new OwnPage([key], [value], epoch)); // keys that only grow leave full pages behind
       return;
     }
-    keys.splice(at, 0, key);
-    values.splice(at, 0, value);
+    page.insertKey(at, key);
+    insert(values, at, value);
     if (keys.length <= PAGE_ENTRIES) return;
     const half = PAGE_ENTRIES / 2;
-    this.#pages.splice(place + 1, 0, { keys: keys.splice(half), values: values.splice(half), epoch });
+    const upper = new OwnPage(keys.splice(half), values.splice(half), epoch);
+    this.#bounds.insertKey(place, keys[half - 1]!);
+    this.#pages.splice(place, 1, new OwnPage(keys, values, epoch), upper);
   }
 
   /** Returns the value that was there. */
@@ -101,12 +120,18 @@ export class SortedPages<K extends Key, V> {
     const [place, at] = [this.#place, this.#at];
     this.#size--;
     this.#sought = null;
-    const { keys, values } = this.#own(place);
-    keys.splice(at, 1);
-    values.splice(at, 1);
-    if (keys.length === 0) this.#pages.splice(place, 1);
-    else if (keys.length < PAGE_ENTRIES / 4) this.#merge(place);
+    const page = this.#own(place);
+    page.removeKey(at);
+    page.values.splice(at, 1);
+    if (page.keys.length === 0) this.#removePage(place);
+    else if (page.keys.length < PAGE_ENTRIES / 4) this.#merge(place);
     return before;
+  }
+
+  /** Its keys belong to the next page from now on, those of the last one to the page before it. */
+  #removePage(place: number): void {
+    this.#pages.splice(place, 1);
+    if (this.#pages.length > 0) this.#bounds.removeKey(Math.min(place, this.#pages.length - 1));
   }
 
   /** Joins a page that has few entries left with one beside it, if there is room: nearly empty ones waste memory. */
@@ -115,10 +140,12 @@ export class SortedPages<K extends Key, V> {
       const [left, right] = [this.#pages[first], this.#pages[first + 1]];
       if (left === undefined || right === undefined) continue;
       if (left.keys.length + right.keys.length > PAGE_ENTRIES / 2) continue;
-      const { keys, values } = this.#own(first);
-      keys.push(...right.keys);
-      values.push(...right.values);
-      this.#pages.splice(first + 1, 1);
+      const [keys, values] = [
+        [...left.keys, ...right.keys],
+        [...left.values, ...right.values],
+      ];
+      this.#pages[first + 1] = new OwnPage(keys, values, this.#epoch);
+      this.#removePage(first);
       return;
     }
   }
@@ -158,9 +185,7 @@ export class SortedPages<K extends Key, V> {
     this.#isShared = false;
     const page = this.#pages[place];
     if (page?.epoch === this.#epoch) return page;
-    const copy = { keys: page?.keys.slice() ?? [], values: page?.values.slice() ?? [], epoch: this.#epoch };
-    this.#pages[place] = copy;
-    return copy;
+    return (this.#pages[place] = page?.copy(this.#epoch) ?? new OwnPage<K, V>([], [], this.#epoch));
   }
 }
 
@@ -190,23 +215,10 @@ function* entriesIn<K extends Key, V>(
 /** The last page whose first key is not behind this one; the first page when there is none. */
 function pageOf<K extends Key>(pages: readonly Page<K, unknown>[], key: K): number {
   let [low, high] = [0, pages.length - 1];
-  if (high > 0 && !isBefore(key, pages[high]!.keys[0]!)) return high; // most keys are new ones that only grow
   while (low < high) {
     const middle = (low + high + 1) >> 1;
     if (isBefore(key, pages[middle]!.keys[0]!)) high = middle - 1;
     else low = middle;
-  }
-  return low;
-}
-
-/** Where a key stands, or would stand. */
-function placeOf(keys: readonly Key[], key: Key): number {
-  let [low, high] = [0, keys.length];
-  if (high > 0 && isBefore(keys[high - 1]!, key)) return high;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (isBefore(keys[middle]!, key)) low = middle + 1;
-    else high = middle;
   }
   return low;
 }
