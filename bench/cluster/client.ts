@@ -6,10 +6,10 @@ import { Mutex } from 'quorate/coordination';
 import { connectStore } from 'quorate/coordination/node';
 import type { NodeId } from 'quorate/core';
 import { systemClock } from 'quorate/core';
-import { openRequests } from 'quorate/host';
-import { openSession, type SessionAnswer } from 'quorate/host/sessions';
+import { openRequests, type Requests } from 'quorate/host';
+import { inBatches, LeaderRoute, openSession, type Proposer, type SessionAnswer } from 'quorate/host/sessions';
 import { connect } from 'quorate/state/node';
-import { openTcpTransport } from 'quorate/transport/tcp';
+import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
 import { put } from './put-machine.js';
 import { puts as state } from './put-state.js';
 import type { ServerOptions } from './server.js';
@@ -71,30 +71,26 @@ interface Connection {
   close(): Promise<void>;
 }
 
-/** Takes commands to the leader. */
-interface Commands {
-  readonly request: (command: Uint8Array) => Promise<unknown>;
-  readonly close: () => Promise<void>;
-}
-
-async function openCommands({ leader, address }: Run, i: number): Promise<Commands> {
+async function openLink({ leader, address }: Run, i: number): Promise<{ transport: TcpTransport; requests: Requests }> {
   const addresses = { [leader]: address };
   const transport = await openTcpTransport({ id: `client-${i}`, cluster: 'bench', listen: null, addresses });
   await transport.connected(leader);
-  const requests = openRequests(transport.channel('put'), { clock: systemClock });
-  return { request: (command) => requests.request(leader, command), close: () => transport.close() };
+  return { transport, requests: openRequests(transport.channel('put'), { clock: systemClock }) };
 }
 
 async function openRaw(run: Run, i: number): Promise<Connection> {
-  const { request, close } = await openCommands(run, i);
-  return { put: (key, value) => request(put(key, value)), close };
+  const { transport, requests } = await openLink(run, i);
+  return { put: (key, value) => requests.request(run.leader, put(key, value)), close: () => transport.close() };
 }
 
 async function openWithSession(run: Run, i: number): Promise<Connection> {
-  const { request, close } = await openCommands(run, i);
-  const propose = (command: Uint8Array): Promise<SessionAnswer> => request(command) as Promise<SessionAnswer>;
-  const session = await openSession({ propose }, { callTimeoutMs: CALL_TIMEOUT_MS });
-  return { put: (key, value) => session.propose(put(key, value)), close };
+  const { transport, requests } = await openLink(run, i);
+  const proposer: Proposer =
+    run.engine === 'batches'
+      ? inBatches(new LeaderRoute({ transport, requests, members: [run.leader] }))
+      : { propose: (command) => requests.request(run.leader, command) as Promise<SessionAnswer> };
+  const session = await openSession(proposer, { callTimeoutMs: CALL_TIMEOUT_MS });
+  return { put: (key, value) => session.propose(put(key, value)), close: () => transport.close() };
 }
 
 async function openTyped({ leader, address }: Run): Promise<Connection> {
@@ -115,6 +111,7 @@ const connections = {
   raft: openRaw,
   paxos: openRaw,
   session: openWithSession,
+  batches: openWithSession,
   typed: openTyped,
   store: openStoreClient,
 };

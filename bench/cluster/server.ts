@@ -6,7 +6,7 @@
 import { openStore } from 'quorate/coordination/node';
 import { parseAddress, systemClock, type NodeId } from 'quorate/core';
 import { openRequests, type StateMachine } from 'quorate/host';
-import { withSessions } from 'quorate/host/sessions';
+import { serveClients, withSessions } from 'quorate/host/sessions';
 import { MultiPaxosNode } from 'quorate/paxos';
 import { RaftNode, type RaftNodeOptions } from 'quorate/raft';
 import { openMember, type Member } from 'quorate/state/node';
@@ -21,12 +21,13 @@ export interface ServerOptions extends Pick<
   'snapshotEveryEntries' | 'trailingEntries' | 'maxTrailingEntries'
 > {
   /**
-   * Which protocol replicates. `session` is Raft below a state machine with sessions, `typed` Raft below a replicated state, `store` the
+   * Which protocol replicates. `session` is Raft below a state machine with sessions, `batches` the same for clients with `inBatches`,
+   * `typed` Raft below a replicated state, `store` the
    * store of `quorate/coordination`.
    *
    * @defaultValue `'raft'`
    */
-  readonly engine?: 'raft' | 'paxos' | 'session' | 'typed' | 'store';
+  readonly engine?: 'raft' | 'paxos' | 'session' | 'batches' | 'typed' | 'store';
 }
 
 /** What {@link Cluster} tells a server. */
@@ -90,11 +91,10 @@ type Members = Readonly<Record<NodeId, string>>;
 async function openNode(engine: ServerOptions['engine'], members: Members, options: NodeOptions): Promise<typeof node> {
   journal = await openFileJournal({ directory, cluster: 'bench', node: transport.id });
   const puts = new PutMachine();
-  const stateMachine: StateMachine = engine === 'session' ? withSessions(puts) : puts;
+  const stateMachine: StateMachine = engine === 'session' || engine === 'batches' ? withSessions(puts) : puts;
   const all = { ...options, transport, journal, stateMachine, members };
   const opened = engine === 'paxos' ? await MultiPaxosNode.open(all) : await RaftNode.open(all);
-  const handler = (command: unknown): Promise<unknown> => opened.propose(command as Uint8Array);
-  openRequests(transport.channel('put'), { clock: systemClock, handler });
+  serveClients(openRequests(transport.channel('put'), { clock: systemClock }), opened);
   return opened;
 }
 

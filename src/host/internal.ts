@@ -20,4 +20,6 @@ export { roundNumber } from './round-trips.js';
 export { recordChunks, RecordCheckpoints } from './record-checkpoints.js';
 export { refuseSealed, refuseSealedChunks } from './sealed.js';
 export { recoverLog, replayGroup } from './replay-group.js';
+export { Batcher } from './sessions/batcher.js';
+export { CommandRequests, noBatches } from './sessions/command-requests.js';
 export { trace, tracesRequests, tracingChannel } from './traced.js';

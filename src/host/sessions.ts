@@ -8,6 +8,8 @@ export { resultOf, SessionExpiredError } from './sessions/answer.js';
 export type { SessionAnswer, SessionRefusal } from './sessions/answer.js';
 export { isWorthRepeating } from './sessions/attempts.js';
 export type { Proposer, RepeatOptions } from './sessions/attempts.js';
+export { inBatches } from './sessions/in-batches.js';
+export type { InBatchesOptions } from './sessions/in-batches.js';
 export { LeaderRoute, serveClients } from './sessions/leader-route.js';
 export type { LeaderRouteOptions } from './sessions/leader-route.js';
 export type { SessionLimits } from './sessions/limits.js';

@@ -12,7 +12,7 @@ import { openCall, type CallOptions } from '../host/index.js';
 import { isWorthRepeating, openSession, type LeaderRoute, type Session } from '../host/sessions.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { encodeCall, type StateCall } from './command.js';
-import { CommandRequests } from './command-requests.js';
+import { commandRequests } from './command-requests.js';
 import type { AnyState, Calls } from './define.js';
 import type { ServiceRequest } from './service.js';
 import { traceCall } from './traced.js';
@@ -109,7 +109,7 @@ export class Caller {
     const { clock, random, callTimeoutMs, route, keepAlive = false } = this.#options;
     try {
       const { signal } = this.#over;
-      const requests = new CommandRequests(route, clock);
+      const requests = commandRequests(route, clock);
       const session = await openSession(requests, { clock, random, callTimeoutMs, keepAlive, signal });
       if (!signal.aborted) this.#current = session;
       return session;

@@ -7,14 +7,13 @@ import {
   type Requests,
   type RequestsOptions,
 } from '../host/index.js';
+import { Batcher, noBatches } from '../host/internal.js';
 import type { SessionAnswer } from '../host/sessions.js';
 import { decodeCall } from './command.js';
 import type { CallResult } from './call-result.js';
 import type { CollectionMachine } from './machine.js';
 import { stamped } from './stamp.js';
-import { isBatch, stampedBatch } from './batch.js';
-import { noBatches } from './command-requests.js';
-import { Batcher } from './batcher.js';
+import { encodeBatch, isBatch, stampedBatch } from './batch.js';
 import { traceBatched } from './traced.js';
 
 /** What a client asks a member for, as it crosses the network. */
@@ -69,7 +68,8 @@ export class StateService {
     this.#options = options;
     this.#batcher = new Batcher({
       propose: (command, call) => log.propose(command, call),
-      proposeBatch: (batch) => log.propose(batch) as Promise<unknown> as Promise<readonly SessionAnswer<CallResult>[]>,
+      proposeBatch: (commands) =>
+        log.propose(encodeBatch(commands)) as Promise<unknown> as Promise<readonly SessionAnswer<CallResult>[]>,
     });
   }
 

@@ -12,6 +12,7 @@ import type { CallOptions, ReplicatedLog } from '../replicated-log.js';
 import { RequestError, type RequestOptions, type Requests } from '../request.js';
 import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './attempts.js';
+import { proposeEach } from './in-batches.js';
 
 /**
  * How long a member may take to say who the members are, in milliseconds: others can say it, too. This is also how long calls wait for a
@@ -43,7 +44,10 @@ export interface LeaderRouteOptions {
  * transport, and call this once the node is open: until then clients are told to ask another member.
  */
 export function serveClients(requests: Requests, log: ReplicatedLog): void {
-  requests.serve((body) => (body === 'members' ? log.status().addresses : log.propose(body as Uint8Array)));
+  requests.serve((body) => {
+    if (body === 'members') return log.status().addresses;
+    return Array.isArray(body) ? proposeEach(log, body) : log.propose(body as Uint8Array);
+  });
 }
 
 /**

@@ -1,6 +1,5 @@
-import { inMicrotask, isQuorateError } from '../core/index.js';
-import type { CallOptions } from '../host/index.js';
-import { encodeBatch } from './batch.js';
+import { inMicrotask, isQuorateError } from '../../core/index.js';
+import type { CallOptions } from '../replicated-log.js';
 
 /** Larger commands get an entry of their own: what an entry costs is little beside them. */
 const LARGEST_BYTES = 4096;
@@ -18,8 +17,8 @@ interface Call<Answer> {
 export interface BatcherOptions<Answer> {
   /** Proposes one command. */
   readonly propose: (command: Uint8Array, options?: CallOptions) => Promise<Answer>;
-  /** Proposes a batch. */
-  readonly proposeBatch: (batch: Uint8Array) => Promise<readonly Answer[]>;
+  /** Proposes several together. */
+  readonly proposeBatch: (commands: readonly Uint8Array[]) => Promise<readonly (Answer | Promise<Answer>)[]>;
 }
 
 /**
@@ -61,7 +60,7 @@ export class Batcher<Answer> {
   async #proposeAll(calls: readonly Call<Answer>[]): Promise<void> {
     const { propose, proposeBatch } = this.#options;
     try {
-      const answers = await proposeBatch(encodeBatch(calls.map(({ command }) => command)));
+      const answers = await proposeBatch(calls.map(({ command }) => command));
       for (let i = 0; i < calls.length; i++) calls[i]!.resolve(answers[i]!);
     } catch (error) {
       // One of them may be the reason why nothing of the batch has happened: the others must not suffer for it.

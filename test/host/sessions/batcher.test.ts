@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { QuorateError } from '../../src/core/index.js';
-import { commandsIn } from '../../src/state/batch.js';
-import { Batcher } from '../../src/state/batcher.js';
+import { QuorateError } from '../../../src/core/index.js';
+import { Batcher } from '../../../src/host/internal.js';
 
 const [failed, unknown] = (['failed', 'unknown'] as const).map((outcome) => new QuorateError('no', 'no', { outcome }));
 
@@ -22,8 +21,7 @@ class Log {
         await this.#answered;
         return command[0]!;
       },
-      proposeBatch: async (batch) => {
-        const commands = commandsIn(batch);
+      proposeBatch: async (commands) => {
         this.entries.push(commands.length);
         await this.#answered;
         if (this.error !== undefined) throw this.error;
