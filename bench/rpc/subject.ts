@@ -8,6 +8,7 @@ const contenders = {
   grpc: async () => (await import('./grpc.js')).grpc,
   http: async () => (await import('./http.js')).http,
   moleculer: async () => (await import('./moleculer.js')).moleculer,
+  echo: async () => (await import('./echo.js')).echo,
   socket: async () => (await import('./socket.js')).socket,
 } satisfies Record<string, () => Promise<Contender>>;
 

@@ -61,9 +61,16 @@ const suite: Suite = () => {
       { ...by, name: `${calls} at a time, processor time`, unit: 'ns/op', measure: () => pair.costNs },
     ]),
   );
+  const echo = new Pair('echo');
+  const least: Case = {
+    peer: 'a plain socket',
+    name: '1 at a time',
+    unit: 'ops/s',
+    measure: (seconds) => echo.load(1, seconds),
+  };
   const socket = new Pair('socket');
   const name = 'pieces of 64 kB in a stream';
-  const close = (): void => [socket, ...pairs.map(({ pair }) => pair)].forEach((pair) => pair.close());
+  const close = (): void => [echo, socket, ...pairs.map(({ pair }) => pair)].forEach((pair) => pair.close());
   const streams = [
     { pair: pairs[0]!.pair, by: {} },
     { pair: socket, by: { peer: 'a plain socket' } },
@@ -71,7 +78,7 @@ const suite: Suite = () => {
     { ...by, name, unit: 'ops/s', measure: (seconds) => pair.load('stream', seconds) },
     { ...by, name: `${name}, processor time`, unit: 'ns/op', measure: () => pair.costNs },
   ]);
-  return [...cases, { ...streams[0]!, close }, ...streams.slice(1)];
+  return [least, ...cases, { ...streams[0]!, close }, ...streams.slice(1)];
 };
 
 export default suite;
