@@ -100,7 +100,7 @@ describe('a transfer', () => {
     { everyMs: 100, rounds: 200, goesOn: true },
   ])('is kept for a while without messages: %j', ({ everyMs, rounds, goesOn }) => {
     const { outgoing } = begin();
-    const incoming = new IncomingTransfers();
+    const incoming = new IncomingTransfers(Infinity);
     incoming.add('a', outgoing.partFor('b', emptyContext(), undefined));
     const next = incoming.nextOf('a');
     for (let i = 0; i < rounds; i++) for (const end of [incoming, outgoing]) end.tick(everyMs);

@@ -48,7 +48,7 @@ class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutp
     const { gone, ...others } = state;
     this.#gone = gone;
     this.#machine = new MergeMachine(
-      { store, compareEveryMs: 1000, forgetAfterMs: 0, maxMessageBytes: 60_000 },
+      { store, compareEveryMs: 1000, forgetAfterMs: 0, maxMessageBytes: 60_000, maxIncomingBytes: Infinity },
       others,
     );
     replica.past = this.#machine.past;

@@ -7,6 +7,7 @@ const replica = 'test/merge/replica.test.ts';
 const forgetting = 'test/merge/forgetting.test.ts';
 const sessions = 'test/merge/sessions.test.ts';
 const catchingUp = 'test/merge/catching-up.test.ts';
+const limits = 'test/merge/limits.test.ts';
 const steps = 'test/merge/steps.test.ts';
 
 /** Bugs that libraries of mergeable values have had, and those that are easy to make. */
@@ -239,8 +240,8 @@ export const mergeMutants: readonly Mutant[] = [
     name: 'parts of a transfer are merged as they come',
     suite: sessions,
     file: 'merge/replica/machine.ts',
-    find: '    if (!part.isLast) {\n',
-    replace: '    if (!part.isLast) {\n      this.#merge(deltas);\n',
+    find: '    if (!part.isLast && dropped !== from) {\n',
+    replace: '    if (!part.isLast && dropped !== from) {\n      this.#merge(deltas.map(decodeDelta));\n',
   },
   {
     name: 'a removal of what a replica never had is not passed on',
@@ -295,8 +296,8 @@ export const mergeMutants: readonly Mutant[] = [
     name: 'a transfer for an earlier run is merged',
     suite: catchingUp,
     file: 'merge/replica/machine.ts',
-    find: 'if (isEmpty(this.#store.lackingOf(after))) this.#mergeAndRelease(deltas);',
-    replace: 'this.#mergeAndRelease(deltas);',
+    find: 'if (part.isLast && isEmpty(this.#store.lackingOf(after)))',
+    replace: 'if (part.isLast)',
   },
   {
     name: 'each lost message costs a look at all values',
@@ -304,5 +305,19 @@ export const mergeMutants: readonly Mutant[] = [
     file: 'merge/replica/removals.ts',
     find: 'if (isLacking(this.#floor)) return',
     replace: 'if (behind.length > 0) return',
+  },
+  {
+    name: 'the parts of a dropped transfer are merged',
+    suite: limits,
+    file: 'merge/replica/machine.ts',
+    find: 'if (part.isLast && isEmpty(',
+    replace: 'if (isEmpty(',
+  },
+  {
+    name: 'a dropped transfer is fetched again at once',
+    suite: limits,
+    file: 'merge/replica/machine.ts',
+    find: 'if (this.#incoming.isPaused(from)) return',
+    replace: 'if (from === "") return',
   },
 ];

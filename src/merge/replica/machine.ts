@@ -48,6 +48,8 @@ export type MergeOutput =
   | { readonly type: 'flushed' }
   /** A peer sent bytes that are none of this protocol. */
   | { readonly type: 'malformed' }
+  /** The transfer from a peer was dropped at `maxIncomingBytes`. */
+  | { readonly type: 'dropped'; readonly peer: NodeId }
   /** This replica has all that a peer had when it knew of a question; `null` from older programs, which do not say it. */
   | { readonly type: 'reported'; readonly peer: NodeId; readonly answered: number | null }
   /** The others have forgotten what this replica still has: it must begin again without its values. */
@@ -80,6 +82,8 @@ export interface MergeMachineOptions {
   readonly forgetAfterMs: number;
   /** How large a message may be, in bytes. */
   readonly maxMessageBytes: number;
+  /** How many bytes of unfinished transfers it keeps, of all peers together. */
+  readonly maxIncomingBytes: number;
 }
 
 /** Above so many events one side is far behind: it catches up first, and what was removed is looked for afterwards. */
@@ -104,7 +108,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
   readonly #removals: Removals;
   readonly #early: EarlyDeltas;
   readonly #outgoing: OutgoingTransfers;
-  readonly #incoming = new IncomingTransfers();
+  readonly #incoming: IncomingTransfers;
   /** The events that a peer has if it has the last published one of this run, and the number of that. */
   #published: { readonly causes: CausalContext; readonly count: number };
   /** How many retirements were known when what is under way began. */
@@ -121,6 +125,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     this.#removals = new Removals(this.#store);
     this.#early = new EarlyDeltas(this.#store);
     this.#outgoing = new OutgoingTransfers(this.#store, this.#removals, state.run, options.maxMessageBytes);
+    this.#incoming = new IncomingTransfers(options.maxIncomingBytes);
     this.#published = { causes: emptyContext(), count: newestCount(this.#store.context, state.run) };
     this.#round = this.#retirements;
   }
@@ -289,6 +294,7 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     if (state.catchingUp !== null && state.catchingUp.until > now) return;
     const from = this.#early.takePeerToAsk();
     if (from === undefined) return;
+    if (this.#incoming.isPaused(from)) return this.#fetchForEarly(now);
     state.catchingUp = { from, until: now + this.#options.compareEveryMs };
     this.#fetch(from);
   }
@@ -303,12 +309,14 @@ export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeO
     const after = decodeContext(part.after);
     const deltas = this.#incoming.add(from, part);
     if (deltas === null) return;
-    if (!part.isLast) {
+    const dropped = this.#incoming.dropIfFull();
+    if (dropped !== undefined) this.outputAtOnce({ type: 'dropped', peer: dropped });
+    if (!part.isLast && dropped !== from) {
       state.catchingUp = { from, until: now + this.#options.compareEveryMs };
       return this.#fetch(from);
     }
     // It may answer an earlier run of this replica, which had more.
-    if (isEmpty(this.#store.lackingOf(after))) this.#mergeAndRelease(deltas);
+    if (part.isLast && isEmpty(this.#store.lackingOf(after))) this.#mergeAndRelease(deltas.map(decodeDelta));
     if (state.catchingUp?.from === from) state.catchingUp = null;
     this.#fetchForEarly(now);
   }

@@ -41,6 +41,12 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
    * @defaultValue 2000: it costs some 300 bytes each time
    */
   readonly compareEveryMs?: number;
+  /**
+   * How many bytes the replica keeps of transfers that are not complete yet, of all peers together. It catches up by such transfers, so a new
+   * replica needs room for all values, encoded. Beyond the limit it drops the largest transfer, with the event `problem`.
+   * @defaultValue 1 GiB: a million short elements of a set take 8 to 20 MB
+   */
+  readonly maxIncomingBytes?: number;
 }
 
 /** {@link MergeReplicaOptions}, checked and complete. */
@@ -55,6 +61,7 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> {
   readonly random: () => number;
   readonly compareEveryMs: number;
   readonly maxMessageBytes: number;
+  readonly maxIncomingBytes: number;
 }
 
 /** Little enough that other messages of a connection do not wait for long. */
@@ -80,6 +87,7 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     random: checkFunction('random', options.random ?? systemRandom),
     compareEveryMs: checkNumber('compareEveryMs', options.compareEveryMs ?? 2000, { min: 1, integer: false }),
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
+    maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
   };
 }
 

@@ -28,6 +28,11 @@ import { replayInto } from './records.js';
 export interface MergeReplicaEvents {
   /** Others changed values. */
   change: [];
+  /**
+   * The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that transfer. Without a
+   * listener the error is printed as a warning.
+   */
+  problem: [error: QuorateError];
   /** The journal failed, and the replica has stopped: open a new one. Without a listener the error is uncaught. */
   failed: [error: unknown];
 }
@@ -71,13 +76,13 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /** @internal */
   constructor(options: ResolvedMergeOptions<Shape>, { data, store, replica }: MergeState<Shape>) {
     super();
-    const { transport, random, compareEveryMs, maxMessageBytes } = options;
+    const { transport, random } = options;
     this.data = data;
     this.#options = options;
     this.#store = store;
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
-    const machine = new MergeMachine({ store, compareEveryMs, forgetAfterMs: FORGET_AFTER_MS, maxMessageBytes }, state);
+    const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
     replica.past = machine.past;
     store.remover = replica.actor;
     store.listen({ ...machine.indexed, written: () => this.#written() });
@@ -189,6 +194,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'malformed':
         this.#malformed++;
         return;
+      case 'dropped':
+        return this.#report(droppedError(output.peer, this.#options.maxIncomingBytes));
       case 'flushed':
         return this.#flushes.shift()!.resolve();
       case 'reported':
@@ -200,6 +207,13 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         this.#changed();
         tell(() => this.emit('change'));
     }
+  }
+
+  #report(error: QuorateError): void {
+    const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+    tell(() => {
+      if (!this.emit('problem', error)) process?.emitWarning?.(error.message, { type: 'QuorateWarning' });
+    });
   }
 
   #changed(): void {
@@ -219,6 +233,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       return stored;
     };
   }
+}
+
+function droppedError(peer: NodeId, maxBytes: number): QuorateError {
+  const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers took more`;
+  const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
+  return new QuorateError('too-large', `${problem}; ${remedy}`);
 }
 
 function outdatedError(id: NodeId): QuorateError {

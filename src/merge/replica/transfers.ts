@@ -2,7 +2,7 @@ import { copyContext, encodeContext, mergeContext, type CausalContext } from '..
 import type { NodeId } from '../../core/index.js';
 import { decodeDelta, encodeDelta } from '../delta-codec.js';
 import { common, isEmpty, without } from '../events.js';
-import type { Delta, MergeStore } from '../store.js';
+import type { MergeStore } from '../store.js';
 import type { Part, PartName } from './messages.js';
 import type { Removals } from './removals.js';
 
@@ -81,26 +81,66 @@ export class OutgoingTransfers {
   }
 }
 
+/** What a waiting part takes in memory besides its bytes, about: so empty ones count, too. */
+export const PART_BYTES = 256;
+
+/** How long a peer is not asked after its transfer was dropped, in milliseconds: the next one is likely to be as large. */
+export const PAUSE_MS = 60_000;
+
 interface Received {
   readonly name: string;
-  readonly deltas: Delta[];
+  /** Encoded, so that the limit is one of memory: decoded entries can take many times as much. */
+  readonly deltas: Uint8Array[];
+  bytes: number;
   idleRounds: number;
 }
 
-/** The transfers from peers: at most one from each, and none larger than the values of that peer. */
+/** The transfers from peers: at most one from each, and a limit for the parts of all that wait for their last one. */
 export class IncomingTransfers {
+  readonly #maxBytes: number;
   readonly #byPeer = new Map<NodeId, Received>();
+  /** The peers whose transfers were dropped, and how many rounds have ended since. */
+  readonly #paused = new Map<NodeId, number>();
 
-  /** Takes a part in. Returns all parts so far; `null` for a copy, and for one that is not the next. @throws MalformedError */
-  add(peer: NodeId, { transfer, number, isLast, delta }: Part): readonly Delta[] | null {
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  /**
+   * Takes a part in: call `dropIfFull` next. Returns the deltas of all parts so far; `null` for a copy, for one that is not the next, and
+   * during a pause.
+   *
+   * @throws MalformedError
+   */
+  add(peer: NodeId, { transfer, number, isLast, delta }: Part): readonly Uint8Array[] | null {
     const known = this.#byPeer.get(peer);
-    const received = known?.name === transfer ? known : { name: transfer, deltas: [], idleRounds: 0 };
-    if (number !== received.deltas.length) return null;
-    received.deltas.push(decodeDelta(delta));
+    const received = known?.name === transfer ? known : { name: transfer, deltas: [], bytes: 0, idleRounds: 0 };
+    if (number !== received.deltas.length || this.isPaused(peer)) return null;
+    if (isLast) {
+      this.#byPeer.delete(peer);
+      return [...received.deltas, delta];
+    }
+    decodeDelta(delta); // a damaged part is asked for again, and does not spoil the others
+    received.deltas.push(new Uint8Array(delta)); // a view would keep its whole message
+    received.bytes += delta.length + PART_BYTES;
     received.idleRounds = 0;
-    if (isLast) this.#byPeer.delete(peer);
-    else this.#byPeer.set(peer, received);
+    this.#byPeer.set(peer, received);
     return received.deltas;
+  }
+
+  /** Beyond the limit, drops the largest transfer, so that a faulty peer does not crowd others out. Returns its peer, whose pause begins. */
+  dropIfFull(): NodeId | undefined {
+    const transfers = Array.from(this.#byPeer);
+    if (transfers.reduce((sum, [, { bytes }]) => sum + bytes, 0) <= this.#maxBytes) return undefined;
+    const [peer] = transfers.reduce((largest, next) => (next[1].bytes > largest[1].bytes ? next : largest));
+    this.#byPeer.delete(peer);
+    this.#paused.set(peer, 0);
+    return peer;
+  }
+
+  /** Whether a peer must not be asked for a transfer now. */
+  isPaused(peer: NodeId): boolean {
+    return this.#paused.has(peer);
   }
 
   /** The part that is to come next from a peer, if a transfer has begun. */
@@ -111,6 +151,10 @@ export class IncomingTransfers {
 
   /** A round of comparisons is over. Returns the peers that have to be asked again. */
   tick(compareEveryMs: number): NodeId[] {
+    for (const [peer, rounds] of this.#paused) {
+      if (rounds * compareEveryMs >= PAUSE_MS) this.#paused.delete(peer);
+      else this.#paused.set(peer, rounds + 1);
+    }
     const silent: NodeId[] = [];
     for (const [peer, received] of this.#byPeer) {
       if (++received.idleRounds > maxIdleRounds(compareEveryMs)) this.#byPeer.delete(peer);
@@ -119,6 +163,7 @@ export class IncomingTransfers {
     return silent;
   }
 
+  /** Drops all transfers. Pauses go on. */
   clear(): void {
     this.#byPeer.clear();
   }
