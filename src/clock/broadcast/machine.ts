@@ -1,5 +1,5 @@
 import { BaseMachine, type NodeId } from '../../core/index.js';
-import { mergeVectors, type VersionVector } from '../vector.js';
+import { mergeVectors, pruneVector, type VersionVector } from '../vector.js';
 import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.js';
 import { resolveOptions, type BroadcastOptions } from './options.js';
 import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.js';
@@ -111,7 +111,7 @@ export class CausalBroadcastMachine extends BaseMachine<
     const isRestarted = peer.run !== null && run > peer.run;
     if (isRestarted) Object.assign(peer, { known: {}, first: state.seen[state.id]! + 1 });
     peer.run = run;
-    peer.known = mergeVectors(peer.known, seen);
+    peer.known = pruneVector(mergeVectors(peer.known, seen), [state.id, ...Object.keys(state.peers)]);
     if (this.#outrun(Math.max(knows ?? 0, seen[state.id] ?? 0))) return;
     this.#forgetKept();
     const isKnown = knows === state.run;

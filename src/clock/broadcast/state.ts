@@ -47,7 +47,7 @@ export interface Gap {
 export interface BroadcastPeer {
   /** Its run; `null` before the first contact. */
   run: number | null;
-  /** What it said that it has seen. */
+  /** What it said that it has seen of the members. */
   known: VersionVector;
   /** The number of the first value of this member that it is to get. */
   first: number;

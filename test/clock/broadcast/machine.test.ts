@@ -40,6 +40,16 @@ describe('a causal broadcast', () => {
     }
   });
 
+  it('keeps only the numbers of members from what another one has seen', () => {
+    const group = new Group(['a', 'b']);
+    for (let i = 0; i < 100; i++) {
+      const seen = { [`stranger${i}`]: 1, a: i };
+      const message = { type: 'seen', seen, run: 0, knows: 0, first: 1, asks: false } as const;
+      group.step('b', { type: 'message', from: 'a', message });
+    }
+    expect(group.machines['b']!.state().peers['a']!.known).toEqual({ a: 99 });
+  });
+
   it('gets a lost value from another member when its sender is gone', () => {
     const group = new Group(['a', 'b', 'c']);
     group.say('a', 'a1');
