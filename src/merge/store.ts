@@ -63,7 +63,7 @@ const NO_ENTRIES: readonly Entry[] = [];
 const RUN_BYTES = 16;
 
 /** How many names of forgotten runs are kept: less than a megabyte. */
-const MAX_FORGOTTEN = 10_000;
+export const MAX_FORGOTTEN = 10_000;
 
 /**
  * Entries and the events that this replica has seen (a causal context). An entry of another replica whose event was seen and that is not
@@ -163,7 +163,10 @@ export class MergeStore {
 
   /** Notes that so many retirements have begun or ended. */
   countRetirements(count: number): void {
-    while (newestCount(this.#context, RETIREMENTS) < count) this.#addEvent(RETIREMENTS);
+    const first = newestCount(this.#context, RETIREMENTS) + 1;
+    if (first > count) return;
+    addDots(this.#context, RETIREMENTS, first, count);
+    this.#note(RETIREMENTS, first, count);
   }
 
   /** Removes an entry, here and, by the next delta, elsewhere. */
@@ -184,9 +187,9 @@ export class MergeStore {
     this.#note(entry.actor, entry.count);
   }
 
-  #note(actor: NodeId, count: number): void {
+  #note(actor: NodeId, first: number, last = first): void {
     const isFirst = isEmpty(this.#news.context);
-    addDots(this.#news.context, actor, count);
+    addDots(this.#news.context, actor, first, last);
     if (isFirst) this.#listener?.written();
   }
 
@@ -241,11 +244,13 @@ export class MergeStore {
     this.#retired = { vector: { ...retiredRuns(this.retirements) }, beyond: {} };
     for (const entry of Array.from(this.#entriesOf(this.#retired))) this.#drop(entry);
     this.#context = without(this.#context, this.#retired);
-    for (const run in before) if (!(run in this.#retired.vector)) this.forgotten.add(run);
-    for (const run of this.forgotten) {
-      if (this.forgotten.size <= MAX_FORGOTTEN) break;
-      this.forgotten.delete(run);
-    }
+    for (const run in before) if (!(run in this.#retired.vector)) this.forget(run);
+  }
+
+  /** Notes that all replicas have forgotten a run. At the limit the oldest note goes. */
+  forget(run: NodeId): void {
+    this.forgotten.add(run);
+    if (this.forgotten.size > MAX_FORGOTTEN) this.forgotten.delete(this.forgotten.values().next().value!);
   }
 
   /** What there is to say of some events: those that were seen here, and the entries that are left of them. */

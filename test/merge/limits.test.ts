@@ -1,9 +1,21 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { emptyContext, encodeContext } from '../../src/clock/index.js';
-import type { QuorateError } from '../../src/core/index.js';
+import { emptyContext, encodeContext, type CausalContext } from '../../src/clock/index.js';
+import { seededRandom, type QuorateError } from '../../src/core/index.js';
 import { encodeDelta } from '../../src/merge/delta-codec.js';
+import { MergeState, set } from '../../src/merge/index.js';
+import { EarlyDeltas, MAX_EARLY_RUNS } from '../../src/merge/replica/early-deltas.js';
+import { ForgottenRuns } from '../../src/merge/replica/forgotten-runs.js';
 import type { MergeMessage, Part } from '../../src/merge/replica/messages.js';
-import { IncomingTransfers, PART_BYTES, PAUSE_MS } from '../../src/merge/replica/transfers.js';
+import { ACTORS_PER_RUN, MAX_REMOVALS, Removals } from '../../src/merge/replica/removals.js';
+import {
+  IncomingTransfers,
+  MAX_RESTS,
+  OutgoingTransfers,
+  PART_BYTES,
+  PAUSE_MS,
+} from '../../src/merge/replica/transfers.js';
+import { RETIREMENTS } from '../../src/merge/retired.js';
+import { MAX_FORGOTTEN, MergeStore } from '../../src/merge/store.js';
 import { SessionReplica } from '../../src/session-token/index.js';
 import { Group, type Replica } from './group.js';
 
@@ -154,4 +166,93 @@ describe('a replica that lacks more than maxIncomingBytes', () => {
 it.each([0, 1.5, NaN, '1 GiB'])('maxIncomingBytes cannot be %s', async (value) => {
   const opened = new Group().open('a', ['a'], { maxIncomingBytes: value as number });
   await expect(opened).rejects.toMatchObject({ code: 'invalid-option', option: 'maxIncomingBytes' });
+});
+
+/** The first event of so many actors. */
+function eventsOf(actors: number): CausalContext {
+  return { vector: Object.fromEntries(Array.from({ length: actors }, (_, i) => [`run${i}`, 1])), beyond: {} };
+}
+
+describe('an early delta', () => {
+  function waitingFor(runs: number): { store: MergeStore; early: EarlyDeltas } {
+    const store = new MergeStore();
+    const early = new EarlyDeltas(store);
+    early.add('a', eventsOf(runs), { context: emptyContext(), entries: [] });
+    return { store, early };
+  }
+
+  it.each([
+    { runs: MAX_EARLY_RUNS, merges: 1 },
+    { runs: MAX_EARLY_RUNS + 1, merges: 0 },
+  ])('waits for a limited number of runs of events: $runs', ({ runs, merges }) => {
+    const { store, early } = waitingFor(runs);
+    store.merge({ context: eventsOf(runs), entries: [] });
+    const merge = vi.fn();
+    early.release(merge);
+    expect(merge).toHaveBeenCalledTimes(merges);
+  });
+
+  it('is fetched beyond that', () => {
+    const { early } = waitingFor(MAX_EARLY_RUNS + 1);
+    early.release(() => {});
+    expect(early.takePeerToAsk()).toBe('a');
+  });
+});
+
+it.each([
+  { actors: ACTORS_PER_RUN * MAX_REMOVALS, isRemembered: true },
+  { actors: ACTORS_PER_RUN * (MAX_REMOVALS + 100), isRemembered: false },
+])('removals are remembered up to a limit of the actors in their changes: $actors', ({ actors, isRemembered }) => {
+  const store = new MergeStore();
+  const removals = new Removals(store);
+  const events = eventsOf(actors / 100);
+  store.merge({ context: events, entries: [] });
+  for (let i = 0; i < 100; i++) {
+    removals.add('b', 1);
+    removals.end(events);
+  }
+  expect('b' in removals.unknownTo(emptyContext()).vector).toBe(isRemembered);
+});
+
+it('an outgoing transfer remembers a limited number of places, however often its peer begins again', () => {
+  const { store, data, actor } = new MergeState({ tags: set<number>() }, { id: 'a', random: seededRandom(1) });
+  for (let i = 0; i < 100; i++) data.tags.add(i);
+  const outgoing = new OutgoingTransfers(store, new Removals(store), actor, 1);
+  const { transfer } = outgoing.partFor('b', emptyContext(), undefined);
+  const isThere = (number: number): boolean =>
+    outgoing.partFor('b', emptyContext(), { transfer, number }).number === number;
+  // Each walk ends earlier than the one before it, and leaves its last places behind.
+  const ends = Array.from({ length: 2 * MAX_RESTS }, (_, i) => 90 - 4 * i);
+  for (const end of ends) for (let number = 0; number <= end; number++) expect(isThere(number)).toBe(true);
+  expect(ends.filter(isThere).length).toBeLessThanOrEqual(MAX_RESTS);
+});
+
+describe('runs that sessions name and no replica knows', () => {
+  function afterTooMany(): { store: MergeStore; found: boolean[] } {
+    const store = new MergeStore();
+    const runs = new ForgottenRuns(store, () => {});
+    const found = Array.from({ length: MAX_FORGOTTEN + 1 }, (_, i) => {
+      runs.has(`run${i}`);
+      return runs.reported('b', i + 1, ['b']);
+    });
+    return { store, found };
+  }
+
+  it('are remembered up to a limit', () => {
+    expect(afterTooMany().store.forgotten.size).toBe(MAX_FORGOTTEN);
+  });
+
+  it('are still found to be forgotten at that limit', () => {
+    expect(afterTooMany().found).not.toContain(false);
+  });
+});
+
+it('a new replica takes any number of retirements from a peer in one step', async () => {
+  const group = new Group();
+  const a = await group.open('a', ['a', 'b']);
+  const retirements = 2 ** 40 + 2;
+  const events = encodeContext(emptyContext());
+  group.network.transport('b').channel('merge').send('a', { type: 'ask', events, retirements });
+  await group.clock.run(10);
+  expect(a.positions()[`merge/${RETIREMENTS}`]?.index).toBe(retirements - 1);
 });

@@ -1,6 +1,6 @@
-import type { CausalContext } from '../../clock/index.js';
+import { addDots, emptyContext, type CausalContext } from '../../clock/index.js';
 import type { NodeId } from '../../core/index.js';
-import { isEmpty } from '../events.js';
+import { isEmpty, runsOf } from '../events.js';
 import type { Delta, MergeStore } from '../store.js';
 
 /** How many deltas may wait. What is dropped beyond that comes with a transfer. */
@@ -8,6 +8,9 @@ export const MAX_EARLY_DELTAS = 256;
 
 /** How large one may be, encoded: so all are 8 MiB at most. */
 export const MAX_EARLY_BYTES = 32 * 1024;
+
+/** Of how many runs the events may consist that one waits for. */
+export const MAX_EARLY_RUNS = 1000;
 
 interface Early {
   readonly from: NodeId;
@@ -27,7 +30,16 @@ export class EarlyDeltas {
   }
 
   add(from: NodeId, after: CausalContext, delta: Delta | null): void {
-    if (this.#waiting.push({ from, after, delta, isAskedFor: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
+    const fits = Array.from(runsOf(after)).length <= MAX_EARLY_RUNS;
+    const kept = fits ? { after, delta } : { after: this.#someLackingOf(after), delta: null };
+    if (this.#waiting.push({ from, ...kept, isAskedFor: false }) > MAX_EARLY_DELTAS) this.#waiting.shift();
+  }
+
+  /** Enough to know that there is something to fetch. */
+  #someLackingOf(events: CausalContext): CausalContext {
+    const some = emptyContext();
+    for (const run of Array.from(runsOf(this.#store.lackingOf(events))).slice(0, MAX_EARLY_RUNS)) addDots(some, ...run);
+    return some;
   }
 
   /** Hands on those whose events are there by now, also by what `merge` does with the others. */

@@ -41,14 +41,17 @@ export class ForgottenRuns {
    * @param answered - the latest question that the peer knew then; `null` from an older program
    */
   reported(peer: NodeId, answered: number | null, peers: readonly NodeId[]): boolean {
-    const before = this.#store.forgotten.size;
+    let isFound = false;
     for (const [run, { question, reports }] of this.#asked) {
       if (answered === null) reports.set(peer, (reports.get(peer) ?? 0) + 1);
       else if (answered >= question) reports.set(peer, REPORTS);
       const isForgotten = peers.every((other) => (reports.get(other) ?? 0) >= REPORTS);
-      if (isForgotten && !this.#store.isKnown(run)) this.#store.forgotten.add(run);
+      if (isForgotten && !this.#store.isKnown(run)) {
+        this.#store.forget(run);
+        isFound = true;
+      }
       if (isForgotten || this.#store.isKnown(run)) this.#asked.delete(run);
     }
-    return this.#store.forgotten.size > before;
+    return isFound;
   }
 }

@@ -13,6 +13,9 @@ import type { MergeStore } from '../store.js';
 /** How many runs of removed writes are remembered: some megabytes at most. */
 export const MAX_REMOVALS = 10_000;
 
+/** A change counts as one run at least for so many actors in it, since it keeps a number for each. */
+export const ACTORS_PER_RUN = 10;
+
 interface Change {
   /** The newest event of each actor in it. */
   readonly newest: VersionVector;
@@ -48,8 +51,9 @@ export class Removals {
     const removed = this.#removed;
     if (isEmpty(removed)) return;
     this.#removed = emptyContext();
-    const runs = Array.from(runsOf(removed)).length;
-    this.#changes.add({ newest: newestOf(events), removed, runs });
+    const newest = newestOf(events);
+    const runs = Math.max(Array.from(runsOf(removed)).length, Math.ceil(Object.keys(newest).length / ACTORS_PER_RUN));
+    this.#changes.add({ newest, removed, runs });
     this.#runs += runs;
     if (this.#runs > MAX_REMOVALS) this.#dropOldest();
   }

@@ -16,6 +16,9 @@ function maxIdleRounds(compareEveryMs: number): number {
   return Math.max(10, 20_000 / compareEveryMs);
 }
 
+/** How many places in a transfer are remembered. A peer that asks in order needs three, and late copies of its messages some more. */
+export const MAX_RESTS = 8;
+
 interface Sent {
   readonly name: string;
   /** The events that the peer must have, and those that it gets. */
@@ -54,6 +57,9 @@ export class OutgoingTransfers {
     const isLast = isEmpty(rest);
     if (!isLast) sent.rests.set(number + 1, rest);
     if (number > 1) sent.rests.delete(number - 1);
+    for (const old of sent.rests.keys()) {
+      if (sent.rests.size > MAX_RESTS && old !== 0 && old !== number && old !== number + 1) sent.rests.delete(old);
+    }
     sent.idleRounds = 0;
     if (isLast && number === 0) this.#byPeer.delete(peer);
     else this.#byPeer.set(peer, sent);
