@@ -209,9 +209,11 @@ export class MergeStore {
     const before = this.retirements;
     const kept = new Set<Entry>();
     const added: DeltaEntry[] = [];
+    // Only these can have entries here, and each look into a large table is slow.
+    const seen = common(context, this.#context);
     let changes = 0;
     for (const entry of entries) {
-      const known = this.entryOf(entry.actor, entry.count);
+      const known = hasDot(seen, entry.actor, entry.count) ? this.entryOf(entry.actor, entry.count) : undefined;
       if (known === undefined) {
         if (!this.#hasSeen(entry)) added.push(entry);
       } else if (isStronger(entry, known)) {
@@ -221,7 +223,7 @@ export class MergeStore {
         kept.add(known);
       }
     }
-    for (const entry of this.#entriesOf(context)) {
+    for (const entry of this.#entriesOf(seen)) {
       if (kept.has(entry)) continue;
       this.#drop(entry);
       changes++;

@@ -23,9 +23,9 @@ export class Page {
   #low = 0;
 
   insert(at: number, { key, high, low }: RangeEntry): void {
-    this.keys.splice(at, 0, key);
-    this.#highs.splice(at, 0, high);
-    this.#lows.splice(at, 0, low);
+    insertInto(this.keys, at, key);
+    insertInto(this.#highs, at, high);
+    insertInto(this.#lows, at, low);
     this.#add(high, low);
   }
 
@@ -84,4 +84,10 @@ export class Page {
     }
     return { count: Math.max(0, to - from), high: high >>> 0, low: low >>> 0 };
   }
+}
+
+/** At the end without `splice`, which is much slower. */
+function insertInto<Item>(items: Item[], at: number, item: Item): void {
+  if (at === items.length) items.push(item);
+  else items.splice(at, 0, item);
 }

@@ -130,6 +130,8 @@ export class RangeSet {
   /** Where a key stands, or would stand. */
   #seek(key: string): Place {
     let [low, high] = [0, this.#pages.length - 1];
+    const last = this.#pages.at(-1)?.keys;
+    if (last !== undefined && key > last.at(-1)!) return { page: high, at: last.length }; // keys that only grow
     while (low < high) {
       const middle = (low + high + 1) >> 1;
       if (key < this.#pages[middle]!.keys[0]!) high = middle - 1;
