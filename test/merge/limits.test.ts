@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { emptyContext, encodeContext, type CausalContext } from '../../src/clock/index.js';
 import { seededRandom, type QuorateError } from '../../src/core/index.js';
 import { encodeDelta } from '../../src/merge/delta-codec.js';
@@ -18,8 +18,6 @@ import { RETIREMENTS } from '../../src/merge/retired.js';
 import { MAX_FORGOTTEN, MergeStore } from '../../src/merge/store.js';
 import { SessionReplica } from '../../src/session-token/index.js';
 import { Group, type Replica } from './group.js';
-
-afterEach(() => vi.restoreAllMocks());
 
 const NO_CHANGES = encodeDelta({ context: emptyContext(), entries: [] });
 
@@ -99,12 +97,9 @@ describe('a replica whose peer never sends a last part', () => {
     expect(problems[0]!.message).toMatch(/"faulty".*maxIncomingBytes is 10000.*raise maxIncomingBytes/);
   });
 
-  it('prints a warning when nobody listens', async () => {
-    const { group, a } = await start();
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    a.removeAllListeners('problem');
-    await group.until(() => warn.mock.calls.length > 0);
-    expect(warn.mock.calls[0]![0]).toContain('maxIncomingBytes');
+  it('counts the dropped transfer in its status', async () => {
+    const { a } = await start();
+    expect(a.status()).toMatchObject({ droppedTransfers: 1, failed: null });
   });
 
   it('asks that peer again only after a pause', async () => {

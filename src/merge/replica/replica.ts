@@ -28,10 +28,7 @@ import { replayInto } from './records.js';
 export interface MergeReplicaEvents {
   /** Others changed values. */
   change: [];
-  /**
-   * The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that transfer. Without a
-   * listener the error is printed as a warning.
-   */
+  /** The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that transfer. */
   problem: [error: QuorateError];
   /** The journal failed, and the replica has stopped: open a new one. Without a listener the error is uncaught. */
   failed: [error: unknown];
@@ -43,6 +40,8 @@ export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
   readonly peers: readonly NodeId[];
   /** How many values there are: counters have one for each replica that added. */
   readonly entries: number;
+  /** How many transfers from peers it dropped at `maxIncomingBytes`. */
+  readonly droppedTransfers: number;
 }
 
 /** After how many bytes of records the journal is replaced by a checkpoint. */
@@ -72,6 +71,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #peers: readonly NodeId[] = [];
   #flushes: { readonly resolve: () => void; readonly reject: (reason: Error) => void }[] = [];
   #malformed = 0;
+  #droppedTransfers = 0;
 
   /** @internal */
   constructor(options: ResolvedMergeOptions<Shape>, { data, store, replica }: MergeState<Shape>) {
@@ -153,6 +153,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       id: this.#options.transport.id,
       peers: this.#peers,
       entries: this.#store.size,
+      droppedTransfers: this.#droppedTransfers,
       ...status,
       malformed: status.malformed + this.#malformed,
     };
@@ -195,7 +196,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         this.#malformed++;
         return;
       case 'dropped':
-        return this.#report(droppedError(output.peer, this.#options.maxIncomingBytes));
+        this.#droppedTransfers++;
+        return tell(() => this.emit('problem', droppedError(output.peer, this.#options.maxIncomingBytes)));
       case 'flushed':
         return this.#flushes.shift()!.resolve();
       case 'reported':
@@ -207,13 +209,6 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         this.#changed();
         tell(() => this.emit('change'));
     }
-  }
-
-  #report(error: QuorateError): void {
-    const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
-    tell(() => {
-      if (!this.emit('problem', error)) process?.emitWarning?.(error.message, { type: 'QuorateWarning' });
-    });
   }
 
   #changed(): void {
