@@ -7,6 +7,7 @@ const replica = 'test/merge/replica.test.ts';
 const forgetting = 'test/merge/forgetting.test.ts';
 const sessions = 'test/merge/sessions.test.ts';
 const catchingUp = 'test/merge/catching-up.test.ts';
+const limits = 'test/merge/limits.test.ts';
 const steps = 'test/merge/steps.test.ts';
 
 /** Bugs that libraries of mergeable values have had, and those that are easy to make. */
@@ -105,14 +106,14 @@ export const mergeMutants: readonly Mutant[] = [
   {
     name: 'removals that were lost on the way are never found',
     suite: replica,
-    file: 'merge/replica/machine.ts',
+    file: 'merge/replica/comparisons.ts',
     find: 'if (sizeOf(lacking) + sizeOf(news) <= FAR_BEHIND)',
     replace: 'if (sizeOf(lacking) + sizeOf(news) < 0)',
   },
   {
     name: 'what does not fit into a message is never told',
     suite: replica,
-    file: 'merge/replica/machine.ts',
+    file: 'merge/replica/outgoing-deltas.ts',
     find: 'rest: encodeContext(rest)',
     replace: 'rest: null',
   },
@@ -127,7 +128,7 @@ export const mergeMutants: readonly Mutant[] = [
     name: 'replicas that are connected again wait for the next comparison',
     suite: replica,
     file: 'merge/replica/machine.ts',
-    find: 'if (up && this.#state.peers.includes(id)) this.#compareWith(id);',
+    find: 'if (up && this.#state.peers.includes(id)) this.#comparisons.begin(id);',
     replace: '',
   },
   {
@@ -168,7 +169,7 @@ export const mergeMutants: readonly Mutant[] = [
   {
     name: 'runs are forgotten beside programs that cannot',
     suite: forgetting,
-    file: 'merge/replica/machine.ts',
+    file: 'merge/replica/comparisons.ts',
     find: 'if (run !== undefined && members === this.#forgetting.members && isEmpty(lacking))',
     replace: 'if (isEmpty(lacking))',
   },
@@ -210,37 +211,37 @@ export const mergeMutants: readonly Mutant[] = [
   {
     name: 'a change is merged before its causes',
     suite: sessions,
-    file: 'merge/replica/machine.ts',
-    find: 'if (isEmpty(this.#store.lackingOf(after))) return this.#mergeAndRelease([delta]);',
+    file: 'merge/replica/catching-up.ts',
+    find: 'if (isEmpty(this.#node.store.lackingOf(after))) return this.#mergeAndRelease([delta]);',
     replace: 'if (after !== null) return this.#mergeAndRelease([delta]);',
   },
   {
     name: 'a change does not come after the one before it',
     suite: sessions,
-    file: 'merge/replica/machine.ts',
+    file: 'merge/replica/outgoing-deltas.ts',
     find: 'addDots(after, run, 1, before.count);',
     replace: '',
   },
   {
     name: 'a change does not come after what its replica had from others',
     suite: sessions,
-    file: 'merge/replica/machine.ts',
+    file: 'merge/replica/outgoing-deltas.ts',
     find: 'const after = without(context, before.causes);',
     replace: 'const after = emptyContext();',
   },
   {
     name: 'the first part of a large change is merged alone',
     suite: sessions,
-    file: 'merge/replica/machine.ts',
+    file: 'merge/replica/outgoing-deltas.ts',
     find: 'after: all }',
     replace: 'after }',
   },
   {
     name: 'parts of a transfer are merged as they come',
     suite: sessions,
-    file: 'merge/replica/machine.ts',
-    find: '    if (!part.isLast) {\n',
-    replace: '    if (!part.isLast) {\n      this.#merge(deltas);\n',
+    file: 'merge/replica/catching-up.ts',
+    find: '    if (!part.isLast && dropped !== from) {\n',
+    replace: '    if (!part.isLast && dropped !== from) {\n      this.#merge(deltas.map(decodeDelta));\n',
   },
   {
     name: 'a removal of what a replica never had is not passed on',
@@ -252,9 +253,9 @@ export const mergeMutants: readonly Mutant[] = [
   {
     name: 'a removal that a comparison finds is merged before its event',
     suite: sessions,
-    file: 'merge/replica/machine.ts',
-    find: 'this.#deltaMessage(events, context)',
-    replace: 'this.#deltaMessage(events, emptyContext())',
+    file: 'merge/replica/outgoing-deltas.ts',
+    find: 'this.messageOf(events, context)',
+    replace: 'this.messageOf(events, emptyContext())',
   },
   {
     name: 'a crash leaves a part of a transfer',
@@ -273,7 +274,7 @@ export const mergeMutants: readonly Mutant[] = [
   {
     name: 'late copies of a report make a run forgotten',
     suite: sessions,
-    file: 'merge/replica/machine.ts',
+    file: 'merge/replica/comparisons.ts',
     find: 'answered: fetches ? answered : null',
     replace: 'answered: null',
   },
@@ -294,9 +295,9 @@ export const mergeMutants: readonly Mutant[] = [
   {
     name: 'a transfer for an earlier run is merged',
     suite: catchingUp,
-    file: 'merge/replica/machine.ts',
-    find: 'if (isEmpty(this.#store.lackingOf(after))) this.#mergeAndRelease(deltas);',
-    replace: 'this.#mergeAndRelease(deltas);',
+    file: 'merge/replica/catching-up.ts',
+    find: 'if (part.isLast && isEmpty(this.#node.store.lackingOf(after)))',
+    replace: 'if (part.isLast)',
   },
   {
     name: 'each lost message costs a look at all values',
@@ -304,5 +305,19 @@ export const mergeMutants: readonly Mutant[] = [
     file: 'merge/replica/removals.ts',
     find: 'if (isLacking(this.#floor)) return',
     replace: 'if (behind.length > 0) return',
+  },
+  {
+    name: 'the parts of a dropped transfer are merged',
+    suite: limits,
+    file: 'merge/replica/catching-up.ts',
+    find: 'if (part.isLast && isEmpty(',
+    replace: 'if (isEmpty(',
+  },
+  {
+    name: 'a dropped transfer is fetched again at once',
+    suite: limits,
+    file: 'merge/replica/catching-up.ts',
+    find: 'if (this.#incoming.isPaused(from)) return',
+    replace: 'if (from === "") return',
   },
 ];

@@ -28,6 +28,8 @@ import { replayInto } from './records.js';
 export interface MergeReplicaEvents {
   /** Others changed values. */
   change: [];
+  /** The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that transfer. */
+  problem: [error: QuorateError];
   /** The journal failed, and the replica has stopped: open a new one. Without a listener the error is uncaught. */
   failed: [error: unknown];
 }
@@ -38,6 +40,8 @@ export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
   readonly peers: readonly NodeId[];
   /** How many values there are: counters have one for each replica that added. */
   readonly entries: number;
+  /** How many transfers from peers it dropped at `maxIncomingBytes`. */
+  readonly droppedTransfers: number;
 }
 
 /** After how many bytes of records the journal is replaced by a checkpoint. */
@@ -67,17 +71,18 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   #peers: readonly NodeId[] = [];
   #flushes: { readonly resolve: () => void; readonly reject: (reason: Error) => void }[] = [];
   #malformed = 0;
+  #droppedTransfers = 0;
 
   /** @internal */
   constructor(options: ResolvedMergeOptions<Shape>, { data, store, replica }: MergeState<Shape>) {
     super();
-    const { transport, random, compareEveryMs, maxMessageBytes } = options;
+    const { transport, random } = options;
     this.data = data;
     this.#options = options;
     this.#store = store;
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
-    const machine = new MergeMachine({ store, compareEveryMs, forgetAfterMs: FORGET_AFTER_MS, maxMessageBytes }, state);
+    const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
     replica.past = machine.past;
     store.remover = replica.actor;
     store.listen({ ...machine.indexed, written: () => this.#written() });
@@ -148,6 +153,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       id: this.#options.transport.id,
       peers: this.#peers,
       entries: this.#store.size,
+      droppedTransfers: this.#droppedTransfers,
       ...status,
       malformed: status.malformed + this.#malformed,
     };
@@ -189,6 +195,9 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       case 'malformed':
         this.#malformed++;
         return;
+      case 'dropped':
+        this.#droppedTransfers++;
+        return tell(() => this.emit('problem', droppedError(output.peer, this.#options.maxIncomingBytes)));
       case 'flushed':
         return this.#flushes.shift()!.resolve();
       case 'reported':
@@ -219,6 +228,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
       return stored;
     };
   }
+}
+
+function droppedError(peer: NodeId, maxBytes: number): QuorateError {
+  const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers took more`;
+  const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
+  return new QuorateError('too-large', `${problem}; ${remedy}`);
 }
 
 function outdatedError(id: NodeId): QuorateError {
