@@ -135,6 +135,7 @@ const dynamicImport = { selector: 'ImportExpression', message: 'Imports are stat
 
 /** What other folders may import besides the entries of the package. */
 const internal = [
+  'balancer/internal',
   'hashing/internal',
   'membership/internal',
   'host/internal',

@@ -15,10 +15,29 @@ export function replaceNodes(
   balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },
   nodes: Nodes,
 ): void {
+  replaceValidNodes(balancer, nodes);
+}
+
+/**
+ * As {@link replaceNodes}.
+ *
+ * @param skipped - when it is given, a server whose name or weight is refused stays as it was, and its error is put here. Nothing changes
+ * when all are refused.
+ */
+export function replaceValidNodes(balancer: HasNodes, nodes: Nodes, skipped?: unknown[]): void {
   const wanted = new Map(checkNodes(nodes));
   const replacement = new Replacement(balancer, wanted);
+  let refused = 0;
   try {
-    for (const [node, weight] of wanted) replacement.add(node, weight);
+    for (const [node, weight] of wanted) {
+      try {
+        replacement.add(node, weight);
+      } catch (error) {
+        const isOwnFault = isQuorateError(error, 'invalid-option') && !isFull(error, node);
+        if (skipped === undefined || !isOwnFault || ++refused === wanted.size) throw error;
+        skipped.push(error);
+      }
+    }
   } catch (error) {
     replacement.undo();
     throw error;

@@ -1,3 +1,4 @@
+import { skipsInvalid } from '../balancer/internal.js';
 import { followEndpoints } from '../balancer/layers.js';
 import { holdProcess, onDeadline, type Clock } from '../core/index.js';
 import type { Endpoint } from '../health/index.js';
@@ -39,8 +40,9 @@ export function followServers(
       resolve();
     };
     const cancel = onDeadline(clock, timeoutMs, known);
+    const lists = Object.assign(endpointsOf(source, options), { skipInvalid: skipsInvalid(source) });
     // The list is put in its place as soon as the listener returns.
-    followEndpoints(servers, endpointsOf(source, options), {
+    followEndpoints(servers, lists, {
       signal,
       onError,
       onEndpoints: () => queueMicrotask(known),
@@ -52,19 +54,24 @@ export function followServers(
   });
 }
 
-/** The lists with URLs in place of whatever names their servers have. One that cannot be read is passed over, and reported. */
+/**
+ * The lists with URLs in place of whatever names their servers have. One that cannot be read is passed over, and reported; of a source with
+ * `skipInvalid` only its invalid entries are.
+ */
 async function* endpointsOf(
   source: AsyncIterable<Iterable<HttpServer>>,
   { servers, onError, random }: FollowServersOptions,
 ): AsyncGenerator<readonly Endpoint[]> {
   for await (const list of source) {
-    let parsed: ReturnType<typeof parseServers>;
+    const errors: unknown[] = [];
+    let parsed: ReturnType<typeof parseServers> = [];
     try {
-      parsed = parseServers(list);
+      parsed = parseServers(list, skipsInvalid(source) ? (error) => errors.push(error) : undefined);
     } catch (error) {
-      onError(error);
-      continue;
+      errors.push(error);
     }
+    for (const error of errors) onError(error);
+    if (parsed.length === 0 && errors.length > 0) continue;
     yield rotate(parsed, random).map(([node, weight]) => ({ node, weight }));
     servers.arrange(parsed); // it is in its place when the next one is asked for
   }

@@ -1,3 +1,4 @@
+import { USE_ENDPOINTS } from '../balancer/internal.js';
 import { checkList, checkNumber, InvalidOptionError } from '../core/index.js';
 import type { Endpoint } from '../health/index.js';
 
@@ -18,16 +19,28 @@ export type HttpServer =
 /**
  * The servers of a list, as URLs without a path, each with its weight.
  *
+ * @param skip - when it is given, invalid entries are left out, and it gets their errors
  * @throws InvalidOptionError naming the entry
  */
-export function parseServers(list: Iterable<HttpServer>): [url: string, weight: number][] {
-  return Array.from(checkList('servers', list, 'URLs'), (server: HttpServer, i) => {
-    const option = `servers[${i}]`;
-    if (typeof server === 'string') return [parseOrigin(option, server), 1];
-    const { url, node, weight = 1 } = Object(server) as Partial<{ url: string; node: string; weight: number }>;
-    const origin = parseOrigin(option, url ?? node ?? server);
-    return [origin, checkNumber(`weight of ${origin}`, weight, { min: 0, max: Number.MAX_VALUE, integer: false })];
+export function parseServers(
+  list: Iterable<HttpServer>,
+  skip?: (error: unknown) => void,
+): [url: string, weight: number][] {
+  return Array.from(checkList('servers', list, 'URLs')).flatMap((server, i) => {
+    try {
+      return [parseServer(`servers[${i}]`, server)];
+    } catch (error) {
+      if (skip === undefined) throw error;
+      skip(error);
+      return [];
+    }
   });
+}
+
+function parseServer(option: string, server: HttpServer): [url: string, weight: number] {
+  const { url, node, weight = 1 } = Object(server) as Partial<{ url: string; node: string; weight: number }>;
+  const origin = parseOrigin(option, url ?? node ?? server);
+  return [origin, checkNumber(`weight of ${origin}`, weight, { min: 0, max: Number.MAX_VALUE, integer: false })];
 }
 
 /**
@@ -41,7 +54,12 @@ export function parseOrigin(option: string, server: unknown): string {
   const url = URL.canParse(absolute) ? new URL(absolute) : undefined;
   const isHttp = url?.protocol === 'http:' || url?.protocol === 'https:';
   if (url !== undefined && isHttp && url.href === `${url.origin}/`) return url.origin;
-  throw new InvalidOptionError(option, server, 'the URL of a server without a path, such as http://10.0.0.1:8080');
+  const remedy = 'address' in Object(server) ? USE_ENDPOINTS : '';
+  throw new InvalidOptionError(
+    option,
+    server,
+    `the URL of a server without a path, such as http://10.0.0.1:8080${remedy}`,
+  );
 }
 
 /** Begins anywhere, or the first requests of all clients that start together would go to the same server. */

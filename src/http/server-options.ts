@@ -14,7 +14,8 @@ export interface HttpChecks extends Partial<HealthChecksOptions> {
 export interface ServersOptions {
   /**
    * The servers: a list, or any async iterable that gives the whole list each time, such as `dnsEndpoints`. Before a source has given
-   * its first list requests wait for it. A list that cannot be right, for instance an empty one, changes nothing.
+   * its first list requests wait for it. A list that cannot be right, for instance an empty one, changes nothing. Of the
+   * lists of a registry only the invalid entries are left out.
    */
   readonly servers: Iterable<HttpServer> | AsyncIterable<Iterable<HttpServer>>;
   /**
@@ -54,7 +55,7 @@ export interface ServersOptions {
    * @defaultValue `timeoutMs`, so that none is: what takes long would be done twice
    */
   readonly attemptTimeoutMs?: number;
-  /** Called when a list of servers is refused, and when a source fails. @defaultValue none */
+  /** Called when a list of servers is refused, for each entry that is left out, and when a source fails. @defaultValue none */
   readonly onError?: (error: unknown) => void;
   /** Closes it when it aborts. @defaultValue none */
   readonly signal?: AbortSignal | undefined;

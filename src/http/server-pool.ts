@@ -1,4 +1,5 @@
 import { NginxLeastConnections, replaceNodes, type Balancer, type HttpRequest, type Lease } from '../balancer/index.js';
+import { reasonForNone } from '../balancer/internal.js';
 import { HealthGate, OutlierEjection, pickExcept, RetryBudget, SessionTable } from '../balancer/layers.js';
 import {
   checkClock,
@@ -54,6 +55,8 @@ export class ServerPool {
   #closed: Promise<void> | undefined;
   /** Resolves when there is a first list of servers, or was none for too long; undefined from then on. */
   #firstList: Promise<void> | undefined;
+  /** Why the source last failed, or what was wrong with its list. */
+  #sourceError: unknown;
 
   /** @throws InvalidOptionError */
   constructor(options: ServersOptions, { name, check, stickyKey }: PoolParts) {
@@ -80,7 +83,7 @@ export class ServerPool {
       const followed = {
         servers: this.#servers,
         signal: this.#closing.signal,
-        onError,
+        onError: (error: unknown) => onError((this.#sourceError = error)),
         clock,
         random,
         timeoutMs: this.timeoutMs,
@@ -164,9 +167,10 @@ export class ServerPool {
   }
 
   #whyNone(): string {
-    if (this.#servers.size === 0) return 'there are no servers: the list of servers is empty, or has not come yet';
+    if (this.#servers.size === 0)
+      return `there are no servers: ${reasonForNone(this.#sourceError) ?? 'the list of servers is empty, or has not come yet'}`;
     const reasons = this.status().map(({ url, state, weight, lastError }) => {
-      const why = state === 'up' && weight === 0 ? 'has weight 0' : `is ${state}`;
+      const why = state === 'up' && weight === 0 ? 'is draining or has weight 0' : `is ${state}`;
       return `${url} ${why}${state === 'draining' || lastError === null ? '' : ` (${reasonOf(innermost(lastError))})`}`;
     });
     return `no server can be given a request: ${reasons.join('; ')}`;

@@ -37,6 +37,8 @@ export function memberEndpoints(
 }
 
 class MemberEndpoints implements AsyncIterableIterator<readonly Endpoint[]> {
+  /** For `followEndpoints`: a member that names an invalid server must not hide the others. */
+  readonly skipInvalid = true;
   readonly #membership: Membership;
   readonly #toEndpoint: (member: Member) => Endpoint | string | null;
   readonly #unwatch: () => void;

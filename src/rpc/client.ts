@@ -1,4 +1,4 @@
-import { PowerOfTwoChoices } from '../balancer/index.js';
+import { TwoChoicesByWeight } from '../balancer/internal.js';
 import { RetryBudget } from '../balancer/layers.js';
 import {
   checkClock,
@@ -44,7 +44,11 @@ export interface RpcClientOptions {
   readonly hedgeMs?: number;
   /** Limits repeated calls to a part of all. @defaultValue `new RetryBudget()`: a fifth, and 10 a second */
   readonly budget?: RetryBudget;
-  /** Chooses the server of each call: a strategy or layers around one, empty. @defaultValue `new PowerOfTwoChoices()` */
+  /**
+   * Chooses the server of each call: a strategy or layers around one, empty.
+   *
+   * @defaultValue `PowerOfTwoChoices`, with `drawByWeight` while the weights of the servers differ
+   */
   readonly balancer?: AnyBalancer;
   /**
    * How values are written, the best first, such as `protobufCodec(root)`. A call has the first that server and method know, too, and else
@@ -70,7 +74,7 @@ export class RpcClient implements AsyncDisposable {
     const { transport } = checkOptions('options', options, 'an object with transport and servers');
     const { random = systemRandom, hedgeMs } = options;
     const clock = checkClock(options.clock);
-    const balancer = options.balancer ?? new PowerOfTwoChoices([], { random });
+    const balancer = options.balancer ?? new TwoChoicesByWeight([], random);
     const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false });
     if (hedgeMs !== undefined) checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false });
@@ -93,7 +97,7 @@ export class RpcClient implements AsyncDisposable {
       negotiation,
       onNoServer,
     });
-    this.#settings = { middleware, timeoutMs, send: attempts.send };
+    this.#settings = { middleware, timeoutMs, send: this.#servers.explaining(attempts.send) };
   }
 
   /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */

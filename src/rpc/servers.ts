@@ -1,3 +1,5 @@
+import { NoNodeError } from '../balancer/index.js';
+import { reasonForNone, skipsInvalid } from '../balancer/internal.js';
 import { followEndpoints } from '../balancer/layers.js';
 import {
   checkList,
@@ -11,6 +13,8 @@ import {
 import type { Endpoint } from '../health/index.js';
 import { MemberAddresses } from '../host/index.js';
 import type { AnyBalancer } from './attempts.js';
+import { noteCallError } from './errors.js';
+import type { ClientSettings } from './service-client.js';
 
 /**
  * The servers of a client: the ids of nodes that the transport can reach; a record of their addresses by id; or a source that lists them
@@ -29,6 +33,12 @@ export class Servers {
   readonly #clock: Clock;
   readonly #stop = new AbortController();
   readonly #leaving = new Map<NodeId, Cancel>();
+  /** Whether there is a source, and its last list may have left no server with a weight. */
+  #mayHaveNone = false;
+  /** Whether all servers of the last list have weight 0, as those of a registry that drain. */
+  #areDraining = false;
+  /** Why the source last failed, or what was wrong with its list. */
+  #sourceError: unknown;
 
   /** @throws InvalidOptionError */
   constructor(servers: RpcServers, balancer: AnyBalancer, transport: Transport, clock: Clock) {
@@ -55,8 +65,38 @@ export class Servers {
       const ids = endpoints.map(({ node }) => node);
       this.#addresses.add(ids.map((id) => ({ id, address: id, role: 'voter' })));
       this.#addresses.keep(ids);
+      this.#mayHaveNone = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
     };
-    followEndpoints(this.#balancer, source, { signal: this.#stop.signal, onEndpoints }).catch(() => {});
+    const onError = (error: unknown): void => {
+      this.#sourceError = error;
+      this.#mayHaveNone ||= this.#balancer.nodes.length === 0;
+    };
+    this.#mayHaveNone = true;
+    const balancer = skipsInvalid(source) ? onlyNodeIds(this.#balancer) : this.#balancer;
+    followEndpoints(balancer, source, { signal: this.#stop.signal, onEndpoints, onError }).catch(onError);
+  }
+
+  /** The same `send`, whose errors say why a source has no server for a call. Other calls get no further promise. */
+  explaining(send: ClientSettings['send']): ClientSettings['send'] {
+    if (!this.#mayHaveNone) return send; // there is no source
+    return (input, call) => {
+      const output = send(input, call);
+      return this.#mayHaveNone ? output.catch((error) => Promise.reject(this.#explain(error, call.service))) : output;
+    };
+  }
+
+  #explain(error: unknown, service: string): unknown {
+    if (!(error instanceof NoNodeError)) return error;
+    const nodes = this.#balancer.nodes.length;
+    const reason = reasonForNone(this.#sourceError);
+    if (nodes === 0 ? reason === undefined : !this.#areDraining) return error;
+    const message =
+      nodes === 0
+        ? `the service ${service} has no servers: ${reason}`
+        : `all ${nodes} servers of the service ${service} are draining or have weight 0; start another one`;
+    const explained = Object.assign(new NoNodeError(0, message), { nodes });
+    noteCallError(explained);
+    return explained;
   }
 
   /** A server stops soon: others get the calls. */
@@ -86,4 +126,17 @@ export class Servers {
     this.#addresses.close();
     for (const cancel of this.#leaving.values()) cancel();
   }
+}
+
+/** The balancer, refusing names to which no call can be sent. */
+function onlyNodeIds(balancer: AnyBalancer): Omit<AnyBalancer, 'pick' | 'pickNode'> {
+  return {
+    get nodes() {
+      return balancer.nodes;
+    },
+    add: (node, weight) => balancer.add(checkNodeId('node', node), weight),
+    remove: (node) => balancer.remove(node),
+    setAvailable: (node, available) => balancer.setAvailable(node, available),
+    stateOf: (node) => balancer.stateOf?.(node),
+  };
 }

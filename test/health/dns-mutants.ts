@@ -125,8 +125,8 @@ export const dnsMutants: readonly Mutant[] = [
     name: 'a hole in a list is passed over',
     suite: 'test/balancer/endpoints/follow-endpoints.test.ts',
     file: 'balancer/endpoints/check-endpoints.ts',
-    find: 'Array.from(list, checkEndpoint)',
-    replace: 'list.map(checkEndpoint)',
+    find: 'const read = readEndpoint(value, index);',
+    replace: 'if (!(index in list)) continue; const read = readEndpoint(value, index);',
   },
   {
     name: 'an answer of 0.0.0.0 is a node',

@@ -54,3 +54,11 @@ it('health says that a member has left', async () => {
   await b!.leave();
   expect(await told).toEqual(['b', false]);
 });
+
+it('a member that names an invalid server does not hide the others', async () => {
+  const [a] = await groupOf('a', 'b');
+  const ring = new RendezvousHash();
+  const source = memberEndpoints(a!, { toEndpoint: ({ name }) => (name === 'a' ? '' : name) });
+  await new Promise((onError) => void followEndpoints(ring, source, { onError }));
+  expect([...ring.nodes]).toEqual(['b']);
+});

@@ -2,8 +2,8 @@ import { checkNumber, checkOptions, checkSignal } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
 import type { Balancer } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
-import { replaceNodes } from '../replace-nodes.js';
-import { checkEndpoints, EndpointsRefusedError } from './check-endpoints.js';
+import { replaceValidNodes } from '../replace-nodes.js';
+import { checkEndpoints, EndpointsRefusedError, IS_EMPTY, skipsInvalid } from './check-endpoints.js';
 
 /** Options of {@link followEndpoints}. */
 export interface FollowEndpointsOptions {
@@ -18,7 +18,7 @@ export interface FollowEndpointsOptions {
   readonly onEndpoints?: (endpoints: readonly Endpoint[]) => void;
   /**
    * Called for each list that is not used ({@link EndpointsRefusedError}, or the error of the balancer). The servers stay
-   * as they are. If it throws, following ends.
+   * as they are. Also called for each entry that is left out of a source with `skipInvalid`. If it throws, following ends.
    *
    * @defaultValue none
    */
@@ -38,7 +38,8 @@ export interface FollowEndpointsOptions {
  * that yields the whole list each time, as names or {@link Endpoint}s. New servers are added, missing ones removed, weights
  * set.
  *
- * The last good list stays when the source fails, or yields an empty or invalid list.
+ * The last good list stays when the source fails, or yields an empty or invalid list. If the source has the property
+ * `skipInvalid: true`, as those of registries and of `memberEndpoints` have, only the invalid entries are left out.
  *
  * Resolves when the source ends. O(servers) a list.
  *
@@ -54,18 +55,22 @@ export async function followEndpoints(
   const { signal, onEndpoints, onError, allowEmpty = false } = options;
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
   for await (const list of untilAborted(source, signal)) {
+    const errors: unknown[] = [];
+    const skipped = skipsInvalid(source) ? errors : undefined;
     try {
-      const endpoints = checkEndpoints(list, maxNodes);
-      if (endpoints.length === 0 && !allowEmpty)
-        throw new EndpointsRefusedError('it is empty; set allowEmpty to take such lists');
+      const endpoints = checkEndpoints(list, maxNodes, skipped);
+      if (endpoints.length === 0 && errors.length > 0) throw errors.pop();
+      if (endpoints.length === 0 && !allowEmpty) throw new EndpointsRefusedError(IS_EMPTY);
       onEndpoints?.(endpoints);
-      replaceNodes(
+      replaceValidNodes(
         balancer,
         endpoints.map(({ node, weight = 1 }) => [node, weight] as const),
+        skipped,
       );
     } catch (error) {
-      onError?.(error);
+      errors.push(error);
     }
+    for (const error of errors) onError?.(error);
   }
 }
 

@@ -12,7 +12,7 @@ import type { Membership } from '../../membership/index.js';
 import { CHANGES } from '../../membership/internal.js';
 import { checkName } from '../checks.js';
 import { Condition } from './condition.js';
-import { toEndpoint } from './registry-endpoints.js';
+import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
 import { checkInstance, mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { ServiceRegistration, ServiceRegistry } from './service-registry.js';
 import { stoppable } from './stoppable.js';
@@ -69,7 +69,7 @@ export class MemberRegistry implements ServiceRegistry {
   /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
   endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
     const prefix = prefixOf(service);
-    return this.#follow(() => this.#instances(prefix).map(toEndpoint), options);
+    return skippingInvalid(this.#follow(() => this.#instances(prefix).map(toEndpoint), options));
   }
 
   #instances(prefix: string): readonly RegisteredInstance[] {

@@ -47,6 +47,11 @@ function update(
   return updated;
 }
 
+/** Tells `followEndpoints` that each entry is the word of another process: an invalid one must not hide the others. */
+export function skippingInvalid<Source extends object>(source: Source): Source {
+  return Object.assign(source, { skipInvalid: true });
+}
+
 /** What balancers get of an instance. */
 export function toEndpoint({ address, weight, zone, isDraining }: RegisteredInstance): Endpoint {
   const share = isDraining ? 0 : weight;

@@ -3,7 +3,7 @@ import type { Endpoint } from '../../health/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
-import { endpointsOf } from './registry-endpoints.js';
+import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
 import { Registration } from './registration.js';
 import { mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { ServiceRegistry } from './service-registry.js';
@@ -76,9 +76,10 @@ export class Registry implements ServiceRegistry {
     const { signal: given, graceMs = 15_000 } = checkOptions('options', options);
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
-    return stoppable(given, (signal) => {
+    const lists = stoppable(given, (signal) => {
       return endpointsOf(follow(this.#store, prefix, signal), this.#store.clock, graceMs);
     });
+    return skippingInvalid(lists);
   }
 }
 

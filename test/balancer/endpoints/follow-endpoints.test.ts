@@ -392,3 +392,38 @@ describe('the end of followEndpoints', () => {
     await expect(over).rejects.toMatchObject({ code: 'invalid-option', option: 'maxNodes' });
   });
 });
+
+describe('a source with skipInvalid', () => {
+  async function follow(balancer: Balancer, lists: readonly List[], options: FollowEndpointsOptions = {}) {
+    async function* source(): AsyncGenerator<List> {
+      yield* lists;
+    }
+    const errors: string[] = [];
+    const onError = (error: unknown): void => void errors.push((error as Error).message);
+    await followEndpoints(balancer, Object.assign(source(), { skipInvalid: true }), { onError, ...options });
+    return { nodes: balancer.nodes, errors };
+  }
+
+  it('has each invalid entry reported, and the others used', async () => {
+    expect(
+      await follow(new RoundRobin(), [['a'], [{ node: 'b c' }, { node: 'd' }, { node: 'e', weight: -1 }]]),
+    ).toEqual({
+      nodes: ['d'],
+      errors: [expect.stringMatching(/entry .* was left out: number 0/), expect.stringContaining('weight of e')],
+    });
+  });
+
+  it.each<[string, List]>([
+    ['is invalid', ['b c']],
+    ['is refused by the balancer', [{ node: 'b', weight: 0.5 }]],
+  ])('keeps the last good list when each entry %s, also with allowEmpty', async (_, list) => {
+    const { nodes, errors } = await follow(new StaticRoundRobin(), [['a'], list], { allowEmpty: true });
+    expect([nodes, errors.length]).toEqual([['a'], 1]);
+  });
+
+  it('keeps the weight of a server when the balancer refuses its new one', async () => {
+    const balancer = new StaticRoundRobin();
+    await follow(balancer, [[{ node: 'a', weight: 2 }], [{ node: 'a', weight: 0.5 }, { node: 'b' }]]);
+    expect([balancer.nodes, balancer.stateOf('a')?.weight]).toEqual([['a', 'b'], 2]);
+  });
+});
