@@ -22,6 +22,7 @@ const VERDICTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const
 /**
  * The members that live, as a source for all that follows lists of servers: `followEndpoints` of `quorate/balancer/layers` keeps a balancer
  * or a hash ring equal to it. Yields the list at once, and again when it has changed; who asks late gets the newest one only.
+ * Ends when the membership is closed.
  *
  * O(members) for each list.
  *
@@ -56,10 +57,13 @@ class MemberEndpoints implements AsyncIterableIterator<readonly Endpoint[]> {
     this.#toEndpoint = toEndpoint;
     for (const name of CHANGES) membership.on(name, this.#changed);
     const ignore = signal && onAbort(signal, () => this.#end({ reason: signal.reason as unknown }));
+    const ignoreEnd = onAbort(membership.ended, () => this.#end('closed'));
     this.#unwatch = () => {
+      ignoreEnd();
       ignore?.();
       for (const name of CHANGES) membership.off(name, this.#changed);
     };
+    if (membership.ended.aborted) this.#end('closed');
   }
 
   async next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {

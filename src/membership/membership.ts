@@ -23,8 +23,9 @@ import { Driver, MemberAddresses, tell, tellFailure } from '../host/index.js';
 import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.js';
 import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.js';
 import { MembershipMachine } from './machine.js';
-import { checkMetadata, type Member, type MemberMetadata } from './member.js';
+import type { Member, MemberMetadata } from './member.js';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.js';
+import { OwnMetadata } from './own-metadata.js';
 import { resolveOptions, type MembershipProtocolOptions } from './options.js';
 import { sendAt } from './send-at.js';
 import { newWaiter, settled, type Waiter } from './waiter.js';
@@ -129,12 +130,12 @@ export class Membership extends Emitter<MembershipEvents> {
   #leaving: Waiter[] = [];
   /** The process that had the name of this one at the last conflict. */
   #holder: Member | null = null;
-  /** What `setMetadata` was given, and what `setMetadataEntry` was. */
-  #metadata: MemberMetadata;
-  #entries: MemberMetadata = {};
+  #metadata: OwnMetadata;
   #malformed = 0;
   #dropped = 0;
   #over = false;
+  readonly #ended = new AbortController();
+  #hasLeft = false;
   #failed: QuorateError | null = null;
 
   /**
@@ -161,7 +162,7 @@ export class Membership extends Emitter<MembershipEvents> {
     };
     const complete = { ...options, ...limits, name: transport.id, address, seed };
     this.#machine = new MembershipMachine(complete, initialState(complete));
-    this.#metadata = this.#machine.self.metadata;
+    this.#metadata = new OwnMetadata(this.#machine.self.metadata);
     this.#addresses = new MemberAddresses(transport);
     this.#driver = new Driver({
       machine: this.#machine,
@@ -193,8 +194,24 @@ export class Membership extends Emitter<MembershipEvents> {
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
     const names = this.#tellSeeds(seeds).filter((name) => name !== this.#transport.id);
     void this.#announce({ type: 'join', seeds: names });
+    this.#hasLeft = false;
     if (names.length === 0) return;
     await this.#answer(names, timeoutMs, signal);
+  }
+
+  /** Aborts with a {@link ClosedError} when it is closed or has failed. @internal */
+  get ended(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  /** Whether `leave` was called, and `join` not since. @internal */
+  get hasLeft(): boolean {
+    return this.#hasLeft;
+  }
+
+  /** How many members are alive or suspected, with this one. O(1). @internal */
+  get living(): number {
+    return this.#machine.size;
   }
 
   /** All members that are known, this one among them, by name: also those that failed or left within `forgetAfterMs`. O(n log n). */
@@ -214,7 +231,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws InvalidOptionError when it is too much, {@link ClosedError} once closed
    */
   setMetadata(metadata: MemberMetadata): void {
-    void this.#describe(checkMetadata(metadata), this.#entries);
+    void this.#describe(this.#metadata.with(metadata));
   }
 
   /**
@@ -224,13 +241,12 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws at once: InvalidOptionError when all metadata together would be too much, {@link ClosedError} once closed
    */
   setMetadataEntry(name: string, value: string | null): Promise<void> {
-    const { [name]: _, ...others } = this.#entries;
-    return this.#describe(this.#metadata, value === null ? others : checkMetadata({ ...others, [name]: value }));
+    return this.#describe(this.#metadata.withEntry(name, value));
   }
 
-  #describe(metadata: MemberMetadata, entries: MemberMetadata): Promise<void> {
-    const shown = this.#announce({ type: 'describe', metadata: checkMetadata({ ...metadata, ...entries }) });
-    [this.#metadata, this.#entries] = [metadata, entries];
+  #describe(metadata: OwnMetadata): Promise<void> {
+    const shown = this.#announce({ type: 'describe', metadata: metadata.all });
+    this.#metadata = metadata;
     return shown;
   }
 
@@ -292,6 +308,7 @@ export class Membership extends Emitter<MembershipEvents> {
   async leave(): Promise<void> {
     if (this.#over) return;
     void this.#announce({ type: 'leave' });
+    this.#hasLeft = true;
     const waiter = newWaiter();
     this.#leaving.push(waiter);
     await waiter.promise;
@@ -341,6 +358,7 @@ export class Membership extends Emitter<MembershipEvents> {
     this.#broadcasts.close();
     for (const { reject } of this.#joining) reject(reason);
     for (const { resolve } of this.#leaving) resolve();
+    this.#ended.abort(new ClosedError('this Membership'));
   }
 
   #fail(cause: unknown): void {

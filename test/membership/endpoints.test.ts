@@ -62,3 +62,12 @@ it('a member that names an invalid server does not hide the others', async () =>
   await new Promise((onError) => void followEndpoints(ring, source, { onError }));
   expect([...ring.nodes]).toEqual(['b']);
 });
+
+it('lists end when the membership closes', async () => {
+  const [a] = await groupOf('a');
+  const endpoints = memberEndpoints(a!);
+  await endpoints.next();
+  const next = endpoints.next();
+  await a!.close();
+  expect([(await next).done, (await memberEndpoints(a!).next()).done]).toEqual([true, true]);
+});

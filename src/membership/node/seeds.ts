@@ -1,17 +1,36 @@
-import { checkList, isQuorateError, parseAddress, pause, systemClock, withAnySignal } from '../../core/index.js';
-import type { NodeId, QuorateError } from '../../core/index.js';
+import {
+  checkList,
+  isQuorateError,
+  parseAddress,
+  pause,
+  systemClock,
+  systemRandom,
+  withAnySignal,
+} from '../../core/index.js';
+import type { Clock, NodeId, QuorateError } from '../../core/index.js';
 import type { GossipTransport } from '../../transport/gossip.js';
 import { isLiving } from '../member.js';
 import type { Membership } from '../membership.js';
 
-/** How often all members of a group together look whether another process is at the address of a seed that is gone. */
-const LOOK_EVERY_MS = 10_000;
+/**
+ * How long all members of a group together rest, on average, before they look whether another process is at the address of a seed that is
+ * gone. It doubles with each look: up to the second one for a member that is alone, up to the third for others.
+ */
+const FIRST_REST_MS = 250;
+const LONGEST_REST_ALONE_MS = 1000;
+const LONGEST_REST_MS = 10_000;
 
 /** How long one that looks so waits for an answer, and one that could not join waits before it tries again. */
 const LOOK_MS = 1000;
 
 /** What is known of who is at an address. */
 type Finding = 'nothing' | 'this process' | 'a member' | QuorateError;
+
+/** Where {@link Seeds} get time and chance. */
+interface Platform {
+  readonly clock: Clock;
+  readonly random: () => number;
+}
 
 /** @throws InvalidOptionError */
 export function checkSeeds(seeds: readonly string[]): readonly string[] {
@@ -26,12 +45,19 @@ export function checkSeeds(seeds: readonly string[]): readonly string[] {
  */
 export class Seeds {
   readonly #membership: Membership;
-  readonly #transport: GossipTransport;
+  readonly #transport: Pick<GossipTransport, 'id' | 'identify'>;
+  readonly #platform: Platform;
   readonly #stop = new AbortController();
   readonly #findings = new Map<string, Finding>();
   #waiting: (() => void)[] = [];
 
-  constructor(membership: Membership, transport: GossipTransport, addresses: readonly string[]) {
+  constructor(
+    membership: Membership,
+    transport: Pick<GossipTransport, 'id' | 'identify'>,
+    addresses: readonly string[],
+    platform: Platform = { clock: systemClock, random: systemRandom },
+  ) {
+    this.#platform = platform;
     this.#membership = membership;
     this.#transport = transport;
     for (const address of addresses) this.#findings.set(address, 'nothing');
@@ -64,16 +90,43 @@ export class Seeds {
   async #follow(address: string): Promise<void> {
     const { signal } = this.#stop;
     let name: NodeId | null = null;
+    while (!signal.aborted && name === null) {
+      name = await this.#join(address);
+      if (name === null) await pause(this.#platform.clock, LOOK_MS, signal);
+    }
+    if (name !== null && name !== this.#transport.id) await this.#keep(address, name);
+  }
+
+  /** Joins the address again whenever the member that was there is gone. */
+  async #keep(address: string, first: NodeId): Promise<void> {
+    const { signal } = this.#stop;
+    let name = first;
+    let looks = 0;
     while (!signal.aborted && name !== this.#transport.id) {
-      if (name === null || !this.#isThere(name)) name = (await this.#join(address)) ?? name;
-      await pause(systemClock, name === null ? LOOK_MS : this.#restMs(), signal);
+      if (this.#isThere(name)) {
+        looks = 0;
+        await this.#rest(LONGEST_REST_MS, () => !this.#isThere(name));
+        continue;
+      }
+      await this.#rest(this.#restMs(looks++), () => this.#membership.living === 1);
+      if (!signal.aborted && !this.#isThere(name)) name = (await this.#join(address)) ?? name;
     }
   }
 
   /** The larger the group, the longer, so that a seed that is back is not asked by all at once. */
-  #restMs(): number {
-    const living = this.#membership.members().filter(isLiving).length;
-    return LOOK_EVERY_MS * living * (0.5 + Math.random());
+  #restMs(looks: number): number {
+    const { living } = this.#membership;
+    const meanMs = Math.min(FIRST_REST_MS * 2 ** looks, living === 1 ? LONGEST_REST_ALONE_MS : LONGEST_REST_MS);
+    return meanMs * living * 2 * this.#platform.random();
+  }
+
+  /** Waits for so long, or until a member goes and the rest is over by that. */
+  async #rest(ms: number, isOver: () => boolean): Promise<void> {
+    const over = new AbortController();
+    const look = (): void => void (isOver() && over.abort());
+    this.#membership.on('failed', look).on('left', look);
+    await withAnySignal([this.#stop.signal, over.signal], (any) => pause(this.#platform.clock, ms, any));
+    this.#membership.off('failed', look).off('left', look);
   }
 
   #isThere(name: NodeId): boolean {
@@ -85,9 +138,13 @@ export class Seeds {
   async #join(address: string): Promise<NodeId | null> {
     const { signal } = this.#stop;
     const isFirst = this.#findings.get(address) === 'nothing';
-    const patience = isFirst ? undefined : AbortSignal.timeout(LOOK_MS);
+    const patience = new AbortController();
+    const cancel = isFirst ? undefined : this.#platform.clock.after(LOOK_MS, () => patience.abort());
     try {
-      const name = await withAnySignal([signal, patience], (any) => this.#transport.identify(address, { signal: any }));
+      const name = await withAnySignal([signal, patience.signal], (any) =>
+        this.#transport.identify(address, { signal: any }),
+      );
+      if (this.#membership.hasLeft) return null; // to join would bring it back
       if (name === this.#transport.id) this.#found(address, 'this process');
       else {
         await this.#membership.join({ [name]: address }, { signal });
@@ -97,6 +154,8 @@ export class Seeds {
     } catch (error) {
       if (isQuorateError(error, 'same-id')) this.#found(address, error);
       return null; // it was closed, or a seed went away: the group tries those again that were joined once
+    } finally {
+      cancel?.();
     }
   }
 
