@@ -21,3 +21,4 @@ export { recordChunks, RecordCheckpoints } from './record-checkpoints.js';
 export { refuseSealed, refuseSealedChunks } from './sealed.js';
 export { recoverLog, replayGroup } from './replay-group.js';
 export { trace, tracesRequests, tracingChannel } from './traced.js';
+export { isTypoOf, warnOfUnknownOptions } from './unknown-options.js';

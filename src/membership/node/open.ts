@@ -4,6 +4,7 @@ import { localGpid } from '../../id/node.js';
 import { openGossipTransport, type GossipTransportOptions } from '../../transport/gossip.js';
 import type { MembershipOptions } from '../membership.js';
 import { GroupMember } from './group-member.js';
+import { checkMembershipNames } from './option-names.js';
 import { ownIp } from './own-address.js';
 import { checkSeeds } from './seeds.js';
 
@@ -36,6 +37,7 @@ export interface OpenMembershipOptions
  * listens; `ready()` waits for the group.
  *
  * @throws InvalidOptionError
+ * @throws QuorateError with code `unknown-option` for a misspelt `secret` or `seeds`; other unknown options cause a warning of the process
  * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this machine cannot
  */
 export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {
@@ -45,6 +47,7 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
     stopOnSignals = false,
     ...others
   } = checkOptions('options', options, 'an object with a name');
+  checkMembershipNames(options);
   checkNodeId('name', name);
   const seeds = checkSeeds(options.seeds ?? []);
   const transport = await openGossipTransport({ ...others, id: name, cluster });

@@ -74,6 +74,44 @@ describe('openMembership', () => {
     expect(states(b)).toEqual({ b: 'alive', c: 'alive' });
   });
 
+  it('finds a seed that was stopped and started again', async () => {
+    const a = await openMember('a');
+    const { address } = a.transport;
+    const b = await openMember('b', { seeds: [address] });
+    await b.ready();
+    await a.stop();
+    await openMember('c', { listen: { host: '127.0.0.1', port: portOf(address) } });
+    while (b.member('c') === undefined) await once(b, 'joined');
+  });
+
+  it.each<[string, unknown, string]>([
+    ['secrett', 'sixteen or more random bytes', 'secret'],
+    ['Secret', new Uint8Array(16), 'secret'],
+    ['secert', ['sixteen or more random bytes'], 'secret'],
+    ['sedds', ['127.0.0.1:1'], 'seeds'],
+  ])('refuses %s, which would leave it open or alone, and does not tell the value', async (name, value, meant) => {
+    await expect(openMember('a', { [name]: value })).rejects.toMatchObject({
+      code: 'unknown-option',
+      message: `${name} is not an option of openMembership; did you mean ${meant}?`,
+    });
+  });
+
+  it.each<[string, Record<string, unknown>]>([
+    ['colour is not an option of openMembership; see its declaration', { colour: 'red' }],
+    ['meta is not an option of openMembership; did you mean metadata?', { meta: {} }],
+    ['secretFile is not an option', { secretFile: 'secret.txt' }],
+    ['secrets is not an option', { secrets: { database: 'x' } }],
+    ['feeds is not an option', { feeds: ['news'] }],
+    ['secret2 is not an option', { secret: 'sixteen or more random bytes', secret2: 'sixteen or more other bytes' }],
+  ])('opens with other extra keys, and warns once: %s', async (message, options) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    await openMember('a', options);
+    await openMember('b', options);
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining(message), { type: 'QuorateWarning', code: 'unknown-option' }],
+    ]);
+  });
+
   it('says what to look at when no seed answers', async () => {
     const a = await openMember('a', { cluster: 'another' });
     const b = await openMember('b', { seeds: [a.transport.address] });
@@ -228,6 +266,8 @@ describe('openMembership', () => {
   it.each<[string, Record<string, unknown>]>([
     ['seeds is "nowhere"', { seeds: ['nowhere'] }],
     ['seeds is "10.0.0.1:1"; it must be a list of addresses', { seeds: '10.0.0.1:1' }],
+    ['seed is an array; it must be a number; for addresses of members use seeds', { seed: ['127.0.0.1:1'] }],
+    ['for addresses of members use seeds', { seed: '127.0.0.1:1' }],
     ['name is "with space"', { name: 'with space' }],
     ["preset is \"x\"; it must be 'local', 'lan' or 'wan'", { preset: 'x' }],
   ])('refuses wrong options: %s', async (message, options) => {
