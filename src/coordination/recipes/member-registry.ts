@@ -4,6 +4,7 @@ import {
   ClosedError,
   InvalidOptionError,
   isQuorateError,
+  onAbort,
   QuorateError,
 } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
@@ -13,7 +14,7 @@ import { CHANGES } from '../../membership/internal.js';
 import { checkName } from '../checks.js';
 import { Condition } from './condition.js';
 import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
-import { checkInstance, mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
+import { checkOwnInstance, mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { ServiceRegistration, ServiceRegistry } from './service-registry.js';
 import { stoppable } from './stoppable.js';
 
@@ -33,17 +34,27 @@ export class MemberRegistry implements ServiceRegistry {
   /** @throws InvalidOptionError */
   constructor(membership: Membership) {
     if (typeof (membership as Partial<Membership> | undefined)?.setMetadataEntry !== 'function')
-      throw new InvalidOptionError('membership', membership, 'a Membership: see openMembership');
+      throw new InvalidOptionError(
+        'membership',
+        membership,
+        'a Membership: see openMembership; for a store use Registry',
+      );
     this.#membership = membership;
   }
 
   /**
    * Registers an instance of a service, and resolves once this member lists it.
    *
-   * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError when the membership is closed
+   * @throws InvalidOptionError; QuorateError with code `too-large`, or `left-group` after `leave()`; ClosedError when the membership is closed
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<ServiceRegistration> {
-    const checked = checkInstance(instance);
+    const checked = checkOwnInstance(instance);
+    this.#membership.ended.throwIfAborted();
+    if (this.#membership.hasLeft)
+      throw new QuorateError(
+        'left-group',
+        'this member has left its group, so nobody would find the instance; call join first',
+      );
     const registration = new MemberRegistration(this.#membership, service, checked);
     try {
       await registration.update({}, options);
@@ -54,13 +65,17 @@ export class MemberRegistry implements ServiceRegistry {
     }
   }
 
-  /** The instances of a service, by address, as this member knows them. O(members). */
+  /** The instances of a service, by address, as this member knows them. O(members). @throws ClosedError when the membership is closed */
   async list(service: string, options: CallOptions = {}): Promise<readonly RegisteredInstance[]> {
     checkSignal(checkOptions('options', options).signal);
     return this.#instances(prefixOf(service));
   }
 
-  /** Yields all instances of a service, and again when they have changed. A slow reader gets the newest list only. */
+  /**
+   * Yields all instances of a service, and again when they have changed. A slow reader gets the newest list only.
+   *
+   * @throws ClosedError when the membership is closed, also while a list is awaited
+   */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
     return this.#follow(() => this.#instances(prefix), options);
@@ -73,9 +88,13 @@ export class MemberRegistry implements ServiceRegistry {
   }
 
   #instances(prefix: string): readonly RegisteredInstance[] {
+    this.#membership.ended.throwIfAborted();
     const living = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
+    // Of equals the first one counts: so, as in a store, the one that its member has set last.
     const entries = living.flatMap(({ metadata }) =>
-      Object.entries(metadata).filter(([key]) => key.startsWith(prefix)),
+      Object.entries(metadata)
+        .filter(([key]) => key.startsWith(prefix))
+        .reverse(),
     );
     return mergeInstances(entries.map(([, text]) => ({ text, revision: 0n })));
   }
@@ -101,6 +120,7 @@ async function* follow<List>(
     condition.changed();
   };
   for (const name of CHANGES) membership.on(name, changed);
+  const ignoreEnd = onAbort(membership.ended, changed); // the next read throws
   try {
     for (let last = ''; ;) {
       signal.throwIfAborted();
@@ -112,6 +132,7 @@ async function* follow<List>(
       last = text;
     }
   } finally {
+    ignoreEnd();
     for (const name of CHANGES) membership.off(name, changed);
   }
 }
@@ -141,10 +162,12 @@ class MemberRegistration implements ServiceRegistration {
   }
 
   get isRegistered(): boolean {
-    return this.#closing === null && this.#membership.status().self.state === 'alive';
+    return (
+      this.#closing === null && !this.#membership.ended.aborted && this.#membership.status().self.state === 'alive'
+    );
   }
 
-  update(changes: Partial<ServiceInstance>, options?: CallOptions): Promise<void> {
+  update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void> {
     return this.#change(changes, options);
   }
 
@@ -156,12 +179,12 @@ class MemberRegistration implements ServiceRegistration {
   async #change(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
     checkSignal(checkOptions('options', options).signal);
     if (this.#closing !== null) throw new ClosedError('the registration');
-    const instance = checkInstance({ ...this.#instance, ...changes });
+    const instance = checkOwnInstance({ ...this.#instance, ...changes });
     let shown: Promise<void>;
     try {
       shown = this.#membership.setMetadataEntry(this.#key, JSON.stringify(instance));
     } catch (cause) {
-      throw isQuorateError(cause, 'invalid-option') ? tooLargeError(this.#service, cause) : cause;
+      throw isQuorateError(cause, 'invalid-option') ? tooLargeError(this.#service, cause as InvalidOptionError) : cause;
     }
     this.#instance = instance;
     await shown;
@@ -185,7 +208,7 @@ class MemberRegistration implements ServiceRegistration {
   }
 }
 
-function tooLargeError(service: string, cause: unknown): QuorateError {
-  const problem = `the instance of ${JSON.stringify(service)} does not fit into the 512 bytes of this member's metadata`;
-  return new QuorateError('too-large', `${problem}: give it less metadata, or use a Registry with a store`, { cause });
+function tooLargeError(service: string, cause: InvalidOptionError): QuorateError {
+  const problem = `the instance of ${JSON.stringify(service)} does not fit into this member's metadata, and must be ${cause.allowed}`;
+  return new QuorateError('too-large', `${problem}; give it less metadata, or use a Registry with a store`, { cause });
 }

@@ -3,7 +3,7 @@ import type { CallOptions } from '../../host/index.js';
 import { checkValue } from '../checks.js';
 import { Condition } from './condition.js';
 import { insist, persist } from '../retry.js';
-import { checkInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
+import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
 
@@ -45,7 +45,7 @@ export class Registration implements AsyncDisposable {
     options: RegistrationOptions,
     signal: AbortSignal | undefined,
   ): Promise<Registration> {
-    const registration = new Registration(store, checkInstance(instance), options);
+    const registration = new Registration(store, checkOwnInstance(instance), options);
     const release = holdProcess(store.clock);
     const unwatch = signal && onAbort(signal, () => registration.#over.abort(signal.reason));
     try {
@@ -74,11 +74,11 @@ export class Registration implements AsyncDisposable {
 
   /**
    * Changes what others are told, and resolves once the store has it: after an outage, if there is one. The change is made also when the
-   * signal ends the waiting.
+   * signal ends the waiting. Each field that is given is replaced, `metadata` as a whole. `isDraining: false` undoes a drain.
    *
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */
-  async update(changes: Partial<ServiceInstance>, options?: CallOptions): Promise<void> {
+  async update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void> {
     await this.#change({ ...this.#instance, ...changes }, options);
   }
 
@@ -92,7 +92,7 @@ export class Registration implements AsyncDisposable {
 
   async #change(to: RegisteredInstance, { signal }: CallOptions = {}): Promise<void> {
     this.#over.signal.throwIfAborted();
-    const instance = checkInstance(to);
+    const instance = checkOwnInstance(to);
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
     this.#condition.changed();

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkName } from '../checks.js';
@@ -38,6 +38,9 @@ export class Registry implements ServiceRegistry {
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, options: RegistryOptions = {}) {
     const { ttlMs = 15_000, onError = () => {} } = checkOptions('options', options);
+    const given = Object(store) as Partial<CoordinationStore>;
+    if (given.list === undefined && given.watch === undefined && given.openSession === undefined)
+      throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#onError = onError;

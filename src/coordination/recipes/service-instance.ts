@@ -1,4 +1,6 @@
 import { checkBoolean, checkNumber, checkOptions, checkRecord, InvalidOptionError } from '../../core/index.js';
+import type { OptionNames } from '../../core/index.js';
+import { warnOfUnknownOptions } from '../../host/internal.js';
 import type { Entry } from '../entry.js';
 import { parseObject } from './json.js';
 
@@ -25,8 +27,23 @@ export interface RegisteredInstance extends ServiceInstance {
 /** What balancers take for a name. */
 const NAME = /^[\x21-\x7e]{1,512}$/;
 
+const FIELDS: OptionNames<RegisteredInstance> = {
+  address: true,
+  weight: true,
+  zone: true,
+  version: true,
+  metadata: true,
+  isDraining: true,
+};
+
+/** An instance from the program, which is warned of unknown fields. Those of other processes may have newer ones. @throws InvalidOptionError */
+export function checkOwnInstance(instance: ServiceInstance): RegisteredInstance {
+  warnOfUnknownOptions('a service instance', checkOptions('instance', instance), FIELDS);
+  return checkInstance(instance);
+}
+
 /** @throws InvalidOptionError */
-export function checkInstance(instance: ServiceInstance & { readonly isDraining?: boolean }): RegisteredInstance {
+function checkInstance(instance: ServiceInstance & { readonly isDraining?: boolean }): RegisteredInstance {
   const { address, weight, zone, version, metadata, isDraining = false } = checkOptions('instance', instance);
   checkText('address', address, NAME, 'a name of 1 to 512 printable ASCII characters, such as 10.0.0.7:80');
   if (weight !== undefined) checkNumber('weight', weight, { min: 0, integer: false });

@@ -20,8 +20,12 @@ export interface ServiceRegistration extends AsyncDisposable {
   readonly instance: RegisteredInstance;
   /** Whether others can find it now, as far as this process knows. */
   readonly isRegistered: boolean;
-  /** Changes what others are told. @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError */
-  update(changes: Partial<ServiceInstance>, options?: CallOptions): Promise<void>;
+  /**
+   * Changes what others are told. Each field that is given is replaced, `metadata` as a whole. `isDraining: false` undoes a drain.
+   *
+   * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
+   */
+  update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void>;
   /** Tells others to send nothing new. @throws ClosedError */
   drain(options?: CallOptions): Promise<void>;
   /** Takes it out of the registry. Calling it twice is harmless. */

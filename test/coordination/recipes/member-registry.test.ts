@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { MemberRegistry, type RegisteredInstance } from '../../../src/coordination/index.js';
+import { MemberRegistry, Registry, type RegisteredInstance } from '../../../src/coordination/index.js';
 import { seededRandom } from '../../../src/core/index.js';
 import { Membership } from '../../../src/membership/index.js';
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/rpc/index.js';
@@ -134,6 +134,56 @@ describe('a registry on a group of members', () => {
     await expect(registration.drain()).rejects.toMatchObject({ code: 'closed' });
     await Promise.all([registration.deregister(), registration.deregister()]);
     expect(registration.isRegistered).toBe(false);
+  });
+
+  it('does not count as registered once its member is closed', async () => {
+    const { b, registration } = await registered();
+    await b.membership.close();
+    expect(registration.isRegistered).toBe(false);
+  });
+
+  it('refuses to register while its member has left', async () => {
+    const { fleet, b, listed } = await registered();
+    const leaving = b.membership.leave();
+    await expect(fleet.settled(b.registry.register('api', { address: 'b:81' }))).rejects.toMatchObject({
+      code: 'left-group',
+    });
+    await fleet.settled(leaving);
+    await fleet.settled(Promise.all([b.membership.join(['first']), b.registry.register('api', { address: 'b:82' })]));
+    expect((await listed()).map(({ address }) => address)).toEqual(['b:80', 'b:82']);
+  });
+
+  it('says how many bytes an instance needs, and how many are free', async () => {
+    const { b } = await registered();
+    const instance = { address: 'b:81', version: 'v'.repeat(500) };
+    const bytes = (of: object): number => 'service/api/0'.length + JSON.stringify({ ...of, isDraining: false }).length;
+    const figures = `it needs ${bytes(instance)} bytes, and ${512 - bytes(plain)} of 512 are free`;
+    await expect(b.registry.register('api', instance)).rejects.toThrow(figures);
+  });
+
+  it('says so when entries are used up, and not bytes', async () => {
+    const { first } = await registered();
+    first.membership.setMetadata(Object.fromEntries(Array.from({ length: 32 }, (_, i) => [`k${i}`, ''])));
+    await expect(first.registry.register('api', plain)).rejects.toThrow('it needs 1 entries, and 0 of 32 are free');
+  });
+
+  it('is named when it takes the room that setMetadata needs', async () => {
+    const { b } = await registered();
+    expect(() => b.membership.setMetadata({ x: 'x'.repeat(499) })).toThrow(
+      /it needs 500 bytes, and 4\d\d of 512 are free.* registrations/,
+    );
+  });
+
+  it('deregisters also after the program has copied the metadata of its member', async () => {
+    const { b, registration, listed } = await registered();
+    b.membership.setMetadata({ ...b.membership.member('b')!.metadata, role: 'web' });
+    await registration.deregister();
+    expect(await listed()).toEqual([]);
+  });
+
+  it('is recommended by a Registry that is given a membership', async () => {
+    const { b } = await registered();
+    expect(() => new Registry(b.membership as never)).toThrow(/^store is .*MemberRegistry/);
   });
 
   it('names what is wrong with its arguments', async () => {
