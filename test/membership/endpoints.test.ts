@@ -54,3 +54,20 @@ it('health says that a member has left', async () => {
   await b!.leave();
   expect(await told).toEqual(['b', false]);
 });
+
+it('a member that names an invalid server does not hide the others', async () => {
+  const [a] = await groupOf('a', 'b');
+  const ring = new RendezvousHash();
+  const source = memberEndpoints(a!, { toEndpoint: ({ name }) => (name === 'a' ? '' : name) });
+  await new Promise((onError) => void followEndpoints(ring, source, { onError }));
+  expect([...ring.nodes]).toEqual(['b']);
+});
+
+it('lists end when the membership closes', async () => {
+  const [a] = await groupOf('a');
+  const endpoints = memberEndpoints(a!);
+  await endpoints.next();
+  const next = endpoints.next();
+  await a!.close();
+  expect([(await next).done, (await memberEndpoints(a!).next()).done]).toEqual([true, true]);
+});

@@ -1,9 +1,9 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
-import { endpointsOf } from './registry-endpoints.js';
+import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
 import { Registration } from './registration.js';
 import { mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { ServiceRegistry } from './service-registry.js';
@@ -38,6 +38,9 @@ export class Registry implements ServiceRegistry {
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, options: RegistryOptions = {}) {
     const { ttlMs = 15_000, onError = () => {} } = checkOptions('options', options);
+    const given = Object(store) as Partial<CoordinationStore>;
+    if (given.list === undefined && given.watch === undefined && given.openSession === undefined)
+      throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#onError = onError;
@@ -76,9 +79,10 @@ export class Registry implements ServiceRegistry {
     const { signal: given, graceMs = 15_000 } = checkOptions('options', options);
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
-    return stoppable(given, (signal) => {
+    const lists = stoppable(given, (signal) => {
       return endpointsOf(follow(this.#store, prefix, signal), this.#store.clock, graceMs);
     });
+    return skippingInvalid(lists);
   }
 }
 
