@@ -23,4 +23,4 @@ export { recoverLog, replayGroup } from './replay-group.js';
 export { Batcher } from './sessions/batcher.js';
 export { CommandRequests, noBatches } from './sessions/command-requests.js';
 export { trace, tracesRequests, tracingChannel } from './traced.js';
-export { isTypoOf, warnOfUnknownOptions } from './unknown-options.js';
+export { warnOfUnknownOptions } from './unknown-options.js';

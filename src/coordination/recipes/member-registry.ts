@@ -45,16 +45,11 @@ export class MemberRegistry implements ServiceRegistry {
   /**
    * Registers an instance of a service, and resolves once this member lists it.
    *
-   * @throws InvalidOptionError; QuorateError with code `too-large`, or `left-group` after `leave()`; ClosedError when the membership is closed
+   * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError when the membership is closed
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<ServiceRegistration> {
     const checked = checkOwnInstance(instance);
     this.#membership.ended.throwIfAborted();
-    if (this.#membership.hasLeft)
-      throw new QuorateError(
-        'left-group',
-        'this member has left its group, so nobody would find the instance; call join first',
-      );
     const registration = new MemberRegistration(this.#membership, service, checked);
     try {
       await registration.update({}, options);
@@ -71,11 +66,7 @@ export class MemberRegistry implements ServiceRegistry {
     return this.#instances(prefixOf(service));
   }
 
-  /**
-   * Yields all instances of a service, and again when they have changed. A slow reader gets the newest list only.
-   *
-   * @throws ClosedError when the membership is closed, also while a list is awaited
-   */
+  /** Yields all instances of a service, and again when they have changed, until the membership is closed. A slow reader gets the newest list only. */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
     return this.#follow(() => this.#instances(prefix), options);
@@ -120,11 +111,12 @@ async function* follow<List>(
     condition.changed();
   };
   for (const name of CHANGES) membership.on(name, changed);
-  const ignoreEnd = onAbort(membership.ended, changed); // the next read throws
+  const ignoreEnd = onAbort(membership.ended, changed);
   try {
     for (let last = ''; ;) {
       signal.throwIfAborted();
       await condition.until(() => isChanged, signal);
+      if (membership.ended.aborted) return;
       isChanged = false;
       const list = read();
       const text = JSON.stringify(list);

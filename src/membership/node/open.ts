@@ -37,7 +37,6 @@ export interface OpenMembershipOptions
  * listens; `ready()` waits for the group.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option` for a misspelt `secret` or `seeds`; other unknown options cause a warning of the process
  * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this machine cannot
  */
 export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {

@@ -142,15 +142,12 @@ describe('a registry on a group of members', () => {
     expect(registration.isRegistered).toBe(false);
   });
 
-  it('refuses to register while its member has left', async () => {
+  it('has an instance listed after the next join that was registered while its member had left', async () => {
     const { fleet, b, listed } = await registered();
-    const leaving = b.membership.leave();
-    await expect(fleet.settled(b.registry.register('api', { address: 'b:81' }))).rejects.toMatchObject({
-      code: 'left-group',
-    });
-    await fleet.settled(leaving);
-    await fleet.settled(Promise.all([b.membership.join(['first']), b.registry.register('api', { address: 'b:82' })]));
-    expect((await listed()).map(({ address }) => address)).toEqual(['b:80', 'b:82']);
+    await fleet.settled(b.membership.leave());
+    await fleet.settled(b.registry.register('api', { address: 'b:81' }));
+    await fleet.settled(b.membership.join(['first']));
+    expect((await listed()).map(({ address }) => address)).toEqual(['b:80', 'b:81']);
   });
 
   it('says how many bytes an instance needs, and how many are free', async () => {

@@ -27,9 +27,9 @@ async function onMembers(time: Owners): Promise<Pair> {
 }
 
 describe.each([
-  ['Registry', onStore, 'wieght', 'meta'],
-  ['MemberRegistry', onMembers, 'weigth', 'metadat'], // a process is warned once of each name
-])('a %s', (_, open, weight, metadata) => {
+  ['Registry', onStore, 'wieght', 'meta', { code: 'closed' }],
+  ['MemberRegistry', onMembers, 'weigth', 'metadat', { done: true }], // a process is warned once of each name
+])('a %s', (_, open, weight, metadata, end) => {
   async function scene() {
     const time = new Owners();
     const pair = await open(time);
@@ -40,20 +40,21 @@ describe.each([
     return { time, listed, ...pair };
   }
 
-  it.each(['watch', 'endpoints'] as const)('ends %s with an error when it is closed', async (method) => {
+  it.each(['watch', 'endpoints'] as const)('ends %s when it is closed', async (method) => {
     const { time, reader, closeReader } = await scene();
     const lists = reader[method]('api');
     await time.settled<unknown>(lists.next());
-    const ended = time.rejection(lists.next());
+    const ended = lists.next().catch((error: unknown) => error);
     await closeReader();
-    expect(await ended).toMatchObject({ code: 'closed' });
+    expect(await time.settled(ended)).toMatchObject(end);
   });
 
   it('gives no lists once it is closed', async () => {
     const { time, reader, closeReader } = await scene();
     await closeReader();
     expect(await time.rejection(reader.list('api'))).toMatchObject({ code: 'closed' });
-    expect(await time.rejection(reader.watch('api').next())).toMatchObject({ code: 'closed' });
+    const first = reader.watch('api').next();
+    expect(await time.settled(first.catch((error: unknown) => error))).toMatchObject(end);
   });
 
   it('lists of two registrations of one address the one that was written last, unless it drains', async () => {
