@@ -54,7 +54,7 @@ const budgets = {
   './coordination/embedded': 67_500,
   './coordination/node': 95_300,
   './coordination/etcd': 9_200,
-  './coordination/etcd-gateway': 7_900,
+  './coordination/etcd-gateway': 5_000,
   './coordination/consul': 8_000,
   './coordination/zookeeper': 8_800,
   './coordination/redis': 8_800,

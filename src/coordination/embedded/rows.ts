@@ -28,26 +28,26 @@ export type Lease = readonly [id: string, ttlMs: number];
 /** What a store is made of. */
 export const collections = {
   /** How many revisions there were. */
-  writes: counter(),
+  writes: /* @__PURE__ */ counter(),
   /** How many of them are forgotten. */
-  forgotten: counter(),
+  forgotten: /* @__PURE__ */ counter(),
   /** What keys and values take. */
-  bytes: counter(),
+  bytes: /* @__PURE__ */ counter(),
   /** What `history` takes. */
-  historyBytes: counter(),
+  historyBytes: /* @__PURE__ */ counter(),
   /** How many leases were granted. */
-  grants: counter(),
+  grants: /* @__PURE__ */ counter(),
   /** See {@link Head.keeper}. */
-  keeper: counter(),
-  rows: orderedMap<string, Row>(),
+  keeper: /* @__PURE__ */ counter(),
+  rows: /* @__PURE__ */ orderedMap<string, Row>(),
   /** By revision, without gaps: the changes of the last revisions. */
-  history: history(),
+  history: /* @__PURE__ */ history(),
   /** In the order in which they were granted. */
-  leases: orderedMap<number, Lease>(),
+  leases: /* @__PURE__ */ orderedMap<number, Lease>(),
   /** The number of each lease, by its id. */
-  leaseNumbers: map<string, number>(),
+  leaseNumbers: /* @__PURE__ */ map<string, number>(),
   /** The keys of each lease, as `LEASE KEY`. */
-  leased: orderedMap<string, true>(),
+  leased: /* @__PURE__ */ orderedMap<string, true>(),
 };
 
 /** The collections as commands see them. */
