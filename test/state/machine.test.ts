@@ -6,6 +6,9 @@ import type { StateMachineOptions } from '../../src/state/machine.js';
 import { VirtualClock } from '../../src/testing/index.js';
 import { StateLog } from './state-log.js';
 
+/** From before any test has run a command. */
+const platformDate = Date;
+
 interface Order {
   count: number;
 }
@@ -147,7 +150,7 @@ describe('the context of a command', () => {
   });
 
   it('leaves Date and Math.random to others as they were', () => {
-    const [platformDate, platformRandom] = [Date, Math.random];
+    const platformRandom = Math.random;
     new StateLog(state).call('platform');
     expect([Date === platformDate, Math.random === platformRandom]).toEqual([true, true]);
   });
