@@ -1,5 +1,5 @@
 import { EventQueue, LinkedMap, nextRandom, type NodeId, type RandomState } from '../core/index.js';
-import { differenceOf, Digest } from './digest.js';
+import { differenceOf, Digest, nameHashOf } from './digest.js';
 import { isLiving, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { deadlineOf, type Suspicion } from './suspicion.js';
@@ -38,7 +38,7 @@ const MAX_STALE = 64;
  * The living stand in one list. Those before the cursor were probed in this round; the next one is drawn from those behind it. So each
  * round has a new random order at no cost, and new members are probed in the round in which they join.
  *
- * One that is well takes its record and two numbers, so that simulations of 10,000 members have room for 100 million.
+ * One that is well takes its record and three numbers, so that simulations of 10,000 members have room for 100 million.
  */
 export class MemberTable {
   readonly #living: Member[] = [];
@@ -120,7 +120,9 @@ export class MemberTable {
   differing(a: Uint8Array, b: Uint8Array): Member[] | null {
     const differs = differenceOf(a, b);
     if (differs === null) return null;
-    return [...this.goneMembers()].concat(this.#living).filter(differs);
+    const digest = (this.#digest ??= new Digest(this.#living));
+    const gone = [...this.goneMembers()].filter((member) => differs(nameHashOf(member)));
+    return gone.concat(this.#living.filter((_, place) => differs(digest.partAt(place))));
   }
 
   /** This process stood still for so long: those that are suspected have as much time more to answer. */
@@ -154,6 +156,12 @@ export class MemberTable {
   get oldestGone(): { readonly name: NodeId; readonly goneAt: number } | null {
     const { first } = this.#gone;
     return first === undefined ? null : { name: first.update.member.name, goneAt: first.goneAt };
+  }
+
+  /** Adds a living member that is not known. */
+  add(update: MemberUpdate, suspicion: Suspicion | null): void {
+    if (suspicion !== null) this.#suspect(suspectOf(update, suspicion));
+    this.#enter(update.member);
   }
 
   /** Puts what is known of a member in place of what was. */
@@ -243,8 +251,8 @@ export class MemberTable {
 
   #enter(member: Member): void {
     this.#places.set(member.name, this.#living.length);
+    this.#digest?.add(member, this.#living.length);
     this.#living.push(member);
-    this.#digest?.toggle(member);
   }
 
   #leave(name: NodeId, place: number): void {
@@ -265,6 +273,7 @@ export class MemberTable {
     this.#living[b] = first;
     this.#places.set(second.name, a);
     this.#places.set(first.name, b);
+    this.#digest?.swap(a, b);
   }
 }
 

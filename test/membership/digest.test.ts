@@ -11,6 +11,13 @@ const many = Array.from({ length: 1000 }, (_, i) => memberOf(`m${i}`));
 
 const digestOf = (members: readonly Member[], parts: number): Uint8Array => new Digest(members).bytes(parts);
 
+function tableOf(members: readonly Member[]): MemberTable {
+  const table = new MemberTable([], 0, {});
+  table.digest(null, 16); // it follows the table from now on
+  for (const member of members) table.add({ member, accuser: null }, null);
+  return table;
+}
+
 /** What all versions send. */
 function naiveDigest(members: readonly Member[], parts: number): Uint8Array {
   const view = new DataView(new ArrayBuffer(4 * parts));
@@ -44,6 +51,33 @@ describe('a digest', () => {
     }
   });
 
+  it('finds the members of a part while they come, go and change places', () => {
+    const random = seedRandom(1, 1);
+    const below = (count: number): number => Math.floor(nextRandom(random) * count);
+    const table = new MemberTable([], 0, {});
+    for (let i = 0; i < 500; i++) {
+      const member = memberOf(`m${below(40)}`, { state: below(3) === 0 ? 'failed' : 'alive' });
+      if (below(10) === 0) table.delete(member.name);
+      else table.set({ member, accuser: null }, null, i);
+      table.next(random);
+      const part = below(16);
+      const theirs = new Uint8Array(64).fill(1, 4 * part + (i % 4), 4 * part + (i % 4) + 1);
+      const expected = [...table.members()].filter(({ name }) => hashKey32(name) % 16 === part);
+      expect(table.differing(theirs, new Uint8Array(64))).toEqual(expected);
+    }
+  });
+
+  it('finds the first and the last of thousands that came after it was made', () => {
+    const members = Array.from({ length: 3000 }, (_, i) => memberOf(`m${i}`));
+    const differing = tableOf(members).differing(digestOf(members, 2048), digestOf(members.slice(1, -1), 2048));
+    expect(differing).toEqual(expect.arrayContaining([members[0], members.at(-1)]));
+  });
+
+  it('is read where it stands in the bytes of a message', () => {
+    const message = Uint8Array.of(1, ...digestOf(many, 16), 1);
+    expect(differenceOf(message.subarray(1, -1), digestOf(many, 16))).toBeNull();
+  });
+
   it('is the same in whatever order members are known', () => {
     expect(differenceOf(digestOf(many, 512), digestOf([...many].reverse(), 512))).toBeNull();
   });
@@ -53,7 +87,7 @@ describe('a digest', () => {
     ['was restarted', [memberOf('m0', { run: runOf(200) }), ...many.slice(1)]],
     ['said something new', [memberOf('m0', { incarnation: 1 }), ...many.slice(1)]],
   ])('finds a member that %s, and few others', (_, others) => {
-    const differing = many.filter(differenceOf(digestOf(many, 512), digestOf(others, 512))!);
+    const differing = tableOf(many).differing(digestOf(many, 512), digestOf(others, 512))!;
     expect(differing).toContain(many[0]);
     expect(differing.length).toBeLessThan(10);
   });
