@@ -2,7 +2,7 @@ import { nextRandom, type NodeId } from '../core/index.js';
 import { changesOf } from './change-of.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
-import { isLiving, startOf, supersedes, withState, type Member } from './member.js';
+import { hasStart, isLiving, supersedes, withState, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { suspicionOf, suspicionTimes, type Suspicion } from './suspicion.js';
 
@@ -30,14 +30,16 @@ export class Beliefs {
     return member !== undefined && isLiving(member);
   }
 
-  /** Updates a member by the news of another one. */
-  learn(update: MemberUpdate, from: NodeId, now: number): void {
+  /** Takes in news of a member that is not known. */
+  meet(update: MemberUpdate, now: number): void {
+    // Others may remember those who are gone for longer: they would never be forgotten.
+    if (isLiving(update.member)) this.#welcome(update, now);
+  }
+
+  /** Updates a known member by the news of another one. */
+  revise(update: MemberUpdate, known: Member, from: NodeId, now: number): void {
     const { member, accuser } = update;
-    const known = this.#group.members.get(member.name);
-    if (known === undefined) {
-      // Others may remember those who are gone for longer: they would never be forgotten.
-      if (isLiving(member)) this.#welcome(update, now);
-    } else if (member.state === known.state && member.incarnation === known.incarnation && member.run === known.run) {
+    if (member.state === known.state && member.incarnation === known.incarnation && member.run === known.run) {
       // Most news has been heard before.
       if (accuser !== null) this.#confirm(known, accuser, now);
     } else if (supersedes(member, known)) {
@@ -87,14 +89,15 @@ export class Beliefs {
 
   #welcome(update: MemberUpdate, now: number): void {
     const { member } = update;
-    const { counters, options } = this.#group;
-    if (startOf(member.run) === null) return void counters.badRuns++;
+    const { counters, members, options } = this.#group;
+    if (!hasStart(member.run)) return void counters.badRuns++;
     if (!this.#makeRoom()) {
       if (counters.refused++ === 0)
         this.#group.output({ type: 'refused', name: member.name, limit: options.maxMembers });
       return;
     }
-    this.#put(update, now);
+    members.add(update, this.#suspicionBy(update, now));
+    this.#news.passFirst(update, now);
     this.#group.output({ type: 'joined', member });
     if (member.state === 'suspect') this.#group.output({ type: 'suspected', member });
   }
@@ -139,11 +142,13 @@ export class Beliefs {
 
   /** Keeps an update, and passes it on. */
   #put(update: MemberUpdate, now: number): void {
-    const { member, accuser } = update;
-    const { members, size, options } = this.#group;
-    let suspicion: Suspicion | null = null;
-    if (member.state === 'suspect') suspicion = suspicionOf(suspicionTimes(size, options), now, [accuser!]);
-    members.set(update, suspicion, now);
+    this.#group.members.set(update, this.#suspicionBy(update, now), now);
     this.#news.pass(update, now);
+  }
+
+  /** The suspicion that begins with an update, if one does. */
+  #suspicionBy({ member, accuser }: MemberUpdate, now: number): Suspicion | null {
+    const { size, options } = this.#group;
+    return member.state === 'suspect' ? suspicionOf(suspicionTimes(size, options), now, [accuser!]) : null;
   }
 }

@@ -55,9 +55,16 @@ export class Dissemination {
     this.#arm(now);
   }
 
+  /** Passes on the first news of a member that was not known. */
+  passFirst(update: MemberUpdate, now: number): void {
+    if (!this.#isPassed(update.member.name)) return;
+    this.#updates.addNew(update.member.name, update, updateBytes(update));
+    this.#arm(now);
+  }
+
   /** One that was drawn at random knows the same members: news of them has got around. It may not know who is suspected. */
   spread(): void {
-    this.#updates.retain(({ member }, sent) => member.state === 'suspect' || sent === 0);
+    this.#updates.retain(({ member }, sent) => sent === 0 || member.state === 'suspect');
   }
 
   /** Says no more of a member. */

@@ -27,24 +27,26 @@ interface Level<Value> {
 
 /**
  * What is to be passed on, each thing a few times: what was sent least often goes first. Newer news of a member takes the place of
- * older. Constant time for each item that is added or sent.
+ * older. Amortized constant time for each item that is added or sent.
  */
 export class GossipQueue<Value> {
   /** By how often they were sent. */
   readonly #levels: Level<Value>[] = [];
-  readonly #entries = new Map<string, Entry<Value>>();
+  #size = 0;
+  /** Made when a key is looked for, and kept up to date from then on. While members only join, none is. */
+  #byKey: Map<string, Entry<Value>> | null = null;
 
   constructor(items: readonly GossipItem<Value>[] = []) {
     for (const { key, value, bytes, sent } of items) this.#enter(key, value, bytes, sent);
   }
 
   get size(): number {
-    return this.#entries.size;
+    return this.#size;
   }
 
   add(key: string, value: Value, bytes: number): void {
-    const entry = this.#entries.get(key);
-    if (entry === undefined) return this.#enter(key, value, bytes, 0);
+    const entry = this.#find(key);
+    if (entry === undefined) return this.addNew(key, value, bytes);
     this.#unlink(entry);
     entry.value = value;
     entry.bytes = bytes;
@@ -52,20 +54,22 @@ export class GossipQueue<Value> {
     this.#append(entry);
   }
 
+  /** As {@link add}, for a key that is not in the queue. */
+  addNew(key: string, value: Value, bytes: number): void {
+    this.#enter(key, value, bytes, 0);
+  }
+
   delete(key: string): void {
-    const entry = this.#entries.get(key);
+    const entry = this.#find(key);
     if (entry !== undefined) this.#remove(entry);
   }
 
   /** Forgets all others. */
   retain(isKept: (value: Value, sent: number) => boolean): void {
-    // Most entries go. Adding the few that stay is faster than deleting the others.
-    this.#entries.clear();
+    this.#byKey = null; // most entries go: to add the few that stay is faster than to delete the others
     for (const { first } of this.#levels) {
-      for (let entry = first; entry !== null; entry = entry.after) {
-        if (isKept(entry.value, entry.sent)) this.#entries.set(entry.key, entry);
-        else this.#unlink(entry);
-      }
+      for (let entry = first; entry !== null; entry = entry.after)
+        if (!isKept(entry.value, entry.sent)) this.#remove(entry);
     }
   }
 
@@ -82,7 +86,7 @@ export class GossipQueue<Value> {
    * the limit says.
    */
   take(into: Value[], bytes: number, limit: number): number {
-    if (this.#entries.size === 0) return bytes;
+    if (this.#size === 0) return bytes;
     const taken: Entry<Value>[] = [];
     let left = bytes;
     for (const level of this.#levels) {
@@ -96,7 +100,7 @@ export class GossipQueue<Value> {
       into.push(entry.value);
       this.#unlink(entry);
       if (++entry.sent < limit) this.#append(entry);
-      else this.#entries.delete(entry.key);
+      else this.#forget(entry);
     }
     return left;
   }
@@ -111,15 +115,30 @@ export class GossipQueue<Value> {
     return items;
   }
 
+  #find(key: string): Entry<Value> | undefined {
+    if (this.#byKey === null) {
+      this.#byKey = new Map();
+      for (const { first } of this.#levels)
+        for (let entry = first; entry !== null; entry = entry.after) this.#byKey.set(entry.key, entry);
+    }
+    return this.#byKey.get(key);
+  }
+
   #enter(key: string, value: Value, bytes: number, sent: number): void {
     const entry = { key, value, bytes, sent, before: null, after: null };
-    this.#entries.set(key, entry);
+    this.#size++;
+    this.#byKey?.set(key, entry);
     this.#append(entry);
   }
 
   #remove(entry: Entry<Value>): void {
     this.#unlink(entry);
-    this.#entries.delete(entry.key);
+    this.#forget(entry);
+  }
+
+  #forget({ key }: Entry<Value>): void {
+    this.#size--;
+    this.#byKey?.delete(key);
   }
 
   #append(entry: Entry<Value>): void {

@@ -6,7 +6,7 @@ import { Exchange } from './exchange.js';
 import { Group } from './group.js';
 import { GroupEvents } from './group-events.js';
 import { checkMetadata, withState, type Member, type MemberMetadata } from './member.js';
-import type { MembershipMessage, Sync } from './messages.js';
+import type { MembershipMessage, MemberUpdate, Sync } from './messages.js';
 import { resolveOptions, type MembershipMachineOptions } from './options.js';
 import { OwnRecord } from './own-record.js';
 import { Probing } from './probing.js';
@@ -216,10 +216,7 @@ export class MembershipMachine implements Machine<
     if (message.type === 'sync') return this.#compare(from, message, now);
     if (message.type === 'nack') return this.#probing.nack(from, message.sequence);
     if (message.type === 'answer') return this.#events.receive(message);
-    for (const update of message.updates) {
-      if (update.member.name === this.#group.self.name) this.#own.learn(update.member, from, now);
-      else this.#beliefs.learn(update, from, now);
-    }
+    for (const update of message.updates) this.#learn(update, from, now);
     for (const event of message.events) this.#events.learn(event, now);
     if (this.#group.standing === 'displaced') return;
     switch (message.type) {
@@ -239,16 +236,24 @@ export class MembershipMachine implements Machine<
     }
   }
 
+  /** Takes in news of a member: one that is known, this one, or a new one. */
+  #learn(update: MemberUpdate, from: NodeId, now: number): void {
+    const { member } = update;
+    const known = this.member(member.name);
+    if (known !== undefined) this.#beliefs.revise(update, known, from, now);
+    else if (member.name === this.#group.self.name) this.#own.learn(member, from, now);
+    else this.#beliefs.meet(update, now);
+  }
+
   /** Takes in what another member knows. Those that it lost count as suspected here: after a cut each side has lost the other. */
   #compare(from: NodeId, sync: Sync, now: number): void {
     const { members, time, ask, digest } = sync;
     this.#group.time = Math.max(this.#group.time, time);
     for (const member of members) {
       const isAccused = member.state === 'failed' || member.state === 'suspect';
-      if (member.name === this.#group.self.name) this.#own.learn(member, from, now);
-      else if (!isAccused) this.#beliefs.learn({ member, accuser: null }, from, now);
+      if (!isAccused || member.name === this.#group.self.name) this.#learn({ member, accuser: null }, from, now);
       else if (member.name !== from && (member.state === 'suspect' || this.#beliefs.lives(member.name)))
-        this.#beliefs.learn({ member: withState(member, 'suspect'), accuser: from }, from, now);
+        this.#learn({ member: withState(member, 'suspect'), accuser: from }, from, now);
     }
     if (ask) return this.#exchange.answer(from, digest);
     if (this.#exchange.answered(from, sync, this.#news.waiting.updates, now)) this.#news.spread();

@@ -76,6 +76,20 @@ export function startOf(run: string): number | null {
   }
 }
 
+const BYTE = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const PORT = '(?:6[0-4]\\d{3}|[1-5]\\d{4}|[1-9]\\d{0,3}|0)';
+const START = '[1-7]\\d{15}';
+const NUMBER = '(?:[1-9]\\d{0,8}|[1-3]\\d{9})';
+/** Most runs: an IPv4 address, and numbers well within their limits. Matching one is cheaper than parsing it. */
+const USUAL_RUN = /* @__PURE__ */ new RegExp(
+  `^${BYTE}\\.${BYTE}\\.${BYTE}\\.${BYTE}:${PORT}:${START}:${NUMBER}(?:-${NUMBER})?$`,
+);
+
+/** Whether {@link startOf} finds a start in a run. */
+export function hasStart(run: string): boolean {
+  return USUAL_RUN.test(run) || startOf(run) !== null;
+}
+
 /** Whether a value from outside is metadata within the limits. */
 export function isMetadata(value: unknown): value is MemberMetadata {
   if (typeof value !== 'object' || value === null || !isPlain(value)) return false;

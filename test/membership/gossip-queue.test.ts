@@ -28,7 +28,8 @@ describe('the queue of gossip', () => {
       const [choice, key, bytes] = [below(20), `k${below(12)}`, 1 + below(5)];
       const others = items.filter((item) => item.key !== key);
       if (choice < 10) {
-        queue.add(key, value, bytes);
+        if (choice < 5 && others.length === items.length) queue.addNew(key, value, bytes);
+        else queue.add(key, value, bytes);
         items = [...others, { key, value, bytes, sent: 0 }];
       } else if (choice === 10) {
         queue.delete(key);

@@ -31,7 +31,7 @@ export const membershipMutants: readonly Mutant[] = [
     name: 'members that were forgotten come back by old news, and are never forgotten',
     suite: rules,
     file: 'membership/beliefs.ts',
-    find: 'if (isLiving(member)) this.#welcome(update, now);',
+    find: 'if (isLiving(update.member)) this.#welcome(update, now);',
     replace: 'this.#welcome(update, now);',
   },
   {
@@ -116,8 +116,8 @@ export const membershipMutants: readonly Mutant[] = [
     name: 'a member that was suspected before it was known stays so',
     suite: rules,
     file: 'membership/beliefs.ts',
-    find: "if (member.state === 'suspect') suspicion =",
-    replace: "if (member.state === 'suspect' && members.get(member.name) !== undefined) suspicion =",
+    find: 'members.add(update, this.#suspicionBy(update, now));',
+    replace: 'members.add(update, null);',
   },
   {
     name: 'two living processes fight for a name for ever',
