@@ -87,21 +87,24 @@ export class GossipQueue<Value> {
    */
   take(into: Value[], bytes: number, limit: number): number {
     if (this.#size === 0) return bytes;
-    const taken: Entry<Value>[] = [];
+    const chains: { readonly first: Entry<Value>; readonly last: Entry<Value> }[] = [];
     let left = bytes;
     for (const level of this.#levels) {
+      const { first } = level;
+      let last: Entry<Value> | null = null;
       // One that does not fit waits for the next message, with all behind it.
-      for (let entry = level.first; entry !== null && entry.bytes <= left; entry = entry.after) {
+      for (let entry = first; entry !== null && entry.bytes <= left; entry = entry.after) {
         left -= entry.bytes;
-        taken.push(entry);
+        into.push(entry.value);
+        if (++entry.sent >= limit) this.#forget(entry);
+        last = entry;
       }
+      if (first === null || last === null) continue;
+      this.#cut(level, first, last);
+      if (last.sent < limit) chains.push({ first, last });
     }
-    for (const entry of taken) {
-      into.push(entry.value);
-      this.#unlink(entry);
-      if (++entry.sent < limit) this.#append(entry);
-      else this.#forget(entry);
-    }
+    // They move to their next level only now, so that none is taken twice.
+    for (const { first, last } of chains) this.#append(first, last);
     return left;
   }
 
@@ -141,18 +144,23 @@ export class GossipQueue<Value> {
     this.#byKey?.delete(key);
   }
 
-  #append(entry: Entry<Value>): void {
-    while (this.#levels.length <= entry.sent) this.#levels.push({ first: null, last: null });
-    const level = this.#levels[entry.sent]!;
-    entry.before = level.last;
-    entry.after = null;
-    if (level.last === null) level.first = entry;
-    else level.last.after = entry;
-    level.last = entry;
+  /** Puts an entry, or a chain of entries that were sent equally often, at the end of their level. */
+  #append(first: Entry<Value>, last = first): void {
+    while (this.#levels.length <= first.sent) this.#levels.push({ first: null, last: null });
+    const level = this.#levels[first.sent]!;
+    first.before = level.last;
+    last.after = null;
+    if (level.last === null) level.first = first;
+    else level.last.after = first;
+    level.last = last;
   }
 
-  #unlink({ before, after, sent }: Entry<Value>): void {
-    const level = this.#levels[sent]!;
+  #unlink(entry: Entry<Value>): void {
+    this.#cut(this.#levels[entry.sent]!, entry, entry);
+  }
+
+  /** Takes a chain of entries out of their level, by its first and its last one. */
+  #cut(level: Level<Value>, { before }: Entry<Value>, { after }: Entry<Value>): void {
     if (before === null) level.first = after;
     else before.after = after;
     if (after === null) level.last = before;
