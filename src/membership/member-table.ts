@@ -42,8 +42,8 @@ const MAX_STALE = 64;
  */
 export class MemberTable {
   readonly #living: Member[] = [];
-  /** Where each of the living stands. */
-  readonly #places = new Map<NodeId, number>();
+  /** Where each of the living stands. Not a `Map`, which is slower to find a name that was just decoded. */
+  readonly #places = Object.create(null) as Record<NodeId, number>;
   #cursor: number;
   readonly #suspects = new Map<NodeId, Suspect>();
   readonly #gone = new LinkedMap<NodeId, Gone>();
@@ -77,7 +77,7 @@ export class MemberTable {
   }
 
   get(name: NodeId): Member | undefined {
-    const place = this.#places.get(name);
+    const place = this.#places[name];
     return place === undefined ? this.#gone.get(name)?.update.member : this.#living[place];
   }
 
@@ -170,7 +170,7 @@ export class MemberTable {
     const { name } = member;
     if (suspicion !== null) this.#suspect(suspectOf(update, suspicion));
     else this.#clear(name);
-    const place = this.#places.get(name);
+    const place = this.#places[name];
     if (!isLiving(member)) {
       const known = this.#gone.get(name);
       if (known === undefined) this.#gone.set(name, { update, goneAt: now });
@@ -189,7 +189,7 @@ export class MemberTable {
   }
 
   delete(name: NodeId): void {
-    const place = this.#places.get(name);
+    const place = this.#places[name];
     if (place !== undefined) this.#leave(name, place);
     this.#clear(name);
     this.#gone.delete(name);
@@ -209,7 +209,7 @@ export class MemberTable {
   some(count: number, random: RandomState, without: NodeId | null = null): Member[] {
     const { length } = this.#living;
     const found: Member[] = [];
-    const left = without === null ? undefined : this.#places.get(without);
+    const left = without === null ? undefined : this.#places[without];
     const most = Math.min(count, length - (left === undefined ? 0 : 1));
     // Few of many are drawn until they differ; of few, those that follow one that is drawn.
     for (let place = 0, tries = 0; found.length < most; tries++) {
@@ -250,7 +250,7 @@ export class MemberTable {
   }
 
   #enter(member: Member): void {
-    this.#places.set(member.name, this.#living.length);
+    this.#places[member.name] = this.#living.length;
     this.#digest?.add(member, this.#living.length);
     this.#living.push(member);
   }
@@ -262,7 +262,7 @@ export class MemberTable {
     if (place < this.#cursor) this.#swap(place, (last = --this.#cursor));
     this.#swap(last, this.#living.length - 1);
     this.#living.pop();
-    this.#places.delete(name);
+    delete this.#places[name];
   }
 
   #swap(a: number, b: number): void {
@@ -271,8 +271,8 @@ export class MemberTable {
     const second = this.#living[b]!;
     this.#living[a] = second;
     this.#living[b] = first;
-    this.#places.set(second.name, a);
-    this.#places.set(first.name, b);
+    this.#places[second.name] = a;
+    this.#places[first.name] = b;
     this.#digest?.swap(a, b);
   }
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hasStart, startOf } from '../../src/membership/member.js';
+import { memberOf, Solo } from './solo.js';
 
 /** The numbers around each limit of a field, and texts that are not decimal numbers. */
 function around(...limits: number[]): string[] {
@@ -23,5 +24,13 @@ describe('the quick check of a run', () => {
   ])('agrees with the parser on its %s', (_, pattern, texts) => {
     const runs = texts.map((text) => pattern.replaceAll('*', text));
     expect(runs.filter(hasStart)).toEqual(runs.filter((run) => startOf(run) !== null));
+  });
+});
+
+describe('the name of a member', () => {
+  it('may look like a number', () => {
+    const names = ['0', '00', '-0', '1e3', '1000', '4294967295'];
+    const { machine } = new Solo().meet(...names.map((name) => memberOf(name)));
+    expect(names.map((name) => machine.member(name)?.name)).toEqual(names);
   });
 });
