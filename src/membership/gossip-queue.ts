@@ -27,24 +27,26 @@ interface Level<Value> {
 
 /**
  * What is to be passed on, each thing a few times: what was sent least often goes first. Newer news of a member takes the place of
- * older. Constant time for each item that is added or sent.
+ * older. Amortized constant time for each item that is added or sent.
  */
 export class GossipQueue<Value> {
   /** By how often they were sent. */
   readonly #levels: Level<Value>[] = [];
-  readonly #entries = new Map<string, Entry<Value>>();
+  #size = 0;
+  /** Made when a key is looked for, and kept up to date from then on. While members only join, none is. */
+  #byKey: Map<string, Entry<Value>> | null = null;
 
   constructor(items: readonly GossipItem<Value>[] = []) {
     for (const { key, value, bytes, sent } of items) this.#enter(key, value, bytes, sent);
   }
 
   get size(): number {
-    return this.#entries.size;
+    return this.#size;
   }
 
   add(key: string, value: Value, bytes: number): void {
-    const entry = this.#entries.get(key);
-    if (entry === undefined) return this.#enter(key, value, bytes, 0);
+    const entry = this.#find(key);
+    if (entry === undefined) return this.addNew(key, value, bytes);
     this.#unlink(entry);
     entry.value = value;
     entry.bytes = bytes;
@@ -52,20 +54,22 @@ export class GossipQueue<Value> {
     this.#append(entry);
   }
 
+  /** As {@link add}, for a key that is not in the queue. */
+  addNew(key: string, value: Value, bytes: number): void {
+    this.#enter(key, value, bytes, 0);
+  }
+
   delete(key: string): void {
-    const entry = this.#entries.get(key);
+    const entry = this.#find(key);
     if (entry !== undefined) this.#remove(entry);
   }
 
   /** Forgets all others. */
   retain(isKept: (value: Value, sent: number) => boolean): void {
-    // Most entries go. Adding the few that stay is faster than deleting the others.
-    this.#entries.clear();
+    this.#byKey = null; // most entries go: to add the few that stay is faster than to delete the others
     for (const { first } of this.#levels) {
-      for (let entry = first; entry !== null; entry = entry.after) {
-        if (isKept(entry.value, entry.sent)) this.#entries.set(entry.key, entry);
-        else this.#unlink(entry);
-      }
+      for (let entry = first; entry !== null; entry = entry.after)
+        if (!isKept(entry.value, entry.sent)) this.#remove(entry);
     }
   }
 
@@ -82,22 +86,25 @@ export class GossipQueue<Value> {
    * the limit says.
    */
   take(into: Value[], bytes: number, limit: number): number {
-    if (this.#entries.size === 0) return bytes;
-    const taken: Entry<Value>[] = [];
+    if (this.#size === 0) return bytes;
+    const chains: { readonly first: Entry<Value>; readonly last: Entry<Value> }[] = [];
     let left = bytes;
     for (const level of this.#levels) {
+      const { first } = level;
+      let last: Entry<Value> | null = null;
       // One that does not fit waits for the next message, with all behind it.
-      for (let entry = level.first; entry !== null && entry.bytes <= left; entry = entry.after) {
+      for (let entry = first; entry !== null && entry.bytes <= left; entry = entry.after) {
         left -= entry.bytes;
-        taken.push(entry);
+        into.push(entry.value);
+        if (++entry.sent >= limit) this.#forget(entry);
+        last = entry;
       }
+      if (first === null || last === null) continue;
+      this.#cut(level, first, last);
+      if (last.sent < limit) chains.push({ first, last });
     }
-    for (const entry of taken) {
-      into.push(entry.value);
-      this.#unlink(entry);
-      if (++entry.sent < limit) this.#append(entry);
-      else this.#entries.delete(entry.key);
-    }
+    // They move to their next level only now, so that none is taken twice.
+    for (const { first, last } of chains) this.#append(first, last);
     return left;
   }
 
@@ -111,29 +118,49 @@ export class GossipQueue<Value> {
     return items;
   }
 
+  #find(key: string): Entry<Value> | undefined {
+    if (this.#byKey === null) {
+      this.#byKey = new Map();
+      for (const { first } of this.#levels)
+        for (let entry = first; entry !== null; entry = entry.after) this.#byKey.set(entry.key, entry);
+    }
+    return this.#byKey.get(key);
+  }
+
   #enter(key: string, value: Value, bytes: number, sent: number): void {
     const entry = { key, value, bytes, sent, before: null, after: null };
-    this.#entries.set(key, entry);
+    this.#size++;
+    this.#byKey?.set(key, entry);
     this.#append(entry);
   }
 
   #remove(entry: Entry<Value>): void {
     this.#unlink(entry);
-    this.#entries.delete(entry.key);
+    this.#forget(entry);
   }
 
-  #append(entry: Entry<Value>): void {
-    while (this.#levels.length <= entry.sent) this.#levels.push({ first: null, last: null });
-    const level = this.#levels[entry.sent]!;
-    entry.before = level.last;
-    entry.after = null;
-    if (level.last === null) level.first = entry;
-    else level.last.after = entry;
-    level.last = entry;
+  #forget({ key }: Entry<Value>): void {
+    this.#size--;
+    this.#byKey?.delete(key);
   }
 
-  #unlink({ before, after, sent }: Entry<Value>): void {
-    const level = this.#levels[sent]!;
+  /** Puts an entry, or a chain of entries that were sent equally often, at the end of their level. */
+  #append(first: Entry<Value>, last = first): void {
+    while (this.#levels.length <= first.sent) this.#levels.push({ first: null, last: null });
+    const level = this.#levels[first.sent]!;
+    first.before = level.last;
+    last.after = null;
+    if (level.last === null) level.first = first;
+    else level.last.after = first;
+    level.last = last;
+  }
+
+  #unlink(entry: Entry<Value>): void {
+    this.#cut(this.#levels[entry.sent]!, entry, entry);
+  }
+
+  /** Takes a chain of entries out of their level, by its first and its last one. */
+  #cut(level: Level<Value>, { before }: Entry<Value>, { after }: Entry<Value>): void {
     if (before === null) level.first = after;
     else before.after = after;
     if (after === null) level.last = before;

@@ -1,5 +1,5 @@
 import { EventQueue, LinkedMap, nextRandom, type NodeId, type RandomState } from '../core/index.js';
-import { differenceOf, Digest } from './digest.js';
+import { differenceOf, Digest, nameHashOf } from './digest.js';
 import { isLiving, type Member } from './member.js';
 import type { MemberUpdate } from './messages.js';
 import { deadlineOf, type Suspicion } from './suspicion.js';
@@ -38,12 +38,12 @@ const MAX_STALE = 64;
  * The living stand in one list. Those before the cursor were probed in this round; the next one is drawn from those behind it. So each
  * round has a new random order at no cost, and new members are probed in the round in which they join.
  *
- * One that is well takes its record and two numbers, so that simulations of 10,000 members have room for 100 million.
+ * One that is well takes its record and three numbers, so that simulations of 10,000 members have room for 100 million.
  */
 export class MemberTable {
   readonly #living: Member[] = [];
-  /** Where each of the living stands. */
-  readonly #places = new Map<NodeId, number>();
+  /** Where each of the living stands. Not a `Map`, which is slower to find a name that was just decoded. */
+  readonly #places = Object.create(null) as Record<NodeId, number>;
   #cursor: number;
   readonly #suspects = new Map<NodeId, Suspect>();
   readonly #gone = new LinkedMap<NodeId, Gone>();
@@ -77,7 +77,7 @@ export class MemberTable {
   }
 
   get(name: NodeId): Member | undefined {
-    const place = this.#places.get(name);
+    const place = this.#places[name];
     return place === undefined ? this.#gone.get(name)?.update.member : this.#living[place];
   }
 
@@ -120,7 +120,9 @@ export class MemberTable {
   differing(a: Uint8Array, b: Uint8Array): Member[] | null {
     const differs = differenceOf(a, b);
     if (differs === null) return null;
-    return [...this.goneMembers()].concat(this.#living).filter(differs);
+    const digest = (this.#digest ??= new Digest(this.#living));
+    const gone = [...this.goneMembers()].filter((member) => differs(nameHashOf(member)));
+    return gone.concat(this.#living.filter((_, place) => differs(digest.partAt(place))));
   }
 
   /** This process stood still for so long: those that are suspected have as much time more to answer. */
@@ -156,13 +158,19 @@ export class MemberTable {
     return first === undefined ? null : { name: first.update.member.name, goneAt: first.goneAt };
   }
 
+  /** Adds a living member that is not known. */
+  add(update: MemberUpdate, suspicion: Suspicion | null): void {
+    if (suspicion !== null) this.#suspect(suspectOf(update, suspicion));
+    this.#enter(update.member);
+  }
+
   /** Puts what is known of a member in place of what was. */
   set(update: MemberUpdate, suspicion: Suspicion | null, now: number): void {
     const { member } = update;
     const { name } = member;
     if (suspicion !== null) this.#suspect(suspectOf(update, suspicion));
     else this.#clear(name);
-    const place = this.#places.get(name);
+    const place = this.#places[name];
     if (!isLiving(member)) {
       const known = this.#gone.get(name);
       if (known === undefined) this.#gone.set(name, { update, goneAt: now });
@@ -181,7 +189,7 @@ export class MemberTable {
   }
 
   delete(name: NodeId): void {
-    const place = this.#places.get(name);
+    const place = this.#places[name];
     if (place !== undefined) this.#leave(name, place);
     this.#clear(name);
     this.#gone.delete(name);
@@ -201,7 +209,7 @@ export class MemberTable {
   some(count: number, random: RandomState, without: NodeId | null = null): Member[] {
     const { length } = this.#living;
     const found: Member[] = [];
-    const left = without === null ? undefined : this.#places.get(without);
+    const left = without === null ? undefined : this.#places[without];
     const most = Math.min(count, length - (left === undefined ? 0 : 1));
     // Few of many are drawn until they differ; of few, those that follow one that is drawn.
     for (let place = 0, tries = 0; found.length < most; tries++) {
@@ -242,9 +250,9 @@ export class MemberTable {
   }
 
   #enter(member: Member): void {
-    this.#places.set(member.name, this.#living.length);
+    this.#places[member.name] = this.#living.length;
+    this.#digest?.add(member, this.#living.length);
     this.#living.push(member);
-    this.#digest?.toggle(member);
   }
 
   #leave(name: NodeId, place: number): void {
@@ -254,7 +262,7 @@ export class MemberTable {
     if (place < this.#cursor) this.#swap(place, (last = --this.#cursor));
     this.#swap(last, this.#living.length - 1);
     this.#living.pop();
-    this.#places.delete(name);
+    delete this.#places[name];
   }
 
   #swap(a: number, b: number): void {
@@ -263,8 +271,9 @@ export class MemberTable {
     const second = this.#living[b]!;
     this.#living[a] = second;
     this.#living[b] = first;
-    this.#places.set(second.name, a);
-    this.#places.set(first.name, b);
+    this.#places[second.name] = a;
+    this.#places[first.name] = b;
+    this.#digest?.swap(a, b);
   }
 }
 
