@@ -156,11 +156,16 @@ describe('quorate supervise', () => {
 
 describe('quorate deploy', () => {
   it('upgrades the programs and shows how', async () => {
-    const { config } = configure();
+    // The command looks now and then, and can miss a short step: this one lasts until it was shown.
+    const shown = join(agents.folder(), 'shown');
+    const { config } = configure({ gate: ['sh', '-c', 'test -e "$0" || exit 75', shown] });
     await supervise(config).said('b is ready');
-    const { code, out } = await quorate('deploy', '2', '--config', config);
-    expect(code).toBe(0);
-    expect(out).toContain('waits for a to run well for 100 ms');
+    let out = '';
+    const print = (text: string): void => {
+      out += text;
+      if (text.includes('waits for the gate, which cannot say yet')) writeFileSync(shown, '');
+    };
+    expect(await runCommand(['deploy', '2', '--config', config], { out: print, error: print })).toBe(0);
     expect(out).toMatch(/all programs run 2\n$/);
     expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^a +ready +2 /m);
   });
