@@ -57,11 +57,10 @@ export class SortedKeys<K extends Key> {
     this.#abbreviations?.splice(at, 1);
   }
 
-  /** Takes the abbreviations of the same keys, which are not searched any more. */
+  /** Takes over the abbreviations of `other`, which has the same keys. Do not search or change `other` afterwards. */
   protected inherit(other: SortedKeys<K>): void {
     this.#prefix = other.#prefix;
     this.#abbreviations = other.#abbreviations;
-    other.#abbreviations = null;
   }
 }
 
