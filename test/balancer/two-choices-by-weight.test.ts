@@ -23,3 +23,10 @@ it('picks as PowerOfTwoChoices while the servers that can be picked have one wei
   const plain = picks(new PowerOfTwoChoices(nodes, { random: seededRandom(1) }));
   expect(picks(new TwoChoicesByWeight(nodes, seededRandom(1)))).toEqual(plain);
 });
+
+it('draws by weight from the first pick after the weights begin to differ', () => {
+  const balancer = new TwoChoicesByWeight(['a', 'b'], () => 0);
+  balancer.pick().done();
+  balancer.add('b', 3);
+  expect(balancer.pick().node).toBe('a'); // an even draw would take the heavier one of the two
+});
