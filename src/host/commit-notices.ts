@@ -40,6 +40,8 @@ export class CommitNotices<Message> {
   /** When the last notice came, if no append has followed it yet. */
   #noticeAt: number | null = null;
   #needless = 0;
+  /** Since when notices wait, while some do. */
+  #heldSince = 0;
   #isTimed = false;
 
   constructor(options: CommitNoticesOptions<Message>) {
@@ -69,6 +71,7 @@ export class CommitNotices<Message> {
       this.#held.delete(to);
       return false;
     }
+    if (this.#held.size === 0) this.#heldSince = now;
     this.#held.set(to, message);
     if (!this.#isTimed) clock.after(HOLD_MS, this.#onTime);
     return (this.#isTimed = true);
@@ -93,8 +96,12 @@ export class CommitNotices<Message> {
     this.#options.send(to, notice);
   }
 
+  /** The timer may be that of notices that were overtaken since: those that wait now have their own time. */
   readonly #onTime = (): void => {
-    this.#isTimed = false;
-    this.flush();
+    const { clock } = this.#options;
+    const leftMs = this.#heldSince + HOLD_MS - clock.now();
+    this.#isTimed = this.#held.size > 0 && leftMs > 0;
+    if (this.#isTimed) clock.after(leftMs, this.#onTime);
+    else this.flush();
   };
 }

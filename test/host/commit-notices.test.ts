@@ -72,6 +72,19 @@ describe('a notice of the commit index', () => {
     expect(leader.sent).toEqual(['b: notice 2']);
   });
 
+  it('waits its own 2 ms, also behind one that was overtaken', () => {
+    const leader = new Leader().work(16);
+    leader.send('notice 1');
+    leader.time.advance(1);
+    leader.send('append 2');
+    leader.time.advance(0.5);
+    leader.send('notice 2');
+    leader.time.advance(1.5);
+    expect(leader.sent).toEqual(['b: append 2']);
+    leader.time.advance(0.5);
+    expect(leader.sent).toEqual(['b: append 2', 'b: notice 2']);
+  });
+
   it('leaves before another message to the same member', () => {
     const leader = new Leader().work(16);
     leader.send('notice 1');
