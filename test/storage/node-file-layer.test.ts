@@ -1,4 +1,13 @@
-import { constants, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import {
+  constants,
+  linkSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -46,6 +55,40 @@ it.runIf(process.platform === 'linux')('another file is not', async () => {
   const file = await nodeFileLayer.open(path, 'create');
   expect(flagsOf(path) & constants.O_DSYNC).toBe(0);
   await file.close();
+});
+
+describe('an open file', () => {
+  it.each<[string, string, (path: string) => void, boolean]>([
+    ['nothing was done', 'file', () => {}, true],
+    ['it was renamed', 'file', (path) => renameSync(path, `${path}2`), true],
+    ['its name ends as Linux marks a removed one', 'file (deleted)', () => {}, true],
+    ['it has another name still', 'file', (path) => (linkSync(path, `${path}2`), rmSync(path)), true],
+    ['it was removed', 'file', (path) => rmSync(path), false],
+    ['another file took its name', 'file', (path) => (rmSync(path), writeFileSync(path, '')), false],
+  ])('knows whether it is linked when %s', async (_, name, change, isLinked) => {
+    const path = join(await temporaryDirectory(), name);
+    const file = await nodeFileLayer.open(path, 'create');
+    change(path);
+    expect(await file.isLinked()).toBe(isLinked);
+    await file.close();
+  });
+
+  it('ends its writes before it closes', async () => {
+    const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'file'), 'create', true);
+    let written = 0;
+    const writes = Array.from({ length: 8 }, (_, i) =>
+      file.write(new Uint8Array(1 << 20), i << 20).then(() => written++),
+    );
+    await file.close();
+    expect(written).toBe(8);
+    await Promise.all(writes);
+  });
+
+  it('refuses a write once it is closed, as the system does', async () => {
+    const file = await nodeFileLayer.open(join(await temporaryDirectory(), 'file'), 'create');
+    await file.close();
+    await expect(file.write(Uint8Array.of(1), 0)).rejects.toMatchObject({ code: 'EBADF' });
+  });
 });
 
 describe('a sync', () => {

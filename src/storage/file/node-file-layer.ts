@@ -1,9 +1,9 @@
-import { constants, fstatSync } from 'node:fs';
+import { constants, fstatSync, readlinkSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.js';
 import { lockDirectory } from './lock.js';
-import { writeAll } from './write-all.js';
+import { writeAll, type WriteSome } from './write-all.js';
 
 const { O_CREAT, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = constants;
 const FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -64,6 +64,9 @@ class NodeFile implements OpenFile {
   readonly #writesSync: boolean;
   /** Whether something may not be durable yet; at first what an earlier process has written and not synced. */
   #dirty = true;
+  /** The writes under way. Another file may get the descriptor once this one is closed, so they end first. */
+  readonly #writes = new Set<Promise<unknown>>();
+  #isClosed = false;
 
   constructor(handle: FileHandle, writesSync: boolean) {
     this.#handle = handle;
@@ -76,8 +79,22 @@ class NodeFile implements OpenFile {
 
   write(source: Uint8Array, position: number): Promise<void> {
     this.#dirty ||= !this.#writesSync;
-    return writeAll((...part) => this.#handle.write(...part), source, position);
+    return writeAll(this.#writeSome, source, position);
   }
+
+  /** By callback: the promises of a `FileHandle` make a small durable write a tenth slower. */
+  readonly #writeSome: WriteSome = (source, offset, length, position) => {
+    if (this.#isClosed) return this.#handle.write(source, offset, length, position); // which refuses as the system does
+    const written = new Promise<{ bytesWritten: number }>((resolve, reject) => {
+      write(this.#handle.fd, source, offset, length, position, (error, bytesWritten) => {
+        this.#writes.delete(written);
+        if (error === null) resolve({ bytesWritten });
+        else reject(error);
+      });
+    });
+    this.#writes.add(written);
+    return written;
+  };
 
   truncate(size: number): Promise<void> {
     this.#dirty = true;
@@ -88,9 +105,10 @@ class NodeFile implements OpenFile {
     return (await this.#handle.stat()).size;
   }
 
-  // Synchronous: it reads what the kernel has in memory, in a microsecond, and a thread would cost fifty for each commit.
+  // Synchronous: it reads what the kernel has in memory, in a few microseconds, and a thread would cost fifty for each commit.
   async isLinked(): Promise<boolean> {
-    return fstatSync(this.#handle.fd).nlink > 0;
+    const { fd } = this.#handle;
+    return hasItsName(fd) || fstatSync(fd).nlink > 0;
   }
 
   // fdatasync suffices: it covers the size, and no other property of a file is ever read.
@@ -100,7 +118,21 @@ class NodeFile implements OpenFile {
     this.#dirty = false;
   }
 
-  close(): Promise<void> {
-    return this.#handle.close();
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.allSettled(this.#writes);
+    await this.#handle.close();
+  }
+}
+
+/**
+ * Whether Linux says that an open file was not removed. `fstat` says so too, but it reads the time of the last change: from 6.13 on, the
+ * next write then stores a new one, and takes a tenth longer.
+ */
+function hasItsName(fd: number): boolean {
+  try {
+    return process.platform === 'linux' && !readlinkSync(`/proc/self/fd/${fd}`).endsWith(' (deleted)');
+  } catch {
+    return false; // there is no /proc
   }
 }
