@@ -27,6 +27,17 @@ describe('the zeros that a file journal writes ahead', () => {
     expect(three.length).toBe(one.length);
   });
 
+  it.each([
+    ['come with a batch as large as they are', 65_536, 65_536],
+    ['do not come with a larger one: the next like it would not fit', 65_537, 0],
+  ])('%s', async (_, batchBytes, zeros) => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const journal = await openFileJournal(journalOptions('/journal', { fileLayer: layer, segmentBytes: 1 << 20 }));
+    await journal.append([entry('g', 1, '.'.repeat(batchBytes - 30))]);
+    layer.killProcess();
+    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + batchBytes + zeros);
+  });
+
   it('are cut off when it is closed', async () => {
     const layer = new ForgetfulFileLayer(seededRandom(1));
     const options = journalOptions('/journal', { fileLayer: layer });

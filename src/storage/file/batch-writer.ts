@@ -12,9 +12,6 @@ import { frameSize } from './record-format.js';
 import { encodeSegmentHeader, Segment, segmentPath, ZEROS_BYTES } from './segment.js';
 import type { Store } from './store.js';
 
-/** Up to this size a batch brings zeros for the next ones along when it lengthens the file; a larger one hardly gains. */
-const SMALL_BATCH_BYTES = 16 * 1024;
-
 /**
  * Up to this size a batch takes more records, a larger one excepted. Whoever waits behind much hears with each batch that the
  * disk works, also a slow one; and a fast one has enough to do for each sync.
@@ -178,7 +175,8 @@ export class BatchWriter {
 
   async #extend(active: Segment, batch: Batch): Promise<Segment> {
     await this.#write(active, batch);
-    const [linked] = await Promise.all([active.file.isLinked(), active.file.sync('segment-data')]);
+    await active.file.sync('segment-data');
+    const linked = await active.file.isLinked();
     if (!linked) throw Object.assign(new Error('ENOENT: the file was removed'), { code: 'ENOENT' });
     return active;
   }
@@ -188,7 +186,7 @@ export class BatchWriter {
     const offset = segment.offsetOf(batch.start);
     const end = offset + batch.length;
     const room = this.#limits.segmentBytes - end;
-    const bringsZeros = end > segment.size && batch.length <= SMALL_BATCH_BYTES && room > 0;
+    const bringsZeros = end > segment.size && batch.length <= ZEROS_BYTES && room > 0; // where another like it fits
     const bytes = bringsZeros ? batch.withZeros(Math.min(ZEROS_BYTES, room)) : batch.bytes;
     await segment.file.write(bytes, offset);
     segment.size = Math.max(segment.size, offset + bytes.length);
