@@ -77,20 +77,31 @@ export class Caller {
     return Object.freeze(calls) as Calls<State>;
   }
 
-  async #command(call: StateCall, signal: AbortSignal | undefined): Promise<unknown> {
-    const payload = encodeCall(call);
-    const options = signal && { signal };
+  /** Not async, which would cost each command a frame. */
+  #command(call: StateCall, signal: AbortSignal | undefined): Promise<unknown> {
     try {
-      const session = this.#current ?? (await this.#opened(options));
-      return valueOf(await session.propose(payload, options));
+      const payload = encodeCall(call);
+      const options = signal && { signal };
+      const result = this.#current?.propose(payload, options) ?? this.#proposeFirst(payload, options);
+      return result.then(tracedValueOf, (error: unknown) => this.#failed(call.name, error, payload, options));
     } catch (error) {
-      if (isQuorateError(error, 'timeout')) throw this.#explained(call.name, error);
-      if (!isQuorateError(error, 'session-expired')) throw traced(error);
-      this.#session = null; // this client was silent for too long
-      this.#current = null;
-      if (error.outcome === 'unknown') throw error;
-      return valueOf(await (await this.#opened(options)).propose(payload, options));
+      return Promise.reject(error);
     }
+  }
+
+  /** Opens the session, and proposes. */
+  async #proposeFirst(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
+    return (await this.#opened(options)).propose(payload, options);
+  }
+
+  /** Throws what the caller is to know, unless another session can take the command. */
+  #failed(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
+    if (isQuorateError(error, 'timeout')) throw this.#explained(name, error);
+    if (!isQuorateError(error, 'session-expired')) throw traced(error);
+    this.#session = null; // this client was silent for too long
+    this.#current = null;
+    if (error.outcome === 'unknown') throw error;
+    return this.#proposeFirst(payload, options).then(valueOf);
   }
 
   /** Opens the session before there is a command. */
@@ -122,7 +133,7 @@ export class Caller {
   async #query(call: StateCall, local: boolean, signal: AbortSignal | undefined): Promise<unknown> {
     const { route, ask = (...given) => route.ask(...given) } = this.#options;
     const request = { query: encodeCall(call), local };
-    return this.repeated(call.name, async () => valueOf((await ask(request, signal)) as CallResult | null), signal);
+    return valueOf((await this.repeated(call.name, () => ask(request, signal), signal)) as CallResult | null);
   }
 
   /**
@@ -175,4 +186,12 @@ function traced(error: unknown): unknown {
   const { captureStackTrace } = Error as { readonly captureStackTrace?: (error: object) => void };
   if (isQuorateError(error)) captureStackTrace?.(error);
   return error;
+}
+
+function tracedValueOf(result: CallResult): unknown {
+  try {
+    return valueOf(result);
+  } catch (error) {
+    throw traced(error);
+  }
 }

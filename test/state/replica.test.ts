@@ -36,6 +36,30 @@ describe('the members of a state', () => {
     }
   });
 
+  describe.each(['command', 'query'] as const)('pass on what a %s throws', (name) => {
+    let runs = 0;
+    const fail = (_: unknown, code: string): never => {
+      runs++;
+      throw Object.assign(new Error('of the function'), { code });
+    };
+    const failing = defineState({}, { command: fail }, { query: fail });
+
+    it.each(['timeout', 'session-expired', 'overloaded'])('once, though the library has code %s too', async (code) => {
+      const cluster = await StateCluster.start(failing);
+      runs = 0;
+      const call = cluster.settled(cluster.client(failing).state[name](code));
+      await expect(call).rejects.toMatchObject({ code, message: 'of the function' });
+      expect(runs).toBeLessThanOrEqual(ids.length);
+    });
+
+    it('with the stack of the call', async () => {
+      const cluster = await StateCluster.start(failing);
+      const programOfUser = async (): Promise<unknown> => await cluster.client(failing).state[name]('refused');
+      const error = await cluster.settled(programOfUser().catch((thrown: unknown) => thrown));
+      expect((error as Error).stack).toContain('programOfUser');
+    });
+  });
+
   it('are restored from a snapshot and the log behind it', async () => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store);
