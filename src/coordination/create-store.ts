@@ -86,15 +86,19 @@ class EngineStore implements CoordinationStore {
     return this.#engine.get(key, this.#begin(options));
   }
 
-  async put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<bigint> {
-    checkKey(this, key);
-    checkValue(this, value);
-    const signal = this.#begin(options);
-    const { ifRevision, guard, session } = checkWriteOptions(this, options);
+  /** Not async, which would cost each put a frame and a promise. */
+  put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<bigint> {
     try {
-      return await this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
+      checkKey(this, key);
+      checkValue(this, value);
+      const signal = this.#begin(options);
+      const { ifRevision, guard, session } = checkWriteOptions(this, options);
+      const written = this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
+      return session === undefined
+        ? written
+        : written.catch((error: unknown) => Promise.reject(heeded(error, session)));
     } catch (error) {
-      throw heeded(error, session);
+      return Promise.reject(error);
     }
   }
 

@@ -39,7 +39,8 @@ function sealObject(value: object, path: string, depthLeft: number): object {
   if (Array.isArray(value)) return sealArray(value, path, depthLeft);
   if (!isPlain(value)) throw notPlain(value, path);
   const sealed: Record<string, unknown> = {};
-  for (const [name, part] of Object.entries(value)) {
+  for (const name of Object.keys(value)) {
+    const part = (value as Record<string, unknown>)[name];
     const partPath = path === '' ? name : `${path}.${name}`;
     if (name === '__proto__') throw new NotEncodableError(partPath, 'is a key that is not allowed');
     if (part !== undefined) sealed[name] = sealPart(part, partPath, depthLeft); // as everywhere, these are left out

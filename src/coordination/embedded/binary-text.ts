@@ -1,7 +1,11 @@
 const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 /** How many arguments a call may have on all engines. */
 const CHUNK = 8192;
+
+/** From here on the decoder of the platform is the faster way. */
+const DECODED_BYTES = 65;
 
 const ASCII = /^[\0-\x7F]*$/;
 
@@ -9,10 +13,16 @@ const ASCII = /^[\0-\x7F]*$/;
 export function toBinary(value: string | Uint8Array): string {
   if (typeof value === 'string' && ASCII.test(value)) return value;
   const bytes = typeof value === 'string' ? encoder.encode(value) : value;
+  if (bytes.length >= DECODED_BYTES && isAscii(bytes)) return decoder.decode(bytes);
   if (bytes.length <= CHUNK) return textOf(bytes);
   let text = '';
   for (let at = 0; at < bytes.length; at += CHUNK) text += textOf(bytes.subarray(at, at + CHUNK));
   return text;
+}
+
+function isAscii(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at++) if (bytes[at]! > 0x7f) return false;
+  return true;
 }
 
 /** A fifth of the time that the bytes take as separate arguments. */
@@ -34,5 +44,5 @@ function toBytes(binary: string): Uint8Array {
 
 /** The text of a key. */
 export function keyText(binary: string): string {
-  return ASCII.test(binary) ? binary : new TextDecoder().decode(toBytes(binary));
+  return ASCII.test(binary) ? binary : decoder.decode(toBytes(binary));
 }

@@ -29,6 +29,8 @@ export class EmbeddedEngine implements StoreEngine {
   hasAnswered = false;
   readonly #access: StoreAccess;
   readonly #calls: Calls<typeof storeState>;
+  /** All locks of a session come with its signal. */
+  readonly #callsBySignal = new WeakMap<AbortSignal, Calls<typeof storeState>>();
 
   constructor(access: StoreAccess) {
     this.clock = access.clock;
@@ -38,7 +40,10 @@ export class EmbeddedEngine implements StoreEngine {
 
   /** The calls that a signal gives up. */
   #with(signal: AbortSignal | undefined): Calls<typeof storeState> {
-    return signal === undefined ? this.#calls : this.#access.with({ signal });
+    if (signal === undefined) return this.#calls;
+    const calls = this.#callsBySignal.get(signal) ?? this.#access.with({ signal });
+    this.#callsBySignal.set(signal, calls);
+    return calls;
   }
 
   /** Notes that the store is there. */
@@ -62,15 +67,14 @@ export class EmbeddedEngine implements StoreEngine {
     return row === null ? null : toEntry([toBinary(key), row]);
   }
 
-  async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
-    try {
-      const calls = this.#with(signal);
-      const { session } = conditions;
-      return BigInt(this.#answered(await calls.put(toBinary(key), toBinary(value), session, plain(conditions))));
-    } catch (error) {
+  put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
+    const written = this.#with(signal).put(toBinary(key), toBinary(value), conditions.session, plain(conditions));
+    return written.then(this.#toRevision, (error: unknown) => {
       throw explained('put', error, key, conditions);
-    }
+    });
   }
+
+  readonly #toRevision = (revision: number): bigint => BigInt(this.#answered(revision));
 
   async enqueue(
     prefix: string,

@@ -87,10 +87,11 @@ export class LeaseKeeper {
   applied(): void {
     if (this.#number === null) return;
     const { local } = this.#replica;
-    if (local.head().keeper !== this.#number) return void (this.#takeover = this.#leaderChanged()); // by a late call of a former leader
-    while (local.head().lastLease > this.#lastLease) {
+    const { keeper, lastLease } = local.head();
+    if (keeper !== this.#number) return void (this.#takeover = this.#leaderChanged()); // by a late call of a former leader
+    while (lastLease > this.#lastLease) {
       const leases = local.leasesAfter(this.#lastLease);
-      if (leases.length === 0) return void (this.#lastLease = local.head().lastLease);
+      if (leases.length === 0) return void (this.#lastLease = lastLease);
       for (const [number, id, ttlMs] of leases) {
         this.#lastLease = number;
         this.#extend(id, this.#clock.now() + ttlMs);

@@ -135,7 +135,8 @@ export class Attempts<Call, Result> {
   start(): void {
     this.#over = false;
     if (this.#owner.rules.clock.now() + EARLY_MS > this.deadline) return;
-    void (this.#inOwnTrace?.(() => this.#attempt()) ?? this.#attempt());
+    if (this.#inOwnTrace === undefined) this.#attempt();
+    else this.#inOwnTrace(() => this.#attempt());
   }
 
   /** Gives up: neither `answered` nor `failed` is called any more. An attempt under way may still have its effect. */
@@ -145,18 +146,34 @@ export class Attempts<Call, Result> {
     this.#cancelPause?.();
   }
 
-  async #attempt(): Promise<void> {
-    const { proposer } = this.#owner;
+  /** Not async, which would cost each command a frame and a promise. */
+  #attempt(): void {
     this.#attempts++;
     this.#isUnderWay = true;
     try {
-      const answer = parseAnswer<Result>(await proposer.propose(this.#owner.encode(this.#call), this.#options));
+      const answer = this.#owner.proposer.propose(this.#owner.encode(this.#call), this.#options);
+      Promise.resolve(answer).then(
+        (value) => this.#resolved(value),
+        (error: unknown) => this.#rejected(error),
+      );
+    } catch (error) {
+      this.#rejected(error);
+    }
+  }
+
+  #resolved(value: unknown): void {
+    try {
+      const answer = parseAnswer<Result>(value);
       this.#isUnderWay = false;
       if (!this.#over) this.#answered(answer);
     } catch (error) {
-      this.#isUnderWay = false;
-      if (!this.#over) this.#failed(error);
+      this.#rejected(error);
     }
+  }
+
+  #rejected(error: unknown): void {
+    this.#isUnderWay = false;
+    if (!this.#over) this.#failed(error);
   }
 
   /** A refusal is an answer, too: the log has decided. Only one that passes is worth another attempt. */
@@ -175,7 +192,7 @@ export class Attempts<Call, Result> {
     if (!repeat(error)) return this.#fail(this.#unknown ? asUnknown(error) : error);
     this.#lastFailure = error;
     this.#unknown ||= !isQuorateError(error) || error.outcome === 'unknown';
-    this.#cancelPause = clock.after(this.#pauseMs(), () => void this.#attempt());
+    this.#cancelPause = clock.after(this.#pauseMs(), () => this.#attempt());
   }
 
   /** The time is up. */
