@@ -65,7 +65,8 @@ function listening(original: Response, unread: TimeLimit<Turn>): object {
         read: () => unread.begin(turn),
         end(failed) {
           unread.end(turn);
-          turn.done({ failed });
+          if (failed) turn.brokeOff();
+          else turn.done();
         },
       });
       return response[SUBSTITUTE].body;
@@ -91,7 +92,7 @@ function listening(original: Response, unread: TimeLimit<Turn>): object {
       unread.end(turn);
       value.then(
         () => turn.done(),
-        (error: unknown) => turn.done({ failed: !(error instanceof SyntaxError) }), // which says that it is not JSON
+        (error: unknown) => (error instanceof SyntaxError ? turn.done() : turn.brokeOff()), // which says that it is not JSON
       );
       return value;
     };

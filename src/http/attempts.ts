@@ -49,7 +49,7 @@ export class Attempts {
    * not tried, or any when there is no other; but a server that was too slow is not given the same work twice.
    */
   afterError(turn: Turn, error: unknown): Turn | undefined {
-    const notSent = wasNotConnected(error) || isShortage(error);
+    const notSent = wasNotConnected(error, turn.server.url) || isShortage(error);
     this.#mayHaveHappened ||= !notSent;
     this.#note(turn, error);
     if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request)) || !this.#mayTryAgain()) return undefined;

@@ -8,7 +8,7 @@ import { checkRequest, readRequest, type BalancedRequest } from './request.js';
 import { parseOrigin, type HttpServer } from './server-list.js';
 import type { ServersOptions } from './server-options.js';
 import { ServerPool } from './server-pool.js';
-import type { ServerStatus, Turn } from './server.js';
+import { isTooLate, type ServerStatus, type Turn } from './server.js';
 import { checkSticky } from './sticky.js';
 import { TimeLimit } from './time-limit.js';
 
@@ -114,8 +114,8 @@ export class BalancedFetch implements AsyncDisposable {
   #failed(turn: Turn, error: unknown, request: BalancedRequest, isFirst: boolean): void {
     const { signal } = request;
     if (signal?.aborted) {
-      const isTooLate = isFirst && (signal.reason as Partial<Error> | undefined)?.name === 'TimeoutError';
-      turn.done({ failed: isTooLate, aborted: !isTooLate });
+      const failed = isFirst && isTooLate(signal);
+      turn.done({ failed, aborted: !failed });
       throw signal.reason;
     }
     try {
@@ -133,6 +133,7 @@ export class BalancedFetch implements AsyncDisposable {
     const { server } = turn;
     const { original, signal } = request;
     const url = server.url + request.url;
+    turn.signal = signal;
     let { init } = request;
     let controller: AbortController | undefined;
     const now = clock.now();

@@ -58,14 +58,24 @@ const NOT_CONNECTED: readonly unknown[] = [
   'UND_ERR_CONNECT_TIMEOUT',
 ];
 
-/** Whether there was no connection, so that the server has seen nothing of the request. */
-export function wasNotConnected(error: unknown): boolean {
+/** Whether there was no connection to a server, so that it has seen nothing of the request. */
+export function wasNotConnected(error: unknown, server: string): boolean {
   let cause = error;
   for (let i = 0; i < MOST_CAUSES && cause instanceof Error; i++) {
     const { code, syscall, errors } = cause as { code?: unknown; syscall?: unknown; errors?: unknown };
-    if (NOT_CONNECTED.includes(code) || syscall === 'connect') return true;
-    if (Array.isArray(errors) && errors.length > 0) return errors.every(wasNotConnected);
+    if (Array.isArray(errors) && errors.length > 0) return errors.every((one) => wasNotConnected(one, server));
+    if (NOT_CONNECTED.includes(code) || syscall === 'connect') return !isElsewhere(cause, server);
     ({ cause } = cause);
   }
   return false;
+}
+
+/** Whether an error names another host or port than the server's: then the server may have done its work, and sent a redirect. */
+function isElsewhere(error: Error, server: string): boolean {
+  const url = new URL(server);
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
+  const named = error as { hostname?: unknown; address?: unknown; port?: unknown };
+  const isIp = /^[\d.]+$|:/.test(host);
+  return (named.port ?? port) !== port || ((isIp ? named.address : undefined) ?? named.hostname ?? host) !== host;
 }

@@ -48,6 +48,8 @@ export class Turn extends Timed {
   readonly server: Server;
   /** Ends the attempt with an error, as long as there is no answer. */
   giveUp: (error: unknown) => void = nothing;
+  /** By which the caller can give up the call. */
+  signal: AbortSignal | null | undefined = undefined;
   #lease: Lease | undefined;
 
   constructor(server: Server, lease: Lease) {
@@ -64,6 +66,12 @@ export class Turn extends Timed {
     this.giveUp = nothing; // all that it holds would stay in memory for as long as the answer
   }
 
+  /** The body of the answer could not be read to its end: a failure, unless the caller has given up while there was still time. */
+  brokeOff(): void {
+    const { signal } = this;
+    this.done(signal?.aborted && !isTooLate(signal) ? { aborted: true } : { failed: true });
+  }
+
   /** The attempt is over, however it ended. More than once is harmless. */
   done(result?: RequestResult): void {
     const lease = this.#lease;
@@ -77,6 +85,11 @@ export class Turn extends Timed {
     for (const idle of server.whenIdle) idle();
     server.whenIdle.clear();
   }
+}
+
+/** Whether a signal has aborted because the time of the call was up. */
+export function isTooLate({ reason }: AbortSignal): boolean {
+  return (reason as Partial<Error> | undefined)?.name === 'TimeoutError';
 }
 
 function nothing(): void {}

@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { balancedFetch, type BalancedFetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
 import { freePort, SmallServer } from '../health/node/small-server.js';
+import { fakeFetch } from './fake-fetch.js';
 
 const MEBIBYTE = 1 << 20;
 
@@ -170,6 +171,28 @@ describe('a failure of a server', () => {
     expect(api.status()[0]).toMatchObject({ failures: 2, inFlight: 0 });
   });
 
+  it.each<[string, (response: Response) => Promise<unknown>]>([
+    ['text()', (response) => response.text()],
+    ['a stream', (response) => response.body!.pipeTo(new WritableStream())],
+    ['a clone', (response) => response.clone().text()],
+  ])('is not a call that is aborted while %s reads the body', async (_, read) => {
+    const { api } = await serve((_, response) => void response.write('half'));
+    const controller = new AbortController();
+    const reading = read(await api.fetch('/', { signal: controller.signal }));
+    controller.abort(new Error('enough'));
+    await expect(reading).rejects.toThrow();
+    expect(api.status()[0]).toMatchObject({ failures: 0, inFlight: 0 });
+  });
+
+  it('is a body that has not come when the time of the call is up', async () => {
+    const { api } = await serve((_, response) => void response.write('half'));
+    const controller = new AbortController();
+    const reading = (await api.fetch('/', { signal: controller.signal })).text();
+    controller.abort(new DOMException('too late', 'TimeoutError'));
+    await expect(reading).rejects.toThrow();
+    expect(api.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
+  });
+
   it('is not a body that is not JSON', async () => {
     const { api } = await serve((_, response) => response.end('plain'));
     await expect((await api.fetch('/')).json()).rejects.toThrow(SyntaxError);
@@ -182,5 +205,27 @@ describe('a failure of a server', () => {
     const post = { method: 'POST', body: '{}' };
     expect(await (await api.fetch('/', post)).json()).toEqual({ a: 1 });
     expect(api.status()).toMatchObject([{ failures: 1 }, { failures: 0 }]);
+  });
+});
+
+describe('a POST that is answered with a redirect', () => {
+  it('is not sent again when nothing listens where that leads', async () => {
+    const location = `http://127.0.0.1:${await freePort()}/`;
+    const server = await SmallServer.http((_, response) => response.writeHead(303, { location }).end());
+    const api = balancedFetch({ servers: [server.node] });
+    await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
+    expect(api.status()[0]!.requests).toBe(1);
+  });
+
+  it.each([
+    ['http://a', { code: 'ENOTFOUND', hostname: 'login' }, 'unknown'],
+    ['http://a', { code: 'ENOTFOUND', hostname: 'a' }, 'failed'],
+    ['http://10.0.0.1', { code: 'ECONNREFUSED', address: '10.0.0.2', port: 80 }, 'unknown'],
+    ['https://a', { code: 'ECONNREFUSED', address: '10.0.0.2', port: 443 }, 'failed'],
+    ['http://[::1]:81', { code: 'ECONNREFUSED', address: '::1', port: 81 }, 'failed'],
+  ])('is known by the error: at %s, %j has the outcome %s', async (server, error, outcome) => {
+    const { fetch } = fakeFetch(() => Object.assign(new Error('no connection'), error));
+    const api = balancedFetch({ servers: [server], fetch });
+    await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome });
   });
 });
