@@ -1,4 +1,5 @@
 import { connect, isIP, type Socket } from 'node:net';
+import type { Writable } from 'node:stream';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import { QuorateError } from '../../core/index.js';
 import { Timed } from '../time-limit.js';
@@ -52,6 +53,7 @@ export class Connection extends Timed implements ResponseListener {
   /** Whether all of the request was written. */
   #isSent = false;
   #isDetached = false;
+  #isPaused = false;
   #hearsWriteErrors = false;
   /** Why the request could not be written to its end, while what the server may have answered is still read. */
   #writeError: Error | undefined;
@@ -89,6 +91,29 @@ export class Connection extends Timed implements ResponseListener {
   /** Whether it takes what is written at once. */
   get isConnected(): boolean {
     return this.#isConnected;
+  }
+
+  /** Whether the answer waits for the client to read. */
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Whether the server has taken all that there is of the request, and that is not all. */
+  get lacksBody(): boolean {
+    return this.#isConnected && !this.#isSent && this.socket.writableLength === 0;
+  }
+
+  /** Writes a part of the answer to a client, and reads no more while that is behind. */
+  pass(data: Buffer, client: Writable): void {
+    if (client.write(data) || this.#isPaused) return;
+    this.#isPaused = true;
+    this.socket.pause();
+    client.once('drain', () => this.#resume());
+  }
+
+  #resume(): void {
+    this.#isPaused = false;
+    this.socket.resume();
   }
 
   /** Begins a request with its head. */
@@ -183,6 +208,7 @@ export class Connection extends Timed implements ResponseListener {
   onEnd(last: Buffer | string | undefined, trailers: readonly string[]): void {
     const user = this.#user;
     this.#user = undefined;
+    if (this.#isPaused) this.#resume(); // an answer that has ended reports no drain
     if (this.#isReusable && this.#isSent) this.#owner.released(this);
     else this.destroy();
     user?.onEnd(last, trailers);

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { HttpRequest, RequestResult } from '../../balancer/index.js';
 import type { CookiePick, CookieSessions } from '../../balancer/layers.js';
-import { isShortage, MalformedError } from '../../core/index.js';
+import { isShortage, MalformedError, QuorateError } from '../../core/index.js';
 import { Attempts, type Repeatable } from '../attempts.js';
 import type { ServerPool } from '../server-pool.js';
 import type { Turn } from '../server.js';
@@ -13,7 +13,7 @@ import type { Connections } from './connections.js';
 import { requestBody, requestHead, type RequestBody } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
 import { trailerLines, trailerPairs } from './trailers.js';
-import { writeResponseHead } from './write-response-head.js';
+import { writeEarlyHints, writeResponseHead } from './write-response-head.js';
 
 /** What a time limit can end. */
 export abstract class Expiring extends Timed {
@@ -84,13 +84,20 @@ export class Exchange extends Expiring implements ConnectionUser, Repeatable {
   #isBodyBegun = false;
   #isOver = false;
 
-  /** @throws MalformedError */
+  /** @throws MalformedError; QuorateError when the program has read the body */
   constructor(request: IncomingMessage, response: ServerResponse, parts: ExchangeParts) {
     super();
     this.request = request;
     this.response = response;
     this.#parts = parts;
     this.#body = requestBody(request);
+    if (this.#body === undefined || this.#body === 0) return;
+    if (request.readableDidRead || request.readableEnded)
+      throw new QuorateError(
+        'invalid-option',
+        'the body of the request was read already; call the proxy before any body parser',
+      );
+    request.pause(); // until there is a connection, also when the program listens to it
   }
 
   get url(): string {
@@ -124,7 +131,8 @@ export class Exchange extends Expiring implements ConnectionUser, Repeatable {
     const { pool, connections, answers, clientOf, preserveHost, forwarded } = this.#parts;
     const head = requestHead(this.request, this.#body, {
       client: clientOf(this.request),
-      host: preserveHost ? undefined : turn.server.host,
+      host: turn.server.host,
+      preserveHost,
       forwarded,
       cookie: this.#session?.forward,
     });
@@ -145,13 +153,14 @@ export class Exchange extends Expiring implements ConnectionUser, Repeatable {
     this.#connection!.beginBody();
     this.request.on('data', (data: Buffer) => this.#bodyRead(data));
     this.request.on('end', () => this.#bodyEnded());
+    this.request.resume();
   }
 
   #bodyRead(data: Buffer): void {
     const connection = this.#connection;
     if (connection === undefined) return; // the answer came before the end of the request; the rest is read and dropped
     const { socket } = connection;
-    if (this.before !== undefined) this.#parts.answers.begin(this);
+    (this.response.headersSent ? this.#parts.bodies : this.#parts.answers).begin(this);
     if (this.#body === 'chunked') {
       socket.cork();
       socket.write(`${data.length.toString(16)}\r\n`, 'latin1');
@@ -176,10 +185,8 @@ export class Exchange extends Expiring implements ConnectionUser, Repeatable {
     else this.#sendBody();
   }
 
-  onInformation({ status, fields }: ResponseHead): void {
-    if (status !== 103) return; // a 100 was sent by Node.js when the request came
-    const links = fields.filter((_, i) => i % 2 === 1 && fields[i - 1]!.toLowerCase() === 'link');
-    if (links.length > 0) this.response.writeEarlyHints({ link: links });
+  onInformation(head: ResponseHead): void {
+    if (head.status === 103) writeEarlyHints(this.response, head); // a 100 was sent by Node.js when the request came
   }
 
   onUpgrade(): void {
@@ -207,10 +214,7 @@ export class Exchange extends Expiring implements ConnectionUser, Repeatable {
 
   onData(data: Buffer): void {
     this.#parts.bodies.begin(this);
-    if (this.response.write(data)) return;
-    const { socket } = this.#connection!;
-    socket.pause();
-    this.response.once('drain', () => socket.resume());
+    this.#connection!.pass(data, this.response);
   }
 
   onEnd(last: Buffer | string | undefined, trailers: readonly string[]): void {
@@ -240,7 +244,10 @@ export class Exchange extends Expiring implements ConnectionUser, Repeatable {
 
   /** Ends what takes too long. */
   giveUp(error: Error): void {
-    this.#connection?.destroy(error);
+    const connection = this.#connection;
+    if (connection === undefined) return;
+    if (connection.isPaused || connection.lacksBody) this.#turn!.done({ aborted: true }); // it is the client that is slow
+    connection.destroy(error);
   }
 
   #clientLeft(): void {
@@ -255,7 +262,7 @@ export class Exchange extends Expiring implements ConnectionUser, Repeatable {
     this.#connection = undefined;
     this.#parts.answers.end(this);
     this.#turn!.done(result);
-    if (this.#isBodyBegun) this.request.resume(); // what is left of it is dropped
+    if (this.#body !== undefined) this.request.resume(); // what is left of it is dropped
     this.#parts.ended();
   }
 }

@@ -5,8 +5,10 @@ import type { Client } from './client.js';
 /** How a request is written. */
 export interface RequestHeadOptions {
   readonly client: Client;
-  /** The `Host` field; undefined for that of the client. */
-  readonly host: string | undefined;
+  /** The name of the server, as in the field `Host`. */
+  readonly host: string;
+  /** Whether the server gets the `Host` of the client in its place, if that has sent one. */
+  readonly preserveHost: boolean;
   /** Whether `Forwarded` is written besides `X-Forwarded-For`, `-Host` and `-Proto`. */
   readonly forwarded: boolean;
   /** The cookies for the server; undefined for those of the client. */
@@ -77,9 +79,9 @@ export function requestHead(request: IncomingMessage, body: RequestBody, options
   const { headers, method } = request;
   const { client, cookie, upgrade } = options;
   const target = targetOfRequest(request);
-  const host = oneLine(target.host ?? headers.host ?? '');
+  const host = oneLine(target.host ?? headers.host ?? '') || options.host;
   const named = namedByConnection(headers.connection);
-  let head = `${method} ${target.path} HTTP/1.1\r\nhost: ${options.host ?? host}\r\n`;
+  let head = `${method} ${target.path} HTTP/1.1\r\nhost: ${options.preserveHost ? host : options.host}\r\n`;
   for (const name in headers) {
     if (isDropped(name, client) || named?.has(name) === true) continue;
     if (name.includes('_') && isDropped(name.replaceAll('_', '-'), client)) continue; // some servers read both as one

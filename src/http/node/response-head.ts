@@ -14,6 +14,8 @@ export interface ResponseHead {
   readonly keepAliveSeconds: number | undefined;
   /** The protocol that an answer with status 101 goes on with. */
   readonly upgrade: string | undefined;
+  /** The names of the trailers, if it says so and has chunks for them to follow. */
+  readonly trailer: string | undefined;
 }
 
 /** What the fields say that are for the connection, and not for the client (RFC 9110, section 7.6.1). */
@@ -23,6 +25,7 @@ class ConnectionFields {
   length: string | undefined;
   coding: string | undefined;
   upgrade: string | undefined;
+  trailer: string | undefined;
 
   /** Takes a field, unless it is for the client. */
   take(name: string, value: string): boolean {
@@ -41,6 +44,9 @@ class ConnectionFields {
         return true;
       case 'upgrade':
         this.upgrade = join(this.upgrade, value);
+        return true;
+      case 'trailer':
+        this.trailer = join(this.trailer, value);
         return true;
       default:
         return /^(?:proxy-connection|proxy-authenticate|te)$/i.test(name);
@@ -79,7 +85,7 @@ export function parseResponseHead(text: string, hasNoBody: boolean): ResponseHea
     const colon = text.indexOf(':', start);
     if (colon === -1 || colon >= end) throw new MalformedError('the answer has a header line without a colon');
     const name = text.slice(start, colon);
-    const value = text.slice(colon + 1, end).trim();
+    const value = valueOf(text, colon + 1, end);
     const mayBeOwn = name.length < 32 && (LENGTHS & (1 << name.length)) !== 0;
     if (!mayBeOwn || !own.take(name, value)) fields.push(name, value);
   }
@@ -97,7 +103,19 @@ export function parseResponseHead(text: string, hasNoBody: boolean): ResponseHea
       body !== 'until-close' && (version === 1 ? !hasOption(options, 'close') : hasOption(options, 'keep-alive')),
     keepAliveSeconds: secondsOf(own.keepAlive),
     upgrade: own.upgrade,
+    trailer: body === 'chunked' ? own.trailer : undefined,
   };
+}
+
+/** The value of a field, without spaces and tabs around it. `trim` would also take the byte A0, with which `à` ends in UTF-8. */
+export function valueOf(text: string, start: number, end: number): string {
+  while (start < end && isBlank(text.charCodeAt(start))) start++;
+  while (start < end && isBlank(text.charCodeAt(end - 1))) end--;
+  return text.slice(start, end);
+}
+
+function isBlank(code: number): boolean {
+  return code === 0x20 || code === 0x09;
 }
 
 function statusOf(line: string): { version: number; status: number; message: string } {

@@ -1,5 +1,5 @@
 import { MalformedError } from '../../core/index.js';
-import { parseResponseHead, type ResponseHead } from './response-head.js';
+import { parseResponseHead, valueOf, type ResponseHead } from './response-head.js';
 
 /** Hears of an answer as it comes. */
 export interface ResponseListener {
@@ -8,7 +8,7 @@ export interface ResponseListener {
   onHead(head: ResponseHead): void;
   /** The server goes on with another protocol, of which these are the first bytes. */
   onUpgrade(head: ResponseHead, first: Buffer): void;
-  /** A part of the body, which is not the last. */
+  /** A part of the body, which is not the last. It is empty when a stream of unknown length has begun with its head alone. */
   onData(data: Buffer): void;
   /** The answer is complete. `last` is the rest of its body, if short as a text in latin1; trailers are names and values in turns. */
   onEnd(last: Buffer | string | undefined, trailers: readonly string[]): void;
@@ -20,6 +20,9 @@ const MAX_LINE_BYTES = 4096;
 
 /** As long as any file, and still an exact number. */
 const CHUNK_SIZE = /^([\da-f]{1,12})[ \t]*(?:;.*)?$/i;
+
+/** A name and a value, of the characters that they may have. */
+const TRAILER = /^[\w!#$%&'*+.^`|~-]+:[\t -~\x80-\xff]*$/;
 
 const NO_TRAILERS: readonly string[] = [];
 
@@ -129,6 +132,7 @@ export class ResponseParser {
     this.#left = typeof body === 'number' ? body : 0;
     this.#listener!.onHead(head);
     if (body === 0) this.#end(undefined, NO_TRAILERS);
+    else if (rest.length === 0 && typeof body !== 'number') this.#listener!.onData(rest);
     return rest;
   }
 
@@ -183,8 +187,9 @@ export class ResponseParser {
 
   #addTrailer(line: string): void {
     const colon = line.indexOf(':');
-    if (colon < 1 || this.#trailers.length >= 200) throw new MalformedError('the trailers of the answer are malformed');
-    this.#trailers.push(line.slice(0, colon), line.slice(colon + 1).trim());
+    if (!TRAILER.test(line) || this.#trailers.length >= 200)
+      throw new MalformedError('the trailers of the answer are malformed');
+    this.#trailers.push(line.slice(0, colon), valueOf(line, colon + 1, line.length));
   }
 
   #wait(data: Buffer): undefined {

@@ -22,6 +22,7 @@ import { checkSticky } from '../sticky.js';
 import { TimeLimit } from '../time-limit.js';
 import { Clients, type Client } from './client.js';
 import { Connections, targetOf } from './connections.js';
+import { declineHttp2 } from './decline-upgrade.js';
 import { checkPage, errorPage, failureOf, type ErrorPage, type ProxyFailure } from './error-page.js';
 import { Exchange, type ExchangeParts, type Expiring } from './exchange.js';
 import type { ReverseProxyOptions, StickyCookie } from './options.js';
@@ -120,8 +121,9 @@ class ProxyHost implements ExchangeParts {
   answer(request: IncomingMessage, response: ServerResponse): void {
     this.#open++;
     const { firstList } = this.pool;
-    if (firstList === undefined) this.#begin(request, response);
-    else void firstList.then(() => this.#begin(request, response));
+    if (firstList === undefined) return this.#begin(request, response);
+    request.pause(); // the program may listen to its body, which would be gone
+    void firstList.then(() => this.#begin(request, response));
   }
 
   #begin(request: IncomingMessage, response: ServerResponse): void {
@@ -135,6 +137,7 @@ class ProxyHost implements ExchangeParts {
   }
 
   upgrade(request: IncomingMessage, socket: Duplex, first: Buffer): void {
+    if (declineHttp2(request, socket, first)) return;
     this.#upgrades.add(socket);
     socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#upgrades.delete(socket));
@@ -154,6 +157,7 @@ class ProxyHost implements ExchangeParts {
     const { status, headers, body } = this.#pageFor(request, error);
     if (status === 400 || this.isClosing) response.shouldKeepAlive = false; // where a malformed request ends is not certain
     response.writeHead(status, STATUS_CODES[status], headers).end(body);
+    request.resume(); // its body is dropped
     this.#onError(error, request);
   }
 

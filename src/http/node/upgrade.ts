@@ -1,4 +1,4 @@
-import { STATUS_CODES, validateHeaderName, validateHeaderValue, type IncomingMessage } from 'node:http';
+import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { RequestResult } from '../../balancer/index.js';
 import type { CookiePick } from '../../balancer/layers.js';
@@ -9,7 +9,7 @@ import type { Connection, ConnectionUser } from './connection.js';
 import { Expiring, sendFirst, type ExchangeParts } from './exchange.js';
 import { requestBody, requestHead } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
-import { withSetCookies } from './write-response-head.js';
+import { checkHead, withSetCookies } from './write-response-head.js';
 
 /** The most that is read of a client before its server agrees. Few clients send anything by then. */
 const MAX_EARLY_BYTES = 65_536;
@@ -74,7 +74,7 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
 
   #begin(): void {
     const { pool } = this.#parts;
-    if (this.#request.method !== 'GET' || requestBody(this.#request) !== undefined)
+    if (this.#request.method !== 'GET' || (requestBody(this.#request) ?? 0) !== 0)
       throw new MalformedError('only a GET without a body can change to another protocol');
     this.#until = pool.clock.now() + pool.timeoutMs;
     sendFirst(this.#parts, this);
@@ -90,7 +90,8 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
     const { pool, connections, answers, clientOf, preserveHost, forwarded } = this.#parts;
     const head = requestHead(this.#request, undefined, {
       client: clientOf(this.#request),
-      host: preserveHost ? undefined : turn.server.host,
+      host: turn.server.host,
+      preserveHost,
       forwarded,
       cookie: this.#session?.forward,
       upgrade: this.#request.headers.upgrade ?? '',
@@ -107,8 +108,17 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
     const server = this.#connection!.detach();
     client.write(first);
     for (const data of this.#early.splice(0)) server.write(data);
-    server.on('close', () => client.destroy());
     client.pipe(server).pipe(client);
+    server.on('close', () => (server.readableEnded ? this.#serverLeft() : client.destroy()));
+  }
+
+  /** The server has said all, and closed. The client may still have to read it. */
+  #serverLeft(): void {
+    const client = this.#socket;
+    if (client.destroyed || client.writableFinished) return void client.destroy();
+    this.#connection = undefined;
+    this.#parts.bodies.begin(this);
+    client.on('finish', this.#clientLeft).resume();
   }
 
   /** The server does not want to change: its answer is passed on, and is the last one of the connection. */
@@ -120,10 +130,7 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
 
   onData(data: Buffer): void {
     this.#parts.bodies.begin(this);
-    if (this.#socket.write(data)) return;
-    const { socket } = this.#connection!;
-    socket.pause();
-    this.#socket.once('drain', () => socket.resume());
+    this.#connection!.pass(data, this.#socket);
   }
 
   onEnd(last: Buffer | string | undefined): void {
@@ -159,7 +166,10 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
   }
 
   giveUp(error: Error): void {
-    this.#connection?.destroy(error);
+    const connection = this.#connection;
+    if (connection === undefined || connection.isPaused)
+      this.#clientLeft(); // it is the client that is slow
+    else connection.destroy(error);
   }
 
   #writeHead({ status, message, fields }: ResponseHead, own: string): void {
@@ -169,11 +179,8 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
       ? withSetCookies(fields, (cookies) => session.respond(cookies, this.#turn!.server.url))
       : fields;
     let head = `HTTP/1.1 ${status} ${message || (STATUS_CODES[status] ?? '')}\r\n`;
-    for (let i = 0; i < all.length; i += 2) {
-      validateHeaderName(all[i]!);
-      validateHeaderValue(all[i]!, all[i + 1]!);
-      head += `${all[i]}: ${all[i + 1]}\r\n`;
-    }
+    checkHead(message, all);
+    for (let i = 0; i < all.length; i += 2) head += `${all[i]}: ${all[i + 1]}\r\n`;
     this.#isAnswered = true;
     this.#socket.write(`${head}${own}\r\n`, 'latin1');
   }

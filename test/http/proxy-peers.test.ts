@@ -1,0 +1,313 @@
+import { once } from 'node:events';
+import { Agent, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
+import { request as askSecurely } from 'node:https';
+import type { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { VirtualClock } from 'quorate/testing';
+import { SmallServer } from '../health/node/small-server.js';
+import { Authority } from '../transport/certificates.js';
+import { answerTo, ProxyBench } from './proxy-bench.js';
+
+const OK = 'HTTP/1.1 200 OK\r\n';
+const CHUNKED = `${OK}Transfer-Encoding: chunked\r\n`;
+
+/** A server that answers each request with these bytes. */
+function saying(text: string): Promise<SmallServer> {
+  return SmallServer.tcp((socket) => void socket.on('data', () => socket.write(text, 'latin1')));
+}
+
+/** The bytes of a text in UTF-8, as `node:http` shows them. */
+function utf8(text: string): string {
+  return Buffer.from(text).toString('latin1');
+}
+
+/** Has the program do something with each request before the proxy gets it. */
+function prepare(bench: ProxyBench, step: (request: IncomingMessage, response: ServerResponse) => unknown): void {
+  bench.server.removeAllListeners('request').on('request', (request: IncomingMessage, response: ServerResponse) => {
+    void Promise.resolve(step(request, response)).then(() => bench.proxy(request, response));
+  });
+}
+
+async function headOf(bench: ProxyBench): Promise<IncomingMessage> {
+  const [message] = (await once(bench.open().end(), 'response')) as [IncomingMessage];
+  return message.on('error', () => {});
+}
+
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
+}
+
+const mirror: RequestListener = (request, response) => void request.pipe(response);
+
+describe('the head of an answer', () => {
+  it.each([
+    ['in chunks', CHUNKED],
+    ['until the connection ends', OK],
+  ])('comes before the first event of a stream %s', async (_, head) => {
+    const bench = await ProxyBench.start([await saying(`${head}X-Name: ${utf8('é')}\r\n\r\n`)]);
+    expect((await headOf(bench)).headers['x-name']).toBe(utf8('é'));
+  });
+
+  it('keeps the bytes of a file name in UTF-8 behind a length', async () => {
+    const value = utf8('attachment; filename="文à.txt"');
+    const server = await saying(`${OK}Content-Length: 1\r\nContent-Disposition: ${value}\r\n\r\na`);
+    expect((await (await ProxyBench.start([server])).ask()).headers['content-disposition']).toBe(value);
+  });
+
+  it('loses spaces around a value, and not the last byte of à', async () => {
+    const server = await saying(`${OK}Location: \t${utf8('/voilà')} \t\r\nContent-Length: 0\r\n\r\n`);
+    expect((await (await ProxyBench.start([server])).ask()).headers.location).toBe(utf8('/voilà'));
+  });
+});
+
+describe('an answer that announces trailers', () => {
+  it.each([
+    ['has a length', 'GET / HTTP/1.1', `${OK}Content-Length: 1\r\nTrailer: X-Sum\r\n\r\na`],
+    ['is to a HEAD', 'HEAD / HTTP/1.1', `${CHUNKED}Trailer: X-Sum\r\n\r\n`],
+    ['is to HTTP/1.0', 'GET / HTTP/1.0', `${CHUNKED}Trailer: X-Sum\r\n\r\n1\r\na\r\n0\r\nX-Sum: 1\r\n\r\n`],
+  ])('is passed on although it %s', async (_, line, answer) => {
+    const bench = await ProxyBench.start([await saying(answer)]);
+    expect(await bench.raw(`${line}\r\nHost: a\r\nConnection: close\r\n\r\n`)).toMatch(/^HTTP\/1.1 200 /);
+  });
+});
+
+describe('an answer with a control character', () => {
+  const bad = 'Set-Cookie: a=\x01\r\n';
+
+  it.each([200, 204, 304])('in a field of a %i becomes a whole page with 502', async (status) => {
+    const bench = await ProxyBench.start([await saying(`HTTP/1.1 ${status} X\r\n${bad}Content-Length: 0\r\n\r\n`)]);
+    expect(JSON.parse((await bench.ask()).body)).toMatchObject({ status: 502 });
+  });
+
+  it.each([
+    ['a field', `${OK}Content-Encoding: gzip\r\n${bad}\r\n`],
+    ['its status line', 'HTTP/1.1 200 \x01\r\nContent-Encoding: gzip\r\n\r\n'],
+  ])('in %s adds nothing to the fields that the program has set', async (_, answer) => {
+    const bench = await ProxyBench.start([await saying(answer)]);
+    prepare(bench, (_, response) => response.setHeader('x-front', '1'));
+    const { status, headers } = await bench.ask();
+    expect([status, headers['x-front'], headers['content-encoding']]).toEqual([502, '1', undefined]);
+  });
+
+  it.each(['X-Sum: \x01', 'X\x01Sum: 1'])('in the trailer %j breaks off', async (trailer) => {
+    const bench = await ProxyBench.start([await saying(`${CHUNKED}\r\n1\r\na\r\n0\r\n${trailer}\r\n\r\n`)]);
+    await expect(bench.ask()).rejects.toMatchObject({ code: 'ECONNRESET' });
+  });
+});
+
+describe('early hints', () => {
+  const hinting = async (link: string): Promise<ProxyBench> =>
+    await ProxyBench.start([await saying(`HTTP/1.1 103 Hints\r\nLink: ${link}\r\n\r\n${OK}Content-Length: 0\r\n\r\n`)]);
+
+  it('may have several links in one field', async () => {
+    const link = '</a,b.css>; rel="preload", </c.js>; rel=preload';
+    const request = (await hinting(link)).open().end();
+    const hints: unknown[] = [];
+    await answerTo(request.on('information', ({ headers }) => hints.push(headers['link'])));
+    expect(hints).toEqual([link]);
+  });
+
+  it('that Node.js cannot write do not cost the answer', async () => {
+    const bench = await hinting('</a.png>; rel=preload; imagesrcset="a.png 1x, b.png 2x"');
+    expect((await bench.ask()).status).toBe(200);
+  });
+
+  it('are not for HTTP/1.0, which would take them for the answer', async () => {
+    const bench = await hinting('</a.css>; rel=preload');
+    expect(await bench.raw('GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 200 /);
+  });
+});
+
+describe('an answer that comes faster than it can be written', () => {
+  const burst = `${CHUNKED}\r\n${`64\r\n${'x'.repeat(100)}\r\n`.repeat(100)}`;
+  const narrow = { highWaterMark: 1024 };
+
+  it('leaves its connection ready for the next request', async () => {
+    const server = await saying(`${burst}0\r\n\r\n`);
+    const bench = await ProxyBench.start([server], {}, narrow);
+    for (let i = 0; i < 2; i++) expect((await bench.ask()).body).toHaveLength(10_000);
+    expect(server.accepted).toBe(1);
+  });
+
+  it('waits with one listener, however many chunks have come', async () => {
+    const bench = await ProxyBench.start([await saying(`${burst}0\r\n\r\n`)], {}, narrow);
+    let listeners = 0;
+    prepare(bench, (_, response) => response.on('newListener', (name) => (listeners += Number(name === 'drain'))));
+    await bench.ask();
+    expect(listeners).toBe(1);
+  });
+});
+
+describe('a time limit', () => {
+  it('that a client reaches because it does not read is not a failure of the server', async () => {
+    const clock = new VirtualClock();
+    const server = await saying(`${CHUNKED}\r\n800\r\n${'x'.repeat(2048)}\r\n`);
+    const bench = await ProxyBench.start([server], { clock, silenceTimeoutMs: 5000 }, { highWaterMark: 1024 });
+    bench.server.on('connection', (socket: Socket) => socket.cork()); // as if the network took no more
+    bench.connect().write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+    const [, response] = (await once(bench.server, 'request')) as [unknown, ServerResponse];
+    await until(() => response.writableNeedDrain);
+    await clock.run(5000);
+    expect(bench.proxy.status()[0]).toMatchObject({ inFlight: 0, failures: 0 });
+  });
+
+  it.each([
+    ['half of the body is not', 'ab', 0],
+    ['all of the body is', 'abcd', 1],
+  ])('that is reached after the client has sent %s a failure of the server', async (_, body, failures) => {
+    const clock = new VirtualClock();
+    let received = '';
+    const bench = await ProxyBench.before((request) => void request.on('data', (data) => (received += String(data))), {
+      clock,
+    });
+    const request = bench.open({ method: 'POST', headers: { 'content-length': 4 } });
+    const answer = answerTo(request);
+    request.write(body);
+    await until(() => received === body);
+    await clock.run(30_000);
+    expect([(await answer).status, bench.proxy.status()[0]!.failures]).toEqual([504, failures]);
+  });
+
+  it('of an answer that has begun stays silenceTimeoutMs while the request goes on', async () => {
+    const clock = new VirtualClock();
+    let received = '';
+    const bench = await ProxyBench.before(
+      (request, response) => {
+        response.write('begun');
+        request.on('data', (data) => (received += String(data)));
+      },
+      { clock },
+    );
+    const request = bench.open({ method: 'POST' });
+    request.write('a');
+    const [message] = (await once(request, 'response')) as [IncomingMessage];
+    message.on('error', () => {});
+    request.write('b');
+    await until(() => received === 'ab');
+    await clock.run(299_000);
+    expect(bench.proxy.status()[0]!.inFlight).toBe(1);
+  });
+});
+
+describe('a body that the program', () => {
+  it.each([
+    ['with a length', {}],
+    ['in chunks', { 'transfer-encoding': 'chunked' }],
+  ])('has read before, %s, is refused at once with the remedy', async (_, headers) => {
+    const bench = await ProxyBench.before(mirror);
+    prepare(bench, (request) => once(request.resume(), 'end'));
+    expect((await bench.ask({ method: 'POST', headers }, 'body')).status).toBe(503);
+    expect(String(bench.errors[0])).toContain('before any body parser');
+  });
+
+  it.each<[string, (request: IncomingMessage) => void]>([
+    ['has paused', (request) => void request.pause()],
+    ['listens to', (request) => void request.on('data', () => {})],
+  ])('%s comes whole', async (_, step) => {
+    const bench = await ProxyBench.before(mirror);
+    bench.server.prependListener('request', step);
+    expect((await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
+  });
+
+  it('listens to waits for the first list of servers', async () => {
+    const server = await SmallServer.http(mirror);
+    async function* servers(): AsyncGenerator<string[]> {
+      await once(await started, 'request');
+      await new Promise((resolve) => setImmediate(resolve));
+      yield [server.node];
+    }
+    let start = (_: NodeJS.EventEmitter): void => {};
+    const started = new Promise<NodeJS.EventEmitter>((resolve) => (start = resolve));
+    const bench = await ProxyBench.start([], { servers: servers() });
+    start(bench.server.prependListener('request', (request: IncomingMessage) => request.on('data', () => {})));
+    expect((await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
+  });
+});
+
+describe('a request without Host', () => {
+  it('has that of the server, since many refuse an empty one', async () => {
+    const server = await SmallServer.http(({ headers }, response) => response.end(headers.host));
+    const answer = await (await ProxyBench.start([server])).raw('GET / HTTP/1.0\r\n\r\n');
+    expect(answer.split('\r\n\r\n')[1]).toBe(server.node);
+  });
+});
+
+describe('a client that offers HTTP/2 by an upgrade', () => {
+  const offer = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAEAAEAA' };
+
+  it.each([
+    ['with a length', {}],
+    ['in chunks', { 'transfer-encoding': 'chunked' }],
+  ])('has each POST %s answered in HTTP/1.1', async (_, headers) => {
+    const bench = await ProxyBench.before(mirror);
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    onTestFinished(() => agent.destroy());
+    for (const body of ['small', 'x'.repeat(300_000)])
+      expect((await bench.ask({ agent, method: 'POST', headers: { ...offer, ...headers } }, body)).body).toBe(body);
+  });
+
+  it('has its POST answered over TLS, too', async () => {
+    const { proxy } = await ProxyBench.before(mirror);
+    const { cert, key, ca } = await (await Authority.create('test')).identity('localhost');
+    const front = await SmallServer.https({ cert, key }, proxy);
+    front.onUpgrade(proxy.upgrade);
+    const options = { method: 'POST', headers: offer, agent: false, ca, servername: 'localhost' };
+    expect((await answerTo(askSecurely(`https://${front.node}`, options).end('body'))).body).toBe('body');
+  });
+
+  it('gets no tunnel, in which it could say where requests come from', async () => {
+    const bench = await ProxyBench.before(({ headers }, response) => response.end(headers.upgrade ?? 'none'));
+    expect((await bench.ask({ headers: offer })).body).toBe('none');
+  });
+});
+
+describe('a tunnel', () => {
+  const upgrade = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n';
+  const agreed = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
+  const closing = (): Promise<SmallServer> =>
+    SmallServer.tcp((socket) => void socket.once('data', () => socket.end(`${agreed}last words`)));
+
+  /** The server has said all and closed, and the client has taken nothing of it yet. */
+  async function closedBeforeSlowClient() {
+    const clock = new VirtualClock();
+    const server = await closing();
+    const bench = await ProxyBench.start([server], { clock, silenceTimeoutMs: 5000 });
+    let read = (): void => {};
+    const reading = new Promise<void>((resolve) => (read = resolve));
+    const received: string[] = [];
+    const client = new Duplex({
+      read() {},
+      write: (data, _, done) => void reading.then(() => done(void received.push(String(data)))),
+    });
+    bench.server
+      .removeAllListeners('upgrade')
+      .on('upgrade', (request: IncomingMessage, socket: Socket, first: Buffer) => {
+        onTestFinished(() => void socket.destroy());
+        bench.proxy.upgrade(request, client, first);
+      });
+    bench.connect().write(`${upgrade}\r\n`);
+    await until(() => client.writableEnded);
+    await server.idle();
+    for (let i = 0; i < 2; i++) await new Promise((resolve) => setImmediate(resolve)); // the proxy's side closes in the same turn
+    return { clock, client, read, received };
+  }
+
+  it('gives a slow client all that the server has sent before it closed', async () => {
+    const { client, read, received } = await closedBeforeSlowClient();
+    read();
+    await until(() => client.destroyed);
+    expect(received.join('')).toMatch(/last words$/);
+  });
+
+  it('waits for that client no longer than silenceTimeoutMs', async () => {
+    const { clock, client } = await closedBeforeSlowClient();
+    await clock.run(5000);
+    expect(client.destroyed).toBe(true);
+  });
+
+  it('may be asked for with a Content-Length of 0', async () => {
+    const bench = await ProxyBench.start([await closing()]);
+    expect(await bench.raw(`${upgrade}Content-Length: 0\r\n\r\n`)).toMatch(/last words$/);
+  });
+});
