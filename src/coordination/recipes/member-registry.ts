@@ -81,13 +81,14 @@ export class MemberRegistry implements ServiceRegistry {
   #instances(prefix: string): readonly RegisteredInstance[] {
     this.#membership.ended.throwIfAborted();
     const living = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
-    // Of equals the first one counts: so, as in a store, the one that its member has set last.
-    const entries = living.flatMap(({ metadata }) =>
+    // As in a store the newest counts: that of the member that began last, and of its entries the one that it has set last.
+    const entries = living.flatMap(({ metadata, run }) =>
       Object.entries(metadata)
         .filter(([key]) => key.startsWith(prefix))
+        .map(([, text]) => ({ text, revision: startOf(run) }))
         .reverse(),
     );
-    return mergeInstances(entries.map(([, text]) => ({ text, revision: 0n })));
+    return mergeInstances(entries);
   }
 
   #follow<List>(read: () => List, options: CallOptions): AsyncIterableIterator<List> {
@@ -97,6 +98,11 @@ export class MemberRegistry implements ServiceRegistry {
 
 function prefixOf(service: string): string {
   return `service/${checkName(service)}/`;
+}
+
+/** The start time in the text of a gpid. `parseGpid` would bring all the reading of addresses into bundles. */
+function startOf(run: string): bigint {
+  return BigInt(/:(\d+):[^:]*$/.exec(run)?.[1] ?? 0);
 }
 
 async function* follow<List>(

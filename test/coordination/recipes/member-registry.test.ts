@@ -86,6 +86,47 @@ describe('a registry on a group of members', () => {
     expect(await listed(0)).toEqual([]);
   });
 
+  it('has what a member has changed while it was cut off and counted as failed', async () => {
+    const { fleet, first, b, registration, listed } = await registered();
+    fleet.network.disconnect('first', 'b');
+    await fleet.until(() => first.membership.member('b')!.state === 'failed');
+    await b.registry.register('api', { address: 'b:81' });
+    await registration.deregister();
+    fleet.network.connect('first', 'b');
+    await fleet.until(() => first.membership.member('b')!.state === 'alive');
+    expect(await listed()).toEqual([{ ...plain, address: 'b:81' }]);
+  });
+
+  it.each(['failed', 'left'])('has the instances of a new run after one with many changes has %s', async (state) => {
+    const { fleet, first, b, registration, listed } = await registered();
+    for (let weight = 1; weight <= 20; weight++) await fleet.settled(registration.update({ weight }));
+    if (state === 'left') await fleet.settled(b.membership.leave());
+    await b.crash();
+    await fleet.until(() => first.membership.member('b')!.state === state);
+    await (await fleet.start('b')).registry.register('api', plain);
+    expect(await listed()).toEqual([plain]);
+  });
+
+  it.each(['a', 'c'])('has an address as its successor %s says, while the crashed member seems alive', async (name) => {
+    const { fleet, first, b, listed } = await registered();
+    await b.crash();
+    await (await fleet.start(name)).registry.register('api', { address: 'b:80', version: '2' });
+    await fleet.until(() => 'service/api/0' in first.membership.member(name)!.metadata);
+    expect(first.membership.member('b')!.state).not.toBe('failed');
+    expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
+    await fleet.until(() => first.membership.member('b')!.state === 'failed');
+    expect(await listed(0)).toEqual([{ ...plain, version: '2' }]);
+  });
+
+  it('loses none of the changes that are made at the same time', async () => {
+    const { first, b, registration, listed } = await registered();
+    const changes = [registration.update({ weight: 2 }), b.registry.register('api', { address: 'b:81' })];
+    b.membership.setMetadata({ role: 'web' });
+    await Promise.all([...changes, registration.update({ zone: 'west' })]);
+    expect(await listed()).toMatchObject([{ weight: 2, zone: 'west' }, { address: 'b:81' }]);
+    expect(first.membership.member('b')!.metadata['role']).toBe('web');
+  });
+
   it('yields lists when the service changes, here or elsewhere, and not for other news', async () => {
     const { fleet, first, registration } = await registered();
     const lists: unknown[] = [];
