@@ -1,12 +1,10 @@
 import { once } from 'node:events';
-import { Agent, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
-import { request as askSecurely } from 'node:https';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { SmallServer } from '../health/node/small-server.js';
-import { Authority } from '../transport/certificates.js';
 import { answerTo, ProxyBench } from './proxy-bench.js';
 
 const OK = 'HTTP/1.1 200 OK\r\n';
@@ -236,24 +234,16 @@ describe('a request without Host', () => {
 describe('a client that offers HTTP/2 by an upgrade', () => {
   const offer = { connection: 'Upgrade, HTTP2-Settings', upgrade: 'h2c', 'http2-settings': 'AAEAAEAA' };
 
-  it.each([
-    ['with a length', {}],
-    ['in chunks', { 'transfer-encoding': 'chunked' }],
-  ])('has each POST %s answered in HTTP/1.1', async (_, headers) => {
+  it('with a POST gets 400, and the program the remedy', async () => {
     const bench = await ProxyBench.before(mirror);
-    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-    onTestFinished(() => agent.destroy());
-    for (const body of ['small', 'x'.repeat(300_000)])
-      expect((await bench.ask({ agent, method: 'POST', headers: { ...offer, ...headers } }, body)).body).toBe(body);
+    expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).status).toBe(400);
+    expect(String(bench.errors[0])).toContain('shouldUpgradeCallback');
   });
 
-  it('has its POST answered over TLS, too', async () => {
-    const { proxy } = await ProxyBench.before(mirror);
-    const { cert, key, ca } = await (await Authority.create('test')).identity('localhost');
-    const front = await SmallServer.https({ cert, key }, proxy);
-    front.onUpgrade(proxy.upgrade);
-    const options = { method: 'POST', headers: offer, agent: false, ca, servername: 'localhost' };
-    expect((await answerTo(askSecurely(`https://${front.node}`, options).end('body'))).body).toBe('body');
+  it('with a POST is answered when its server does not take that for an upgrade', async () => {
+    const bench = await ProxyBench.before(mirror);
+    bench.server.removeAllListeners('upgrade');
+    expect((await bench.ask({ method: 'POST', headers: offer }, 'body')).body).toBe('body');
   });
 
   it('gets no tunnel, in which it could say where requests come from', async () => {

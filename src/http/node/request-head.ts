@@ -14,7 +14,7 @@ export interface RequestHeadOptions {
   /** The cookies for the server; undefined for those of the client. */
   readonly cookie: string | undefined;
   /** The protocol that the client wants to go on with. */
-  readonly upgrade?: string;
+  readonly upgrade?: string | undefined;
 }
 
 /** What says where the body ends; the proxy has read it, and writes it anew. */

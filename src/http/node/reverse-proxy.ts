@@ -22,7 +22,6 @@ import { checkSticky } from '../sticky.js';
 import { TimeLimit } from '../time-limit.js';
 import { Clients, type Client } from './client.js';
 import { Connections, targetOf } from './connections.js';
-import { declineHttp2 } from './decline-upgrade.js';
 import { checkPage, errorPage, failureOf, type ErrorPage, type ProxyFailure } from './error-page.js';
 import { Exchange, type ExchangeParts, type Expiring } from './exchange.js';
 import type { ReverseProxyOptions, StickyCookie } from './options.js';
@@ -137,7 +136,6 @@ class ProxyHost implements ExchangeParts {
   }
 
   upgrade(request: IncomingMessage, socket: Duplex, first: Buffer): void {
-    if (declineHttp2(request, socket, first)) return;
     this.#upgrades.add(socket);
     socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#upgrades.delete(socket));

@@ -14,6 +14,9 @@ import { checkHead, withSetCookies } from './write-response-head.js';
 /** The most that is read of a client before its server agrees. Few clients send anything by then. */
 const MAX_EARLY_BYTES = 65_536;
 
+const ONLY_GET =
+  'only a GET without a body can change to another protocol; set shouldUpgradeCallback of the server to pass on others as plain requests';
+
 /**
  * A request that goes on with another protocol, such as a WebSocket: once the server agrees, bytes pass both ways until one side leaves.
  * The server counts as busy for as long.
@@ -74,8 +77,7 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
 
   #begin(): void {
     const { pool } = this.#parts;
-    if (this.#request.method !== 'GET' || (requestBody(this.#request) ?? 0) !== 0)
-      throw new MalformedError('only a GET without a body can change to another protocol');
+    if (this.#request.method !== 'GET' || (requestBody(this.#request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
     this.#until = pool.clock.now() + pool.timeoutMs;
     sendFirst(this.#parts, this);
     this.#socket.on('close', () => this.#over({ aborted: !this.#isAnswered }));
@@ -88,13 +90,14 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
 
   #send(turn: Turn): void {
     const { pool, connections, answers, clientOf, preserveHost, forwarded } = this.#parts;
+    const { upgrade = '' } = this.#request.headers;
     const head = requestHead(this.#request, undefined, {
       client: clientOf(this.#request),
       host: turn.server.host,
       preserveHost,
       forwarded,
       cookie: this.#session?.forward,
-      upgrade: this.#request.headers.upgrade ?? '',
+      upgrade: /\bh2c\b/i.test(upgrade) ? undefined : upgrade, // requests in a tunnel of HTTP/2 would pass unchecked
     });
     this.#turn = turn;
     this.#connection = connections.open(turn.server);
