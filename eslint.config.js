@@ -136,6 +136,7 @@ const dynamicImport = { selector: 'ImportExpression', message: 'Imports are stat
 /** What other folders may import besides the entries of the package. */
 const internal = [
   'balancer/internal',
+  'core/internal',
   'hashing/internal',
   'membership/internal',
   'host/internal',

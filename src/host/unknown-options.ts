@@ -1,3 +1,5 @@
+import { unknownOptions } from '../core/internal.js';
+
 /** How many warnings are remembered, so that they are not repeated. */
 const MAX_WARNINGS = 100;
 
@@ -12,17 +14,17 @@ export function isTypoOf(name: string, meant: string): boolean {
   return isSame(1, 0) || isSame(0, 1) || isSame(1, 1) || (a[i] === b[i + 1] && a[i + 1] === b[i] && isSame(2, 2));
 }
 
+/** The known name of which this one is a typo, or the beginning. */
+function misspelled(name: string, known: readonly string[]): string | undefined {
+  return known.find((other) => isTypoOf(name, other)) ?? known.find((other) => other.startsWith(name));
+}
+
 /**
  * As `checkOptionNames`, for calls to which programs may pass extra keys: a warning of the process, once for each name, where the platform
  * has such warnings. It does not tell the value.
  */
 export function warnOfUnknownOptions(call: string, options: object, names: Readonly<Record<string, true>>): void {
-  const known = Object.keys(names);
-  for (const name of Object.keys(Object(options) as object)) {
-    if (known.includes(name)) continue;
-    const meant = known.find((other) => isTypoOf(name, other)) ?? known.find((other) => other.startsWith(name));
-    const remedy = meant === undefined ? 'see its declaration for those that there are' : `did you mean ${meant}?`;
-    const message = `${name} is not an option of ${call}; ${remedy}`;
+  for (const message of unknownOptions(call, Object(options) as object, names, misspelled)) {
     if (warned.has(message)) continue;
     if (warned.size === MAX_WARNINGS) warned.delete(warned.values().next().value!);
     warned.add(message);

@@ -1,0 +1,2 @@
+/** What only the folders above this one need of it: no entry of the package. */
+export { unknownOptions } from './option-names.js';
