@@ -9,7 +9,7 @@ export interface PowerOfTwoChoicesOptions {
   readonly random?: () => number;
   /**
    * Draws both servers by their weights, so that shares follow weights also while servers are idle. A pick then takes
-   * O(servers).
+   * O(log servers).
    *
    * @defaultValue false: all servers are drawn equally often, and of two idle ones the heavier is taken
    */
@@ -49,14 +49,12 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   #chooseByWeight(): CountedMember {
     const active = this.active();
     const sums = this.#sums;
-    // Of a point that rounding puts behind the last sum it is -1, which `at` takes for the last server.
-    const placeOf = (point: number): number => sums.findIndex((sum) => sum > point);
     const total = sums.at(-1)!;
-    const place = placeOf(this.draw() * total);
-    const first = active.at(place)!;
+    const place = placeOf(sums, this.draw() * total);
+    const first = active[place]!;
     // Among the others: as if the first one were not there.
     const point = this.draw() * (total - first.weight);
-    const second = active.at(placeOf(point < sums.at(place)! - first.weight ? point : point + first.weight))!;
+    const second = active[placeOf(sums, point < sums[place]! - first.weight ? point : point + first.weight)]!;
     // Only if it is no more loaded with this request than the first one is without it.
     return (second.inFlight + 1) * first.weight <= first.inFlight * second.weight ? second : first;
   }
@@ -76,4 +74,15 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   protected better(second: CountedMember, first: CountedMember): boolean {
     return (second.inFlight + 1) * first.weight < (first.inFlight + 1) * second.weight;
   }
+}
+
+/** The place of the first sum above a point; the last place if rounding has put the point behind all. */
+function placeOf(sums: Float64Array, point: number): number {
+  let low = 0;
+  for (let high = sums.length - 1; low < high;) {
+    const middle = (low + high) >> 1;
+    if (sums[middle]! > point) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }

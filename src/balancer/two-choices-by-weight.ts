@@ -2,7 +2,7 @@ import type { Lease, Nodes } from './balancer.js';
 import type { CountedMember } from './counted-member.js';
 import { PowerOfTwoChoices } from './power-of-two-choices.js';
 
-/** `PowerOfTwoChoices` that draws by weight only while weights differ: O(1) for equal weights, O(servers) for others. */
+/** `PowerOfTwoChoices` that draws by weight only while weights differ: O(1) for equal weights, O(log servers) for others. */
 export class TwoChoicesByWeight extends PowerOfTwoChoices {
   #areEqual = true;
 
