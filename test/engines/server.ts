@@ -22,8 +22,8 @@ export interface ServerProgram {
   /** @param folder - an empty one for its data */
   readonly args: (folder: string) => readonly string[];
   readonly options?: SpawnOptions;
-  /** Whether it answers by now. */
-  readonly isReady: (folder: string) => Promise<boolean>;
+  /** Whether it answers by now; or a text that it prints once it does. */
+  readonly isReady: ((folder: string) => Promise<boolean>) | string;
   /** @defaultValue `'SIGTERM'` */
   readonly stopSignal?: NodeJS.Signals;
   /** Ends it without a warning. @defaultValue `'SIGKILL'` */
@@ -67,11 +67,32 @@ async function run(program: ServerProgram, folder: string): Promise<ChildProcess
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on('data', (data: Buffer) => void (output = `${output}${data.toString()}`.slice(-4000)));
   }
+  const { isReady } = program;
+  const started =
+    typeof isReady === 'string' ? prints(child, () => output.includes(isReady)) : answers(child, () => isReady(folder));
+  if (await started) return child;
+  await end(child, program.stopSignal);
+  throw new Error(`${program.command} did not start: ${output}`);
+}
+
+/** Whether a program prints what is waited for, in time and before it ends. */
+function prints(child: ChildProcess, hasPrinted: () => boolean): Promise<boolean> {
+  return new Promise((resolve) => {
+    const cancel = systemClock.after(READY_WITHIN_MS, () => resolve(false));
+    const settle = (): void => {
+      cancel();
+      resolve(hasPrinted());
+    };
+    child.once('close', settle);
+    for (const stream of [child.stdout, child.stderr]) stream?.on('data', () => void (hasPrinted() && settle()));
+  });
+}
+
+/** Whether a program answers, in time and before it ends. */
+async function answers(child: ChildProcess, ask: () => Promise<boolean>): Promise<boolean> {
   for (const deadline = systemClock.now() + READY_WITHIN_MS; ; await pause(systemClock, 20)) {
-    if (await program.isReady(folder).catch(() => false)) return child;
-    if (child.exitCode === null && systemClock.now() < deadline) continue;
-    await end(child, program.stopSignal);
-    throw new Error(`${program.command} did not start: ${output}`);
+    if (await ask().catch(() => false)) return true;
+    if (child.exitCode !== null || systemClock.now() >= deadline) return false;
   }
 }
 

@@ -1,10 +1,11 @@
 import { writeFile } from 'node:fs/promises';
-import { connect } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { freePorts } from '../process/free-ports.js';
 import { startServer, type EngineServer } from './server.js';
 
-const jars = ['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-nop', 'netty-all', 'metrics-core', 'snappy-java'];
+const jars = ['zookeeper', 'zookeeper-jute', 'slf4j-api', 'slf4j-simple', 'netty-all', 'metrics-core', 'snappy-java'];
+
+/** This class starts, and logs a line, right after ZooKeeper has begun to serve. A connection that comes earlier may never be answered. */
+const AFTER_START = 'org.apache.zookeeper.server.ContainerManager';
 
 /**
  * Starts ZooKeeper for tests.
@@ -17,6 +18,7 @@ export async function startZooKeeper(more: object = {}): Promise<EngineServer & 
     command: 'java',
     args: (folder) => [
       ...['-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'],
+      ...['defaultLogLevel=error', `log.${AFTER_START}=info`].map((setting) => `-Dorg.slf4j.simpleLogger.${setting}`),
       ...['-cp', jars.map((jar) => `/usr/share/java/${jar}.jar`).join(':')],
       ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', `${folder}/zoo.cfg`],
     ],
@@ -29,12 +31,7 @@ export async function startZooKeeper(more: object = {}): Promise<EngineServer & 
       const lines = Object.entries(settings).map(([name, value]) => `${name}=${value}\n`);
       await writeFile(`${folder}/zoo.cfg`, lines.join(''));
     },
-    async isReady() {
-      const socket = connect(port, '127.0.0.1');
-      socket.setTimeout(1000, () => socket.destroy()); // one that comes too early is never answered
-      socket.end('srvr'); // `ruok` is answered before it serves
-      return (await text(socket)).startsWith('Zookeeper version');
-    },
+    isReady: `INFO ${AFTER_START}`,
   });
   return Object.assign(server, { port });
 }
