@@ -128,8 +128,15 @@ export const httpMutants: readonly Mutant[] = [
   {
     name: 'what a client reads slowly fills the memory',
     suite: proxying,
-    file: 'http/node/exchange.ts',
-    find: '    socket.pause();\n',
+    file: 'http/node/connection.ts',
+    find: '    this.socket.pause();\n',
+    replace: '',
+  },
+  {
+    name: 'a connection that waited for a slow client stays paused for the next request',
+    suite: 'test/http/proxy-peers.test.ts',
+    file: 'http/node/connection.ts',
+    find: 'if (this.#isPaused) this.#resume();',
     replace: '',
   },
   {
