@@ -120,8 +120,9 @@ class ProxyHost implements ExchangeParts {
   answer(request: IncomingMessage, response: ServerResponse): void {
     this.#open++;
     const { firstList } = this.pool;
-    if (firstList === undefined) this.#begin(request, response);
-    else void firstList.then(() => this.#begin(request, response));
+    if (firstList === undefined) return this.#begin(request, response);
+    request.pause(); // the program may listen to its body, which would be gone
+    void firstList.then(() => this.#begin(request, response));
   }
 
   #begin(request: IncomingMessage, response: ServerResponse): void {
@@ -154,6 +155,7 @@ class ProxyHost implements ExchangeParts {
     const { status, headers, body } = this.#pageFor(request, error);
     if (status === 400 || this.isClosing) response.shouldKeepAlive = false; // where a malformed request ends is not certain
     response.writeHead(status, STATUS_CODES[status], headers).end(body);
+    request.resume(); // its body is dropped
     this.#onError(error, request);
   }
 
