@@ -1,4 +1,4 @@
-import { checkSignal, onAbort, QuorateError, type Clock, type NodeId } from '../core/index.js';
+import { checkSignal, holdProcess, onAbort, QuorateError, type Clock, type NodeId } from '../core/index.js';
 import { idsOf, targetOf } from './members.js';
 import type { PendingRequests } from './pending-requests.js';
 import type { MemberProblem } from './problems.js';
@@ -43,9 +43,11 @@ export async function changeMembers(
     else end.abort(silentError(silent, timeoutMs, node.problems()));
   };
   let cancel = clock.after(timeoutMs, look);
+  const release = holdProcess(clock);
   try {
     await requests.change(change, { signal: end.signal });
   } finally {
+    release();
     cancel();
     unwatch?.();
   }

@@ -6,6 +6,7 @@ import {
   checkRecord,
   checkSignal,
   ClosedError,
+  holdProcess,
   InvalidOptionError,
   OverloadedError,
   parseAddress,
@@ -311,7 +312,7 @@ export class Membership extends Emitter<MembershipEvents> {
     this.#hasLeft = true;
     const waiter = newWaiter();
     this.#leaving.push(waiter);
-    await waiter.promise;
+    await waiter.promise.finally(holdProcess(this.#clock));
   }
 
   /** Ends it at once, without a word: others will find that this member has failed, unless it left. Closing twice is harmless. */

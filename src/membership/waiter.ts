@@ -1,4 +1,4 @@
-import { onAbort, onDeadline, type Clock } from '../core/index.js';
+import { holdProcess, onAbort, onDeadline, type Clock } from '../core/index.js';
 
 /** A promise that others settle. */
 export interface Waiter {
@@ -24,9 +24,11 @@ export async function settled(
 ): Promise<void> {
   const cancel = onDeadline(clock, timeoutMs, late);
   const unwatch = signal === undefined ? () => {} : onAbort(signal, () => waiter.reject(signal.reason));
+  const release = holdProcess(clock);
   try {
     await waiter.promise;
   } finally {
+    release();
     cancel();
     unwatch();
   }

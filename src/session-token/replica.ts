@@ -5,6 +5,7 @@ import {
   checkOptions,
   checkSignal,
   ClosedError,
+  holdProcess,
   onAbort,
   onDeadline,
   OverloadedError,
@@ -199,8 +200,10 @@ export class SessionReplica {
       const check = (): void => judge(false);
       const cancel = onDeadline(clock, timeoutMs, () => judge(true));
       const unwatch = signal === undefined ? (): void => {} : onAbort(signal, () => reject(signal.reason));
+      const release = holdProcess(clock);
       this.#waiting.add(check);
       end = () => {
+        release();
         this.#waiting.delete(check);
         cancel();
         unwatch();

@@ -1,4 +1,4 @@
-import { ClosedError, InvalidOptionError, isNodeId, type NodeId } from '../../core/index.js';
+import { ClosedError, holdProcess, InvalidOptionError, isNodeId, type NodeId } from '../../core/index.js';
 import {
   ChannelDriver,
   maxPayloadBytes,
@@ -230,7 +230,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       const id = ++this.#lastCall;
       this.#calls.add(id, { ...call, type: command.type });
       this.#driver.command({ ...command, id });
-    });
+    }).finally(holdProcess(this.#options.clock));
   }
 
   #deliver(output: RegisterOutput): void {

@@ -2,6 +2,7 @@ import {
   checkBytes,
   ClosedError,
   copyBytes,
+  holdProcess,
   OverloadedError,
   QuorateError,
   type NodeId,
@@ -132,7 +133,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     return openCall<Uint8Array>(this.#proposals.deadline(), options, (call) => {
       this.#proposals.add(++this.#lastCall, call);
       this.#driver.command({ type: 'propose', value: copyBytes(value) });
-    });
+    }).finally(holdProcess(this.#options.clock));
   }
 
   /** Resolves with the value that is chosen, whoever proposes it and however long that takes. Proposes nothing. */

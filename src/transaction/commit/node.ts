@@ -1,4 +1,4 @@
-import { ClosedError, OverloadedError, QuorateError, systemSeed, type NodeId } from '../../core/index.js';
+import { ClosedError, holdProcess, OverloadedError, QuorateError, systemSeed, type NodeId } from '../../core/index.js';
 import {
   ChannelDriver,
   openCall,
@@ -143,7 +143,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     return openCall<CommitDecision>(this.#calls.deadline(), options, (call) => {
       this.#calls.add(transaction, call);
       this.#driver.command(command);
-    });
+    }).finally(holdProcess(this.#options.clock));
   }
 
   /**
