@@ -119,7 +119,6 @@ const platformFiles = [
   'src/core/{system,process-hold}.ts',
   'src/state/log-platform.ts',
   'src/metrics/opentelemetry/api.ts',
-  'src/transaction/warnings.ts',
 ];
 const nodeFiles = leaves.flatMap(({ files, node }) => (node === true ? files : []));
 const nodeNames = ['process', 'Buffer', 'setImmediate', 'global', 'require', '__dirname', '__filename'];

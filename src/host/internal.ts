@@ -24,3 +24,4 @@ export { Batcher } from './sessions/batcher.js';
 export { CommandRequests, noBatches } from './sessions/command-requests.js';
 export { trace, tracesRequests, tracingChannel } from './traced.js';
 export { warnOfUnknownOptions } from './unknown-options.js';
+export { warnings } from './warnings.js';

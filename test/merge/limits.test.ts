@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { emptyContext, encodeContext, type CausalContext } from '../../src/clock/index.js';
 import { seededRandom, type QuorateError } from '../../src/core/index.js';
 import { encodeDelta } from '../../src/merge/delta-codec.js';
@@ -139,6 +139,27 @@ describe('a replica that lacks more than maxIncomingBytes', () => {
     const { group, b } = await start();
     await group.clock.run(2 * PAUSE_MS);
     expect(b.data.tags.size).toBe(0);
+  });
+
+  function watchWarnings(): string[] {
+    const printed: string[] = [];
+    const spy = vi.spyOn(process, 'emitWarning').mockImplementation((message) => void printed.push(String(message)));
+    onTestFinished(() => spy.mockRestore());
+    return printed;
+  }
+
+  it('prints nothing while the program listens to problems', async () => {
+    const printed = watchWarnings();
+    await start();
+    expect(printed).toEqual([]);
+  });
+
+  it('prints the problem, once for several drops, when nothing listens', async () => {
+    const printed = watchWarnings();
+    const { group, b } = await start();
+    b.removeAllListeners('problem');
+    await group.until(() => b.status().droppedTransfers === 3);
+    expect(printed).toEqual([expect.stringContaining('maxIncomingBytes is 50000')]);
   });
 
   it('does not answer a session that has seen those values', async () => {

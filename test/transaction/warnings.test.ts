@@ -13,7 +13,7 @@ import {
   type Database,
 } from '../../src/transaction/index.js';
 import { twoPhaseCommit } from '../../src/transaction/commit.js';
-import { warnings } from '../../src/transaction/warnings.js';
+import { warnings } from '../../src/host/warnings.js';
 import { Cluster } from './commit/cluster.js';
 
 let clock: VirtualClock;

@@ -1,7 +1,7 @@
 import { QuorateError, seedRandom, tell, type JournalRecord, type NodeId } from '../../core/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
 import { ChannelDriver, MemberAddresses, tellFailure, type NodeStatus } from '../../host/index.js';
-import { blocksIn, recordChunks, RecordCheckpoints, replayGroup } from '../../host/internal.js';
+import { blocksIn, recordChunks, RecordCheckpoints, replayGroup, warnings } from '../../host/internal.js';
 import { encodeDelta } from '../delta-codec.js';
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
@@ -28,7 +28,7 @@ import { replayInto } from './records.js';
 export interface MergeReplicaEvents {
   /** Others changed values. */
   change: [];
-  /** The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that transfer. */
+  /** The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that transfer. Without a listener, Node.js prints it as a warning. */
   problem: [error: QuorateError];
   /** The journal failed, and the replica has stopped: open a new one. Without a listener the error is uncaught. */
   failed: [error: unknown];
@@ -67,6 +67,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
   readonly #forgotten: ForgottenRuns;
+  readonly #warn: (message: string) => void;
   readonly #listeners = new Set<() => void>();
   #peers: readonly NodeId[] = [];
   #flushes: { readonly resolve: () => void; readonly reject: (reason: Error) => void }[] = [];
@@ -80,6 +81,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.data = data;
     this.#options = options;
     this.#store = store;
+    this.#warn = warnings(options.clock);
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
     const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
@@ -190,6 +192,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.#changed();
   }
 
+  #report(problem: QuorateError): void {
+    tell(() => {
+      if (!this.emit('problem', problem)) this.#warn(problem.message);
+    });
+  }
+
   #deliver(output: MergeOutput): void {
     switch (output.type) {
       case 'malformed':
@@ -197,7 +205,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         return;
       case 'dropped':
         this.#droppedTransfers++;
-        return tell(() => this.emit('problem', droppedError(output.peer, this.#options.maxIncomingBytes)));
+        return this.#report(droppedError(output.peer, this.#options.maxIncomingBytes));
       case 'flushed':
         return this.#flushes.shift()!.resolve();
       case 'reported':

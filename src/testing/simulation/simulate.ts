@@ -236,7 +236,9 @@ function describe(first: Failure, { cause, seed, step, at, faults, recent }: Fai
   const events = recent.split('\n').slice(-SHOWN_EVENTS);
   return [
     `seed ${seed}: ${what}, after step ${step}, at ${at.toFixed(3)} ms`,
-    `needs ${faults.length} of the ${happened(first).length} faults${faults.length > 0 ? ':' : ''}`,
+    faults.length === 0
+      ? 'it happens without any fault'
+      : `needs ${faults.length} of the ${happened(first).length} faults:`,
     ...faults.map((timed) => `  ${show(timed)}`),
     'last events:',
     ...events.map((event) => `  ${event}`),

@@ -11,7 +11,7 @@ import {
   type Requests,
 } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { warnings } from '../warnings.js';
+import { warnings } from '../../host/internal.js';
 import { CommitJournal } from './journal.js';
 import { checkParticipants, checkTransaction } from './names.js';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';

@@ -10,7 +10,7 @@ import {
 } from '../../core/index.js';
 import { checkStore } from '../store/check.js';
 import type { TransactionStore } from '../store/store.js';
-import { warnings } from '../warnings.js';
+import { warnings } from '../../host/internal.js';
 import type { AnySaga } from './saga.js';
 
 /** Options of `openCoordinator`. */

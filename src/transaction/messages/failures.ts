@@ -1,5 +1,5 @@
 import { checkFunction, checkNumber, tell } from '../../core/index.js';
-import { warnings } from '../warnings.js';
+import { warnings } from '../../host/internal.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { toFailing, type FailingMessage } from './message.js';
 import { checkPauses, type Pauses } from './pauses.js';

@@ -1,7 +1,7 @@
 import { checkFunction, checkNumber, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery } from '../sql/query.js';
-import { warnings } from '../warnings.js';
+import { warnings } from '../../host/internal.js';
 import { failureText } from './failures.js';
 import { MessageTable, NEVER, toText, type StoredMessage } from './message-table.js';
 import { checkAnswer, randomId, toFailing, type FailingMessage } from './message.js';

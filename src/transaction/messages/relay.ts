@@ -10,7 +10,7 @@ import {
   type Clock,
 } from '../../core/index.js';
 import { TimeLimit } from '../../resilience/index.js';
-import { warnings } from '../warnings.js';
+import { warnings } from '../../host/internal.js';
 import { Batch } from './batch.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { RangeLeases } from './range-leases.js';

@@ -66,6 +66,11 @@ describe('simulate with a model', () => {
     expect(error.cause).toMatchObject({ message: '"nothing is known" does not hold' });
   });
 
+  it('says in words that a failure needs no fault', () => {
+    const { message } = failureOf(() => simulate({ ...model, always: { never: () => false } }));
+    expect(message.split('\n')[1]).toBe('it happens without any fault');
+  });
+
   it('starts nodes on what their disks hold', () => {
     const told = new Map<NodeId, number>();
     const commands = (_id: NodeId, _state: State, given: number): Command[] => [{ type: 'raise', value: given }];
