@@ -7,7 +7,7 @@ import {
   InvalidOptionError,
   isQuorateError,
 } from '../core/index.js';
-import { holdProcess, onAbort, onDeadline, TimeoutError, type Cancel, type Clock, type NodeId } from '../core/index.js';
+import { onAbort, onDeadline, TimeoutError, type Cancel, type Clock, type NodeId } from '../core/index.js';
 import type { Gathered, GatherOptions, MemberRequest } from './gather.js';
 import { QuorumNotReachedError } from './not-reached.js';
 import { hasReached } from './reached.js';
@@ -33,7 +33,8 @@ export function startGathering<Answer>(
 ): void {
   const { members } = checkSystem('system', system);
   const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
-  const [clock, first] = [checkClock(options.clock), check(options, timeoutMs, members)];
+  const clock = checkClock(options.clock);
+  const first = check(options, timeoutMs, members);
   const [yes, no, unknown] = [new Map<NodeId, Answer>(), new Map<NodeId, unknown>(), new Map<NodeId, unknown>()];
   const pending = new Set<NodeId>();
   const states = members.map(() => NOT_ASKED);
@@ -73,7 +74,6 @@ export function startGathering<Answer>(
       else reject(notReached());
       if (options.stopRest) stopping.abort();
     }
-    if (decided) releaseProcess();
     if (pending.size > 0) return;
     cancelTimers();
     unwatch?.();
@@ -88,7 +88,6 @@ export function startGathering<Answer>(
     stopping.abort(reason);
   };
   const timeOut = (error: TimeoutError): void => giveUp(error, () => notReached(error));
-  const releaseProcess = holdProcess(clock);
   const cancelTimers = arm(clock, options, timeoutMs, timeOut, () => states.some((_, place) => ask(place)));
   const unwatch = signal && onAbort(signal, () => giveUp(signal.reason));
   first.forEach(ask);

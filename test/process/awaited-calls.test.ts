@@ -45,10 +45,6 @@ const programs = {
     await a.ready();
     await a.changeMembers({ type: 'add', member: { id: 'b', address: null }, role: 'voter' });
   `,
-  gather: `
-    import { gather, majority } from './src/quorum/index.ts';
-    await gather(() => new Promise(() => {}), majority(['a']), { timeoutMs: 20 }).catch(() => {});
-  `,
   'join of a Membership': GROUP,
   'query of a Membership': `${GROUP} a.answer('name', () => 'a'); await b.query('name', null, { timeoutMs: 500 });`,
   'leave of a Membership': `${GROUP} await b.leave();`,
