@@ -30,7 +30,7 @@ const budgets = {
   './health/node': 9_000,
   './resilience': 12_000,
   './http': 14_300, // balancers, layers and checks take most of it
-  './http/node': 23_000,
+  './http/node': 24_000,
   './cache': 5_000,
   './cache/fleet': 15_000,
   './merge/replica': 30_000,

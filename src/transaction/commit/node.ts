@@ -1,4 +1,4 @@
-import { ClosedError, OverloadedError, QuorateError, systemSeed, type NodeId } from '../../core/index.js';
+import { ClosedError, holdProcess, OverloadedError, QuorateError, systemSeed, type NodeId } from '../../core/index.js';
 import {
   ChannelDriver,
   openCall,
@@ -11,7 +11,7 @@ import {
   type Requests,
 } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { warnings } from '../warnings.js';
+import { warnings } from '../../host/internal.js';
 import { CommitJournal } from './journal.js';
 import { checkParticipants, checkTransaction } from './names.js';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
@@ -143,7 +143,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     return openCall<CommitDecision>(this.#calls.deadline(), options, (call) => {
       this.#calls.add(transaction, call);
       this.#driver.command(command);
-    });
+    }).finally(holdProcess(this.#options.clock));
   }
 
   /**
