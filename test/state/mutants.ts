@@ -232,7 +232,7 @@ export const stateMutants: readonly Mutant[] = [
     name: 'opens a port without a secret when the option is misspelt',
     suite: 'test/state/member.test.ts',
     file: 'core/option-names.ts',
-    find: 'if (known.includes(name)) continue;',
-    replace: 'continue;',
+    find: '.filter((name) => !known.includes(name))',
+    replace: '.filter(() => false)',
   },
 ];
