@@ -27,6 +27,10 @@ describe('a transport of a function that sends packets', () => {
   for (const { name, run } of transportCases({ network: () => ({ open: network(true) }) }, { ...supports, ...more }))
     it(name, run);
 
+  it('has its address as a field, as one over TCP has', () => {
+    expect([network(true)('a').address, network(false)('a').address]).toEqual(['at a', null]);
+  });
+
   it('carries a replicated state, also without addresses', async () => {
     const state = defineState({ sum: counter() }, { add: ({ sum }) => sum.add() });
     const [cluster, open] = [new StateCluster<typeof state>(), network(false)];

@@ -17,6 +17,8 @@ import { encodePacket, parsePacket } from './packet.js';
 
 /** A transport over packets that you carry, made by `createTransport`. */
 export interface CustomTransport extends Transport {
+  /** The option `address`; `null` without it. */
+  readonly address: string | null;
   /**
    * Takes a packet that has arrived, and copies it. Damaged ones, and those for other nodes, are dropped and counted in `status().refused`.
    *
@@ -57,6 +59,10 @@ export class CustomNode implements CustomTransport, PortHost {
     this.#addresses = new Map(options.addresses);
     const supports = { ordered: false, maxBytes: options.maxMessageBytes };
     this.channels = new Channels(this.#refused, (name) => new CodecPort(name, supports, this, options));
+  }
+
+  get address(): string | null {
+    return this.#options.address;
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
