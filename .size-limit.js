@@ -16,7 +16,7 @@ const budgets = {
   './codec': 5_000,
   './host': 12_900, // what the nodes of Raft and of Paxos share
   './host/sessions': 15_500,
-  './quorum': 6_500, // with the clock of the platform
+  './quorum': 6_700, // with the clock of the platform
   './quorum/analysis': 8_100, // without yalps
   './config': 6_700,
   './config/node': 6_500,

@@ -1,4 +1,4 @@
-import { checkSignal, onAbort, TimeoutError, type Clock } from '../core/index.js';
+import { checkSignal, holdProcess, onAbort, TimeoutError, type Clock } from '../core/index.js';
 import { Deadlines } from './deadlines.js';
 import type { CallOptions } from './replicated-log.js';
 
@@ -100,21 +100,23 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
  * Makes a call that the caller may give up through its signal.
  *
  * @param begin - gets the call; what it throws rejects the promise
+ * @param clock - if this is the system's, the process stays alive until the call has ended
  */
 export function openCall<Result>(
   deadline: number,
   options: CallOptions | undefined,
   begin: (call: OpenCall<Result>) => void,
+  clock?: Clock,
 ): Promise<Result> {
   return new Promise<Result>((resolve, reject) => {
     const signal = checkSignal(options?.signal);
-    if (signal === undefined) return begin({ resolve, reject, deadline });
-    const unwatch = onAbort(signal, () => reject(signal.reason));
+    const release = clock && holdProcess(clock);
     const call: OpenCall<Result> = {
-      resolve: (result) => (unwatch(), resolve(result)),
-      reject: (reason) => (unwatch(), reject(reason)),
+      resolve: (result) => (release?.(), unwatch?.(), resolve(result)),
+      reject: (reason) => (release?.(), unwatch?.(), reject(reason)),
       deadline,
     };
+    const unwatch = signal && onAbort(signal, () => call.reject(signal.reason));
     try {
       begin(call);
     } catch (error) {

@@ -34,12 +34,13 @@ export class PendingReads {
 
   /** Resolves when a read of the state machine is linearizable. */
   read(options?: CallOptions): Promise<void> {
-    return openCall<void>(this.#open.deadline(), options, (call) => {
+    const begin = (call: OpenCall<void>): void => {
       if (this.#open.size >= this.#options.maxPendingReads) throw this.overloaded();
       const id = this.#options.nextId();
       this.#open.add(id, call);
       this.#options.submit(id);
-    });
+    };
+    return openCall(this.#open.deadline(), options, begin, this.#options.clock);
   }
 
   /** Resolves when the state machine has applied everything up to `index`. */

@@ -74,17 +74,19 @@ export class Proposals<Result> {
 
   /** Proposes a payload. */
   propose(payload: Uint8Array, options?: CallOptions): Promise<Result> {
-    return openCall<Result>(this.#waiting.deadline(), options, (call) => {
-      this.#begun++;
-      const gathering = this.#gathering ?? this.#startGathering();
-      const bytes = gathering.bytes + this.#options.bytesOf(payload);
-      if (bytes > this.#options.maxBytes && gathering.payloads.length > 0) throw this.overloaded();
-      gathering.bytes = bytes;
-      gathering.payloads.push(copyBytes(payload)); // the log keeps it for those that are behind
-      const proposal = call as Proposal<Result>;
-      proposal.term = 0;
-      gathering.proposals.push(proposal);
-    });
+    const gather = (call: OpenCall<Result>): void => this.#gather(payload, call as Proposal<Result>);
+    return openCall(this.#waiting.deadline(), options, gather, this.#options.clock);
+  }
+
+  #gather(payload: Uint8Array, proposal: Proposal<Result>): void {
+    this.#begun++;
+    const gathering = this.#gathering ?? this.#startGathering();
+    const bytes = gathering.bytes + this.#options.bytesOf(payload);
+    if (bytes > this.#options.maxBytes && gathering.payloads.length > 0) throw this.overloaded();
+    gathering.bytes = bytes;
+    gathering.payloads.push(copyBytes(payload)); // the log keeps it for those that are behind
+    proposal.term = 0;
+    gathering.proposals.push(proposal);
   }
 
   #startGathering(): Gathering<Result> {

@@ -7,7 +7,7 @@ import {
   InvalidOptionError,
   isQuorateError,
 } from '../core/index.js';
-import { onAbort, onDeadline, TimeoutError, type Cancel, type Clock, type NodeId } from '../core/index.js';
+import { holdProcess, onAbort, onDeadline, TimeoutError, type Cancel, type Clock, type NodeId } from '../core/index.js';
 import type { Gathered, GatherOptions, MemberRequest } from './gather.js';
 import { QuorumNotReachedError } from './not-reached.js';
 import { hasReached } from './reached.js';
@@ -38,7 +38,7 @@ export function startGathering<Answer>(
   const [yes, no, unknown] = [new Map<NodeId, Answer>(), new Map<NodeId, unknown>(), new Map<NodeId, unknown>()];
   const pending = new Set<NodeId>();
   const states = members.map(() => NOT_ASKED);
-  const stopping = new AbortController();
+  const [stopping, releaseProcess] = [new AbortController(), holdProcess(clock)];
   let decided = false;
   let settle: (gathered: Gathered<Answer>) => void;
   const settled = new Promise<Gathered<Answer>>((resolve) => (settle = resolve));
@@ -74,6 +74,7 @@ export function startGathering<Answer>(
       else reject(notReached());
       if (options.stopRest) stopping.abort();
     }
+    if (decided) releaseProcess();
     if (pending.size > 0) return;
     cancelTimers();
     unwatch?.();

@@ -1,5 +1,5 @@
 import { payloadBytes } from '../consensus/index.js';
-import { ClosedError, copyBytes, isQuorateError, type NodeId } from '../core/index.js';
+import { ClosedError, copyBytes, holdProcess, isQuorateError, type NodeId } from '../core/index.js';
 import {
   tell,
   type CallOptions,
@@ -218,7 +218,8 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    * @throws The reason of the signal
    */
   async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
-    return this.#host.requireOpen().requests.ask((id) => ({ type: 'transfer', id, to }), options);
+    const transfer = this.#host.requireOpen().requests.ask<NodeId>((id) => ({ type: 'transfer', id, to }), options);
+    return transfer.finally(holdProcess(this.#options.clock));
   }
 
   /**

@@ -18,6 +18,14 @@ const GROUP = `
   await b.join(['a']);
 `;
 
+const LOG = `
+  import { RaftNode } from './src/raft/index.ts';
+  const stateMachine = { apply: (all) => all.map(() => null), snapshot: () => [], restore() {} };
+  const nodes = await Promise.all(['a', 'b'].map((id) => RaftNode.open({ ...parts(id), stateMachine, members })));
+  await Promise.all(nodes.map((node) => node.ready()));
+  const leader = nodes.find((node) => node.status().role === 'leader');
+`;
+
 /** Node.js ends with exit code 13 when nothing keeps it alive while a module awaits a call. */
 const programs = {
   'change of a RegisterNode': `
@@ -44,6 +52,19 @@ const programs = {
     await RaftNode.open({ ...parts('b'), stateMachine });
     await a.ready();
     await a.changeMembers({ type: 'add', member: { id: 'b', address: null }, role: 'voter' });
+  `,
+  'propose of a log': `${LOG} await leader.propose(Uint8Array.of(1));`,
+  'propose of a log that is given up': `${LOG}
+    const late = new AbortController();
+    const proposal = leader.propose(Uint8Array.of(1), { signal: late.signal }).catch(() => {});
+    late.abort();
+    await proposal;
+  `,
+  'read of a log': `${LOG} await leader.read();`,
+  'transferLeadership of a log': `${LOG} await leader.transferLeadership();`,
+  gather: `
+    import { gather, majority } from './src/quorum/index.ts';
+    await gather(() => new Promise((resolve) => systemClock.after(2, resolve)), majority(['a', 'b']));
   `,
   'join of a Membership': GROUP,
   'query of a Membership': `${GROUP} a.answer('name', () => 'a'); await b.query('name', null, { timeoutMs: 500 });`,
