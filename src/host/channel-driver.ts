@@ -35,7 +35,7 @@ export interface NodeStatus {
   readonly failed: Error | null;
   /** Whether it takes part: a new member does so once enough others know its journal. */
   readonly admitted: boolean;
-  /** Messages from outside that were none of the protocol. */
+  /** Received messages that were malformed. */
   readonly malformed: number;
   /** Messages that were dropped because too many waited for the disk. */
   readonly droppedMessages: number;

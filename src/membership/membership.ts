@@ -99,7 +99,7 @@ export interface MembershipStatus extends MembershipCounters {
   readonly self: Member;
   /** Why it is all over, if something threw that must not; `null` otherwise. */
   readonly failed: QuorateError | null;
-  /** Messages from outside that were none of the protocol. */
+  /** Received messages that were malformed. */
   readonly malformed: number;
   /** By how many intervals this member stretches its own, because it seems to be slow: 0 when all goes well. */
   readonly slowness: number;

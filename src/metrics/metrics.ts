@@ -52,7 +52,7 @@ interface Health {
 export const ownMetrics: readonly Metric<Health>[] = [
   counter(
     'quorate_metrics_errors_total',
-    'Errors of collectors, whose metrics were missing then.',
+    'Errors of collectors. A collector that fails reports no metrics.',
     (own) => own.errors,
   ),
   gauge('quorate_metrics_missing_series', 'Series left out because of maxSeries.', (own) => own.missing),

@@ -103,7 +103,7 @@ export interface HeartbeatCounters {
   unwatched: number;
   /** How often a peer was not taken because of `maxPeers`. */
   refused: number;
-  /** How often this process stood still. */
+  /** How often this process was paused. */
   pauses: number;
 }
 

@@ -50,7 +50,7 @@ export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): 
     [
       gauge(
         'quorate_server_state',
-        'The state of each server: 1 for the one that it is in.',
+        '1 for the current state of each server, 0 for the other states.',
         ['server', 'state'],
         (servers) => servers.flatMap(({ url, state }) => STATES.map((name): MetricRow => [url, name, name === state])),
       ),

@@ -21,19 +21,27 @@ export function membershipMetrics(membership: {
       gauge('quorate_memberlist_node_instances', 'Members by state.', ['node_state'], ({ members }) =>
         STATES.map((state) => [state, members.filter((member) => member.state === state).length]),
       ),
-      gauge('quorate_memberlist_health_score', 'How slow this member is: 0 is well.', ({ status }) => status.slowness),
+      gauge(
+        'quorate_memberlist_health_score',
+        'How slow this member is. 0 means healthy.',
+        ({ status }) => status.slowness,
+      ),
       gauge(
         'quorate_memberlist_queue_broadcasts',
-        'News that waits to be passed on.',
+        'Updates that wait to be gossiped.',
         ({ status }) => status.queuedNews,
       ),
-      counter('quorate_memberlist_suspect_total', 'Suspicions by this member.', ({ status }) => status.accused),
+      counter(
+        'quorate_memberlist_suspect_total',
+        'Suspicions that this member raised.',
+        ({ status }) => status.accused,
+      ),
       counter(
         'quorate_memberlist_refuted_total',
-        'Suspicions of this member that it answered.',
+        'Suspicions about this member that it refuted.',
         ({ status }) => status.refuted,
       ),
-      counter('quorate_memberlist_pauses_total', 'How often this process stood still.', ({ status }) => status.pauses),
+      counter('quorate_memberlist_pauses_total', 'How often this process was paused.', ({ status }) => status.pauses),
       counter(
         'quorate_memberlist_refused_total',
         'Members refused because of maxMembers.',
@@ -46,7 +54,7 @@ export function membershipMetrics(membership: {
       ),
       counter(
         'quorate_memberlist_malformed_messages_total',
-        'Messages from outside that were none of the protocol.',
+        'Received messages that were malformed.',
         ({ status }) => status.malformed,
       ),
     ],

@@ -40,7 +40,7 @@ export function breakerMetrics(breaker: { status(): CircuitBreakerStatus }): Col
   return collector(
     () => breaker.status(),
     [
-      gauge('quorate_breaker_state', 'The state: 1 for the one that it is in.', ['state'], ({ state }) =>
+      gauge('quorate_breaker_state', '1 for the current state, 0 for the other states.', ['state'], ({ state }) =>
         BREAKER_STATES.map((name) => [name, name === state]),
       ),
       gauge('quorate_breaker_calls', 'Calls in the window.', ({ calls }) => calls),
@@ -56,7 +56,7 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
     () => cache.status(),
     [
       gauge('quorate_cache_entries', 'Entries, expired ones included.', ({ entries }) => entries),
-      gauge('quorate_cache_bytes', 'Their size by sizeOf.', ({ bytes }) => bytes),
+      gauge('quorate_cache_bytes', 'The size of all entries, as sizeOf measures it.', ({ bytes }) => bytes),
       counter('quorate_cache_hits_total', 'Calls that found a value.', ({ hits }) => hits),
       counter('quorate_cache_stale_hits_total', 'Calls that got an expired value.', ({ staleHits }) => staleHits),
       counter('quorate_cache_misses_total', 'Calls that found nothing.', ({ misses }) => misses),
@@ -67,7 +67,7 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
       ),
       counter(
         'quorate_cache_evictions_total',
-        'Entries given up because the cache was full.',
+        'Entries evicted because the cache was full.',
         ({ evictions }) => evictions,
       ),
       gauge('quorate_cache_loads_running', 'Loads under way.', ({ loading }) => loading),
@@ -91,7 +91,7 @@ export function transactionMetrics(coordinator: { status(): CoordinatorStatus })
       ),
       gauge(
         'quorate_transactions_store_up',
-        'Whether the store answered last.',
+        'Whether the last call to the store was answered.',
         ({ storeProblem }) => storeProblem === null,
       ),
     ],
@@ -105,7 +105,7 @@ export function commitMetrics(node: { status(): CommitStatus }): Collector<Commi
     [
       gauge(
         'quorate_commit_coordinating',
-        'Transactions coordinated here that are not over.',
+        'Unfinished transactions that this node coordinates.',
         ({ coordinating }) => coordinating,
       ),
       gauge(

@@ -35,7 +35,7 @@ const logMetrics: readonly Metric<MemberReading>[] = [
   gauge('quorate_raft_is_learner', 'Whether this member has no vote.', ({ node }) => node.learners.includes(node.id)),
   gauge(
     'quorate_raft_failed',
-    'Whether this member is over, since its disk or its state machine failed.',
+    'Whether this member stopped because its disk or its state machine failed.',
     ({ node }) => node.failed !== null,
   ),
   gauge('quorate_raft_members', 'Members, by whether they vote.', ['role'], ({ node }) => [
@@ -44,7 +44,7 @@ const logMetrics: readonly Metric<MemberReading>[] = [
   ]),
   gauge(
     'quorate_raft_problems',
-    'What keeps members from their work: status().problems says what.',
+    'Problems of members. status().problems lists them.',
     ({ node }) => node.problems.length,
   ),
   counter(
@@ -116,12 +116,12 @@ const edgeMetrics: readonly Metric<MemberReading>[] = [
   ),
   counter(
     'quorate_raft_malformed_messages_total',
-    'Messages from outside that were none of the protocol.',
+    'Received messages that were malformed.',
     ({ node }) => node.malformed,
   ),
   counter(
     'quorate_raft_dropped_messages_total',
-    'Messages dropped since too many waited for the disk.',
+    'Messages dropped because too many waited for the disk.',
     ({ node }) => node.droppedMessages,
   ),
   ...peerMetrics<MemberReading>('quorate_raft', ({ peers }) => peers),

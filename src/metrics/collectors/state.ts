@@ -11,7 +11,7 @@ export function sessionMetrics(member: {
     () => member.status().sessions,
     [
       gauge('quorate_sessions', 'Sessions of clients and members.', ({ sessions }) => sessions),
-      gauge('quorate_sessions_max', 'How many sessions there may be.', ({ limits }) => limits.maxSessions),
+      gauge('quorate_sessions_max', 'The maximum number of sessions.', ({ limits }) => limits.maxSessions),
       gauge('quorate_session_results', 'Answers kept for clients that ask again.', ({ results }) => results),
     ],
   );

@@ -58,8 +58,11 @@ export function peerMetrics<Source>(
 
 const metrics: readonly Metric<TransportStatus>[] = [
   ...peerMetrics<TransportStatus>('quorate_transport', ({ peers }) => peers),
-  counter('quorate_transport_refused_total', 'What was refused from outside, by reason.', ['reason'], ({ refused }) =>
-    Object.entries(refused),
+  counter(
+    'quorate_transport_refused_total',
+    'Refused connections and messages, by reason.',
+    ['reason'],
+    ({ refused }) => Object.entries(refused),
   ),
 ];
 
