@@ -50,7 +50,7 @@ export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): 
     [
       gauge(
         'quorate_server_state',
-        '1 for the current state of each server, 0 for the other states.',
+        'The state of each server: 1 for its current one, otherwise 0.',
         ['server', 'state'],
         (servers) => servers.flatMap(({ url, state }) => STATES.map((name): MetricRow => [url, name, name === state])),
       ),

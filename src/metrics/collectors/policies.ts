@@ -40,7 +40,7 @@ export function breakerMetrics(breaker: { status(): CircuitBreakerStatus }): Col
   return collector(
     () => breaker.status(),
     [
-      gauge('quorate_breaker_state', '1 for the current state, 0 for the other states.', ['state'], ({ state }) =>
+      gauge('quorate_breaker_state', 'The state: 1 for the current one, otherwise 0.', ['state'], ({ state }) =>
         BREAKER_STATES.map((name) => [name, name === state]),
       ),
       gauge('quorate_breaker_calls', 'Calls in the window.', ({ calls }) => calls),
