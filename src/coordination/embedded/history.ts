@@ -35,11 +35,27 @@ export function history(): CollectionKind<History, HistoryReader> {
 type ChangeLog = Parameters<CollectionKind['create']>[0];
 type Collection = ReturnType<CollectionKind['create']>;
 
-interface Revision {
-  readonly revision: number;
-  readonly changes: Changes;
+/** Most revisions change one key. Such a revision is one object instead of three, so the garbage collector has less to copy. */
+class Revision {
+  readonly number: number;
   /** Counted once: to look at old rows again would take longer than all else. */
   readonly bytes: number;
+  /** The only key, with its former row; or the changes of several. */
+  readonly #changed: string | Changes;
+  readonly #before: Row | null;
+
+  constructor(number: number, changes: Changes) {
+    const [key, before] = changes;
+    const isSingle = changes.length === 2 && typeof key === 'string';
+    this.number = number;
+    this.bytes = bytesOf(changes);
+    this.#changed = isSingle ? key : changes;
+    this.#before = isSingle ? (before as Row | null) : null;
+  }
+
+  get changes(): Changes {
+    return typeof this.#changed === 'string' ? [this.#changed, this.#before] : this.#changed;
+  }
 }
 
 class RecentChanges implements History, Collection {
@@ -61,9 +77,9 @@ class RecentChanges implements History, Collection {
   add(revision: number, changes: Changes): number {
     this.#log.requireOpen();
     this.#log.note(this, revision, undefined);
-    const bytes = bytesOf(changes);
-    this.#revisions.set(revision, { revision, changes, bytes });
-    return bytes;
+    const added = new Revision(revision, changes);
+    this.#revisions.set(revision, added);
+    return added.bytes;
   }
 
   forget(revision: number): number {
@@ -90,13 +106,12 @@ class RecentChanges implements History, Collection {
   }
 
   load([revision, parts]: [number, StoredChanges]): void {
-    const changes = restored(parts);
-    this.#revisions.set(revision, { revision, changes, bytes: bytesOf(changes) });
+    this.#revisions.set(revision, new Revision(revision, restored(parts)));
   }
 }
 
 function* recordsOf(revisions: readonly Revision[]): Generator<readonly unknown[]> {
-  for (const { revision, changes } of revisions) yield [revision, stored(changes)];
+  for (const { number, changes } of revisions) yield [number, stored(changes)];
 }
 
 function bytesOf(changes: Changes): number {
