@@ -10,7 +10,9 @@ export interface DecoderLimits {
 }
 
 const NO_BYTES = new Uint8Array(0);
-const NO_VIEW = new DataView(NO_BYTES.buffer);
+
+/** Numbers are read from a copy: to make a view of each message takes longer than to decode a small one. */
+const NUMBER = new DataView(new ArrayBuffer(8));
 
 /**
  * Decodes MessagePack that anybody may have sent. It refuses what promises more than there is, before room is reserved for it;
@@ -24,7 +26,6 @@ export class Decoder {
   readonly #limits: DecoderLimits;
   readonly #keys = new KeyCache();
   #bytes: Uint8Array = NO_BYTES;
-  #view: DataView = NO_VIEW;
   #at = 0;
   /** Values promised so far and not seen yet; each takes at least one byte. */
   #pending = 0;
@@ -48,7 +49,6 @@ export class Decoder {
 
   #begin(bytes: Uint8Array): void {
     this.#bytes = bytes;
-    this.#view = bytes === NO_BYTES ? NO_VIEW : new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#at = 0;
     this.#values = 0;
     this.#pending = 1;
@@ -85,23 +85,23 @@ export class Decoder {
       case 0xdb:
         return this.#text(this.#unsigned(head - 0xd9));
       case 0xca:
-        return this.#finite(this.#view.getFloat32(this.#take(4)));
+        return this.#finite(this.#number(4).getFloat32(0));
       case 0xcb:
-        return this.#finite(this.#view.getFloat64(this.#take(8)));
+        return this.#finite(this.#number(8).getFloat64(0));
       case 0xcc: // integers of 8, 16, 32 bits
       case 0xcd:
       case 0xce:
         return this.#unsigned(head - 0xcc);
       case 0xd0:
-        return this.#view.getInt8(this.#take(1));
+        return this.#number(1).getInt8(0);
       case 0xd1:
-        return this.#view.getInt16(this.#take(2));
+        return this.#number(2).getInt16(0);
       case 0xd2:
-        return this.#view.getInt32(this.#take(4));
+        return this.#number(4).getInt32(0);
       case 0xcf:
-        return this.#safe(this.#view.getBigUint64(this.#take(8)));
+        return this.#safe(this.#number(8).getBigUint64(0));
       case 0xd3:
-        return this.#safe(this.#view.getBigInt64(this.#take(8)));
+        return this.#safe(this.#number(8).getBigInt64(0));
       case 0xdc:
       case 0xdd:
         return this.#array(this.#unsigned(head - 0xdb), depth);
@@ -161,7 +161,14 @@ export class Decoder {
   /** An integer of 1, 2 or 4 bytes, for a width of 0, 1 or 2. */
   #unsigned(width: number): number {
     if (width === 0) return this.#bytes[this.#take(1)]!;
-    return width === 1 ? this.#view.getUint16(this.#take(2)) : this.#view.getUint32(this.#take(4));
+    return width === 1 ? this.#number(2).getUint16(0) : this.#number(4).getUint32(0);
+  }
+
+  /** The next bytes, at the beginning of a view. */
+  #number(length: number): DataView {
+    const start = this.#take(length);
+    for (let i = 0; i < length; i++) NUMBER.setUint8(i, this.#bytes[start + i]!);
+    return NUMBER;
   }
 
   #finite(number: number): number {

@@ -116,8 +116,8 @@ async function readRecords(
     );
   }
   for (let count = 1; reader.left > 0; count++) {
-    const record: unknown[] = [];
-    for (let left = reader.byte(); left > 0; left--) record.push(readValue(reader));
+    const record = new Array<unknown>(reader.byte()); // one that grows would reserve 17 places
+    for (let at = 0; at < record.length; at++) record[at] = readValue(reader);
     collection.load(record);
     if (count % STEP_RECORDS === 0) await rest();
   }
