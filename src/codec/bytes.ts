@@ -6,6 +6,7 @@ import {
   readCount,
   writeCount,
 } from '../core/index.js';
+import { numberView } from './number-view.js';
 import { decodeText, encodeText } from './utf8.js';
 
 /** Memory beyond this is given up at the next beginning, so that one huge message does not hold it for good. */
@@ -120,8 +121,6 @@ export class ByteWriter {
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  /** Made when there is a number to read: most calls have none. */
-  #view: DataView | null = null;
   #at = 0;
 
   constructor(bytes: Uint8Array) {
@@ -142,9 +141,7 @@ export class ByteReader {
 
   /** A float64: any number, so it is still to be checked. */
   number(): number {
-    const { buffer, byteOffset, length } = this.#bytes;
-    this.#view ??= new DataView(buffer, byteOffset, length);
-    return this.#view.getFloat64(this.#take(8));
+    return numberView(this.#bytes, this.#take(8), 8).getFloat64(0);
   }
 
   /**

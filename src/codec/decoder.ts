@@ -1,4 +1,5 @@
 import { MalformedError } from '../core/index.js';
+import { numberView } from './number-view.js';
 import { decodeText, KeyCache } from './utf8.js';
 
 /** What a {@link Decoder} allows. */
@@ -10,9 +11,6 @@ export interface DecoderLimits {
 }
 
 const NO_BYTES = new Uint8Array(0);
-
-/** Numbers are read from a copy: to make a view of each message takes longer than to decode a small one. */
-const NUMBER = new DataView(new ArrayBuffer(8));
 
 /**
  * Decodes MessagePack that anybody may have sent. It refuses what promises more than there is, before room is reserved for it;
@@ -166,9 +164,7 @@ export class Decoder {
 
   /** The next bytes, at the beginning of a view. */
   #number(length: number): DataView {
-    const start = this.#take(length);
-    for (let i = 0; i < length; i++) NUMBER.setUint8(i, this.#bytes[start + i]!);
-    return NUMBER;
+    return numberView(this.#bytes, this.#take(length), length);
   }
 
   #finite(number: number): number {
