@@ -90,7 +90,8 @@ async function openWithSession(run: Run, i: number): Promise<Connection> {
       ? inBatches(new LeaderRoute({ transport, requests, members: [run.leader] }))
       : { propose: (command) => requests.request(run.leader, command) as Promise<SessionAnswer> };
   const session = await openSession(proposer, { callTimeoutMs: CALL_TIMEOUT_MS });
-  return { put: (key, value) => session.propose(put(key, value)), close: () => transport.close() };
+  const close = (): Promise<void> => session.close().then(() => transport.close());
+  return { put: (key, value) => session.propose(put(key, value)), close };
 }
 
 async function openTyped({ leader, address }: Run): Promise<Connection> {
