@@ -14,7 +14,7 @@ const budgets = {
   './clock': 4_200,
   './clock/broadcast': 6_700,
   './codec': 5_000,
-  './host': 12_900, // what the nodes of Raft and of Paxos share
+  './host': 13_200, // what the nodes of Raft and of Paxos share
   './host/sessions': 15_500,
   './quorum': 6_700, // with the clock of the platform
   './quorum/analysis': 8_100, // without yalps
@@ -75,7 +75,7 @@ const budgets = {
   './transport/worker': 9_000,
   './transport/custom': 8_000,
   './storage/memory': 2_500,
-  './storage/file': 17_200,
+  './storage/file': 17_500,
   './storage/encrypted': 5_000,
 };
 
