@@ -83,7 +83,7 @@ export class Caller {
       const payload = encodeCall(call);
       const options = signal && { signal };
       const result = this.#current?.propose(payload, options) ?? this.#proposeFirst(payload, options);
-      return result.then(tracedValueOf, (error: unknown) => this.#failed(call.name, error, payload, options));
+      return result.then(valueOf, (error: unknown) => this.#failed(call.name, error, payload, options));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -186,12 +186,4 @@ function traced(error: unknown): unknown {
   const { captureStackTrace } = Error as { readonly captureStackTrace?: (error: object) => void };
   if (isQuorateError(error)) captureStackTrace?.(error);
   return error;
-}
-
-function tracedValueOf(result: CallResult): unknown {
-  try {
-    return valueOf(result);
-  } catch (error) {
-    throw traced(error);
-  }
 }
