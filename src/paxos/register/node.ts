@@ -1,4 +1,4 @@
-import { ClosedError, holdProcess, InvalidOptionError, isNodeId, type NodeId } from '../../core/index.js';
+import { ClosedError, InvalidOptionError, isNodeId, type NodeId } from '../../core/index.js';
 import {
   ChannelDriver,
   maxPayloadBytes,
@@ -226,11 +226,12 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     this.#driver.requireOpen();
     if (this.#stopping) throw new ClosedError('the node');
     if (!isRegisterKey(command.key)) throw new InvalidOptionError('key', command.key, KEY);
-    return openCall<unknown>(this.#calls.deadline(), options, (call) => {
+    const begin = (call: OpenCall<unknown>): void => {
       const id = ++this.#lastCall;
       this.#calls.add(id, { ...call, type: command.type });
       this.#driver.command({ ...command, id });
-    }).finally(holdProcess(this.#options.clock));
+    };
+    return openCall(this.#calls.deadline(), options, begin, this.#options.clock);
   }
 
   #deliver(output: RegisterOutput): void {

@@ -2,7 +2,6 @@ import {
   checkBytes,
   ClosedError,
   copyBytes,
-  holdProcess,
   OverloadedError,
   QuorateError,
   type NodeId,
@@ -130,10 +129,11 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     if (value.length > most) throw tooLargeError(value.length, most);
     if (this.#chosen !== null) return this.#chosen;
     if (this.#deniedBy !== null) throw this.#journalLost(this.#deniedBy, 'failed');
-    return openCall<Uint8Array>(this.#proposals.deadline(), options, (call) => {
+    const begin = (call: OpenCall<Uint8Array>): void => {
       this.#proposals.add(++this.#lastCall, call);
       this.#driver.command({ type: 'propose', value: copyBytes(value) });
-    }).finally(holdProcess(this.#options.clock));
+    };
+    return openCall(this.#proposals.deadline(), options, begin, this.#options.clock);
   }
 
   /** Resolves with the value that is chosen, whoever proposes it and however long that takes. Proposes nothing. */

@@ -1,4 +1,4 @@
-import { ClosedError, holdProcess, OverloadedError, QuorateError, systemSeed, type NodeId } from '../../core/index.js';
+import { ClosedError, OverloadedError, QuorateError, systemSeed, type NodeId } from '../../core/index.js';
 import {
   ChannelDriver,
   openCall,
@@ -140,10 +140,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       participants: checkParticipants(participants),
     } as const;
     if (this.#calls.has(transaction)) throw pendingError(transaction);
-    return openCall<CommitDecision>(this.#calls.deadline(), options, (call) => {
+    const begin = (call: OpenCall<CommitDecision>): void => {
       this.#calls.add(transaction, call);
       this.#driver.command(command);
-    }).finally(holdProcess(this.#options.clock));
+    };
+    return openCall(this.#calls.deadline(), options, begin, this.#options.clock);
   }
 
   /**
