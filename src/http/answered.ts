@@ -44,8 +44,8 @@ export class AnswerWatch {
     if (original !== this.#original) this.#listening = listening(original, this.#unread);
     this.#original = original;
     this.#unread.begin(turn, UNREAD_MS, turn.server.answeredAt);
+    (response as Answered)[TURN] = turn; // first: after a change of prototype V8 would make a new hidden class for each response
     Object.setPrototypeOf(response, this.#listening);
-    (response as Answered)[TURN] = turn;
     return response;
   }
 

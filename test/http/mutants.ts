@@ -59,8 +59,8 @@ export const httpMutants: readonly Mutant[] = [
     name: 'a server seems free while its answer is read',
     suite: answered,
     file: 'http/answered.ts',
-    find: '    this.#unread.begin(turn, UNREAD_MS, turn.server.answeredAt);\n    Object',
-    replace: '    turn.done();\n    Object',
+    find: '    this.#unread.begin(turn, UNREAD_MS, turn.server.answeredAt);\n    (response',
+    replace: '    turn.done();\n    (response',
   },
   {
     name: 'a server seems busy for ever when nobody reads its answer',
