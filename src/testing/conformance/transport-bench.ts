@@ -161,7 +161,8 @@ export class TransportBench {
       left.splice(at, 1);
     }
     const strange = left.filter((content) => this.exact || !sent.some((one) => findDifference(one, content) === null));
-    if (strange.length > 0) throw new ConformanceError(`${what}: nobody sent ${show(strange)} (so often)`);
+    if (strange.length === 0) return;
+    throw new ConformanceError(`${what}: expected only what was sent, ${show(sent)}; saw ${show(strange)} besides`);
   }
 
   /** Gives what must not happen the time to happen: `first` and `second` exchange messages. */

@@ -136,7 +136,7 @@ async function keepsOrder(bench: TransportBench): Promise<void> {
     await bench.until(atB, `message ${taken}`, arrived, () => {
       if (taken >= 0 && bench.exact) return true;
       const again = a.channel('c').send('b', sent);
-      if (again) taken = sent;
+      if (again && taken < 0) taken = sent; // any later one will do for it, and the newest may always be under way
       sent++;
       return again;
     });

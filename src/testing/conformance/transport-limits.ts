@@ -37,7 +37,8 @@ async function oneListener(bench: TransportBench): Promise<void> {
   first.stop(); // stops nothing that is not its own
   await bench.deliver(a, 'c', second, 'b', 2);
   bench.sameMessages('what the first listener got', first, [1]);
-  bench.sameMessages('what the second listener got', second, [2]);
+  const isLate = !bench.exact && second.contents.includes(1); // a repeat may have been under way
+  bench.sameMessages('what the second listener got', second, isLate ? [1, 2] : [2]);
 }
 
 async function nobodyListens(bench: TransportBench): Promise<void> {

@@ -316,7 +316,7 @@ describe('the kit for transports', () => {
   it.each(faults)('finds one that $name', async ({ found, wrap }) => {
     const complaint = await complaintOf(found, wrap);
     expect(complaint).not.toBe('nothing');
-    expect(complaint).toMatch(/expected|nobody sent|who\?|closed already/);
+    expect(complaint).toMatch(/expected|who\?|closed already/);
   });
 
   it('leaves out what the manifest does not promise', () => {

@@ -1,6 +1,6 @@
-import { describe } from 'vitest';
+import { describe, it } from 'vitest';
 import { messagePackCodec } from '../../../src/codec/index.js';
-import { transportCases, type TransportSupports } from '../../../src/testing/index.js';
+import { transportCases, VirtualClock, type TransportSupports } from '../../../src/testing/index.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
 import { openTcpTransport } from '../../../src/transport/tcp.js';
 import { memorySupports } from './memory-supports.js';
@@ -20,6 +20,20 @@ describe('the memory transport', () => {
 describe('the memory transport with a codec', () => {
   runCases(transportCases({ network: () => memoryNetwork(true) }, encodingSupports));
 });
+
+describe.each([6, 12, 40])(
+  'a transport that may lose messages and takes %i ms, so that repeats arrive late',
+  (latencyMs) => {
+    const clock = new VirtualClock();
+    const network = (): { open: MemoryNetwork['transport'] } => {
+      const memory = new MemoryNetwork({ maxQueuedMessages: 300, latencyMs, clock });
+      return { open: (id) => memory.transport(id) };
+    };
+    for (const { name, run } of transportCases({ network, clock }, { ...memorySupports, loss: true })) {
+      it(name, () => Promise.all([run(), clock.run(10_000)]));
+    }
+  },
+);
 
 describe('the TCP transport', () => {
   const limits = { maxFrameBytes: 2 << 20, maxQueuedBytes: 4 << 20, reconnectMinMs: 5 };
