@@ -138,6 +138,7 @@ const internal = [
   'core/internal',
   'hashing/internal',
   'membership/internal',
+  'state/internal',
   'host/internal',
   'host/emitter',
   'host/session-machine',

@@ -99,9 +99,9 @@ class StampedMachine implements CollectionMachine {
     });
     const answers = this.#applyCommands(commands);
     return entries.map(({ data }, i) => {
-      const answer = answers[ends[i]! - 1]!;
+      const start = i === 0 ? 0 : ends[i - 1]!;
       // The log carries it to whoever proposed the batch, which knows that there is a list.
-      return isBatch(data) ? (answers.slice(ends[i - 1] ?? 0, ends[i]) as unknown as Answer) : answer;
+      return isBatch(data) ? (answers.slice(start, ends[i]) as unknown as Answer) : answers[start]!;
     });
   }
 

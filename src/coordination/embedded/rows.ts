@@ -1,5 +1,6 @@
 import type { CommandState, QueryState } from '../../state/index.js';
 import { counter, map, orderedMap } from '../../state/index.js';
+import { orderedMapOf, seal } from '../../state/internal.js';
 import { history } from './history.js';
 
 /*
@@ -39,7 +40,7 @@ export const collections = {
   grants: /* @__PURE__ */ counter(),
   /** See {@link Head.keeper}. */
   keeper: /* @__PURE__ */ counter(),
-  rows: /* @__PURE__ */ orderedMap<string, Row>(),
+  rows: /* @__PURE__ */ orderedMapOf<string, Row>(keptRow),
   /** By revision, without gaps: the changes of the last revisions. */
   history: /* @__PURE__ */ history(),
   /** In the order in which they were granted. */
@@ -49,6 +50,12 @@ export const collections = {
   /** The keys of each lease, as `LEASE KEY`. */
   leased: /* @__PURE__ */ orderedMap<string, true>(),
 };
+
+/** A copy without spare room. Frozen rows are slower to write and to read, so only what no client of a store would send is sealed. */
+function keptRow(row: Row): Row {
+  const [value, lease] = [row[0], row[4]];
+  return typeof value === 'string' && typeof lease === 'string' ? [value, row[1], row[2], row[3], lease] : seal(row);
+}
 
 /** The collections as commands see them. */
 export type WritableStore = CommandState<typeof collections>;
@@ -71,9 +78,9 @@ export function headOf({ writes, forgotten, grants, keeper }: ReadableStore): He
 
 /** The first text behind all that begin with this one; `undefined` when there is none. */
 export function afterPrefix(prefix: string): string | undefined {
-  const end = prefix.replace(/\xFF+$/, '');
-  if (end === '') return undefined;
-  return end.slice(0, -1) + String.fromCharCode(end.charCodeAt(end.length - 1) + 1);
+  let last = prefix.length - 1;
+  while (last >= 0 && prefix[last] === '\xFF') last--;
+  return last < 0 ? undefined : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
 }
 
 /** The keys that begin with a text, as a range. */

@@ -103,7 +103,7 @@ export class Queue {
         const name = `${group}${session.id}-${++places}.`;
         const turn = await takePlace(store, { prefix, name, owner: this.#owner, isShared, session, waits }, signal);
         try {
-          return await action({ ...turn, signal });
+          return await action({ place: turn.place, previous: turn.previous, signal });
         } catch (error) {
           void turn.place.release();
           throw error;

@@ -7,9 +7,12 @@ import type { Range } from './sorted-pages.js';
 /** What maps of all orders have in common. */
 export abstract class MapCollection<K extends Key, V> implements Collection {
   protected readonly changes: ChangeLog;
+  /** Makes of a value what is stored. */
+  readonly #keep: (value: V) => V;
 
-  constructor(changes: ChangeLog) {
+  constructor(changes: ChangeLog, keep: (value: V) => V = keptValue) {
     this.changes = changes;
+    this.#keep = keep;
   }
 
   /** The entries as of this call. */
@@ -21,7 +24,7 @@ export abstract class MapCollection<K extends Key, V> implements Collection {
 
   set(key: K, value: V): void {
     this.changes.requireOpen();
-    this.put(checkKey(key), keptValue(value));
+    this.put(checkKey(key), this.#keep(value));
   }
 
   *keys(range?: Range<K>): Generator<K> {
@@ -41,6 +44,6 @@ export abstract class MapCollection<K extends Key, V> implements Collection {
   }
 
   load([key, value]: [K, V]): void {
-    this.put(key, keptValue(value));
+    this.put(key, this.#keep(value));
   }
 }

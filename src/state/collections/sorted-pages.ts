@@ -136,7 +136,7 @@ export class SortedPages<K extends Key, V> {
 
   /** Joins a page that has few entries left with one beside it, if there is room: nearly empty ones waste memory. */
   #merge(place: number): void {
-    for (const first of [place - 1, place]) {
+    for (let first = Math.max(place - 1, 0); first <= place; first++) {
       const [left, right] = [this.#pages[first], this.#pages[first + 1]];
       if (left === undefined || right === undefined) continue;
       if (left.keys.length + right.keys.length > PAGE_ENTRIES / 2) continue;

@@ -1,0 +1,3 @@
+/** What only the folders above this one need of it: no entry of the package. */
+export { orderedMapOf } from './collections/ordered-map.js';
+export { seal } from './seal.js';
