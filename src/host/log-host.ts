@@ -184,12 +184,13 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     const state = machine.state();
     this.#options = options;
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
+    const memberIds = (): NodeId[] => options.currentMembers().map(({ id }) => id);
     this.log = new AppliedLog<Command, Entry, Result>({
       ...options,
       appliedIndex: state.lastApplied,
       maxCommandBytes: maxPayloadBytes(channel),
-      takenByAll: () => maxPayloadBytes(channel, idsOf(options.currentMembers())),
-      smallestMessage: () => smallestMessage(channel, idsOf(options.currentMembers())),
+      takenByAll: () => maxPayloadBytes(channel, memberIds()),
+      smallestMessage: () => smallestMessage(channel, memberIds()),
       submit: (command) => this.driver.command(command),
       applied: (entries, bytes) => {
         options.applied?.(entries);

@@ -17,7 +17,9 @@ interface Roster {
   /** Who decides: a majority of the voters and, while the cluster changes, of those from before too (section 6). */
   readonly quorum: QuorumSystem;
   /** The ids of all members, ascending. */
-  readonly members: readonly NodeId[];
+  readonly ids: readonly NodeId[];
+  /** All members in the same order, with their addresses. */
+  readonly members: readonly Member[];
 }
 
 const rosters = new WeakMap<Configuration, Roster>();
@@ -30,7 +32,9 @@ function makeRoster(configuration: Configuration): Roster {
   const { voters, outgoing, learners } = configuration;
   const incoming = majority(idsOf(voters));
   const quorum = outgoing.length === 0 ? incoming : joint(incoming, majority(idsOf(outgoing)));
-  const roster = { quorum, members: idsOf(voters, outgoing, learners) };
+  const byId = new Map([...outgoing, ...learners, ...voters].map((member) => [member.id, member]));
+  const members = inOrder([...byId.values()]);
+  const roster = { quorum, ids: idsOf(members), members };
   rosters.set(configuration, roster);
   return roster;
 }
@@ -47,14 +51,12 @@ export function voterIdsIn(configuration: Configuration): readonly NodeId[] {
 
 /** The ids of all members, learners too, ascending. */
 export function memberIdsIn(configuration: Configuration): readonly NodeId[] {
-  return rosterOf(configuration).members;
+  return rosterOf(configuration).ids;
 }
 
 /** Every member once, with its address. */
-export function membersIn({ voters, outgoing, learners }: Configuration): Member[] {
-  const known = new Map<NodeId, Member>();
-  for (const member of [...outgoing, ...learners, ...voters]) known.set(member.id, member);
-  return inOrder([...known.values()]);
+export function membersIn(configuration: Configuration): readonly Member[] {
+  return rosterOf(configuration).members;
 }
 
 /** Whether a configuration is one on the way from one set of voters to another (section 6). */

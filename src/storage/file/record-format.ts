@@ -56,7 +56,7 @@ export function encodeFrame(
   target.writeDoubleLE(place.position, offset + 12);
   target.writeDoubleLE(index, offset + 20);
   target[offset + 28] = group.length;
-  target.write(group, offset + FRAME_HEADER_BYTES, 'latin1');
+  for (let at = 0; at < group.length; at++) target[offset + FRAME_HEADER_BYTES + at] = group.charCodeAt(at);
   target.set(data, offset + FRAME_HEADER_BYTES + group.length);
   target.writeUInt32LE(crc32(target.subarray(offset + 4, offset + size), place.salt), offset);
   return size;
