@@ -1,3 +1,4 @@
+import { wellFormed } from '../../core/index.js';
 import type { CommandState, QueryState } from '../../state/index.js';
 import { counter, map, orderedMap } from '../../state/index.js';
 import { orderedMapOf, seal } from '../../state/internal.js';
@@ -51,10 +52,11 @@ export const collections = {
   leased: /* @__PURE__ */ orderedMap<string, true>(),
 };
 
-/** A copy without spare room. Frozen rows are slower to write and to read, so only what no client of a store would send is sealed. */
+/** The same as `seal`, but rows of texts, which all clients send, are not frozen: frozen arrays are slower to make and to read. */
 function keptRow(row: Row): Row {
   const [value, lease] = [row[0], row[4]];
-  return typeof value === 'string' && typeof lease === 'string' ? [value, row[1], row[2], row[3], lease] : seal(row);
+  if (typeof value !== 'string' || typeof lease !== 'string') return seal(row);
+  return [wellFormed(value), row[1], row[2], row[3], wellFormed(lease)];
 }
 
 /** The collections as commands see them. */
