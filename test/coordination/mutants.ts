@@ -60,7 +60,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'takes the lock when the process before it gives up',
-    suite: histories,
+    suite: mutex,
     file: 'coordination/recipes/queue-lock.ts',
     find: 'rival = await persist(store.clock, signal, look)) {',
     replace: 'rival = null as Entry | null) {\n      void look;',

@@ -91,6 +91,15 @@ export class ProxyBench {
     await once(this.server, 'close');
   }
 
+  /** Resolves when a count has not changed for fifty requests: buffers of the system can make it stand still for a few. */
+  async untilStill(count: () => number): Promise<void> {
+    for (let still = 0; still < 50;) {
+      const before = count();
+      await this.ask({ method: 'HEAD' });
+      still = count() === before ? still + 1 : 0;
+    }
+  }
+
   connect(): Socket {
     return connect(this.port, '127.0.0.1').setEncoding('latin1');
   }

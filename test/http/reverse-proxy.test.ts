@@ -238,10 +238,7 @@ describe('an answer', () => {
     const [message] = (await once(request, 'response')) as [IncomingMessage];
     message.pause();
     await new Promise((resolve) => setImmediate(resolve));
-    for (let before = -1; before !== sent;) {
-      before = sent; // until nothing moves any more
-      await fetch(`http://127.0.0.1:${bench.port}/nothing`, { method: 'HEAD' });
-    }
+    await bench.untilStill(() => sent);
     expect(sent).toBeLessThan(length);
     let received = 0;
     for await (const part of message as AsyncIterable<Buffer>) received += part.length;
@@ -836,10 +833,7 @@ describe('a client that asks for another protocol', () => {
     let sent = 0;
     const chunk = Buffer.alloc(1 << 20);
     for (let i = 0; i < length; i += chunk.length) client.write(chunk, () => (sent += chunk.length));
-    for (let before = -1; before !== sent;) {
-      before = sent; // until nothing moves any more
-      for (let i = 0; i < 3; i++) await bench.ask();
-    }
+    await bench.untilStill(() => sent);
     expect(sent).toBeLessThan(length);
     agree();
     expect((await client.toArray()).join('')).toMatch(/\r\n\r\nall$/);

@@ -64,6 +64,20 @@ describe('a mutex', () => {
     expect((await store.list('')).entries).toHaveLength(0);
   });
 
+  it('stays with its owner when a process between that and the next one gives up', async () => {
+    const owners = new Owners();
+    const grant = await new Mutex(owners.open(), 'job').lock();
+    const between = new Mutex(owners.open(), 'job').lock({ timeoutMs: 50 }).catch(() => {});
+    await owners.clock.run(1);
+    let isTaken = false;
+    const last = new Mutex(owners.open(), 'job').lock().then(() => (isTaken = true));
+    await owners.settled(between);
+    await owners.clock.run(100);
+    expect(isTaken).toBe(false);
+    await grant.release();
+    expect(await owners.settled(last)).toBe(true);
+  });
+
   it('is tried without waiting', async () => {
     const owners = new Owners();
     const mutex = new Mutex(owners.open(), 'job');
