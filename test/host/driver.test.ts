@@ -187,6 +187,18 @@ describe('effects that wait for the disk', () => {
     expect(stage.left.slice(3)).toEqual(['waits to b', 'also waits']);
   });
 
+  it('wait for a write of an earlier turn, also when their own turn writes nothing', async () => {
+    const stage = new Stage();
+    stage.command({ writes: ['w'] });
+    await stage.rest();
+    stage.command({ messages: [message('m', 1)], outputs: [output('o', 1)] });
+    await stage.rest();
+    expect(stage.left).toEqual(['store w']);
+    stage.disk[0]!.done();
+    await stage.rest();
+    expect(stage.left).toEqual(['store w', 'm to b', 'o']);
+  });
+
   it('leave in their order, each after its own write', async () => {
     const stage = new Stage();
     stage.command({ writes: ['one'], messages: [message('m1', 1)] });
