@@ -61,6 +61,13 @@ describe('a batch of commands', () => {
     expect(textsOf(log)).toEqual(['x', 'y']);
   });
 
+  it('gets only its own answers when it is applied together with other entries', () => {
+    const log = begun();
+    const entries = [batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
+    const answer = (value: string): unknown => ({ type: 'result', result: { value } });
+    expect(log.machine.apply(entries)).toEqual([['a', 'b'].map(answer), answer('c'), ['d', 'e'].map(answer)]);
+  });
+
   it('gives each command a number of its own that grows, and its own time', () => {
     const log = begun();
     const [first, second] = [batchOf(log, 'a', 'b', 'c'), batchOf(log, 'd', 'e')];
