@@ -1,5 +1,5 @@
 import type { Clock, NodeId } from '../core/index.js';
-import { startGathering } from './gathering.js';
+import { Gathering } from './gathering.js';
 import type { QuorumSystem } from './system.js';
 
 /** Asks one member. It should stop when the signal aborts. */
@@ -85,5 +85,5 @@ export function gather<Answer>(
   system: QuorumSystem,
   options: GatherOptions<Answer> = {},
 ): Promise<Gathered<Answer>> {
-  return new Promise((resolve, reject) => startGathering(request, system, options, resolve, reject));
+  return new Promise((resolve, reject) => new Gathering(request, system, options, { resolve, reject }));
 }

@@ -23,76 +23,124 @@ const PENDING = 0;
 const NOT_ASKED = -1;
 const NOT_YES = -2;
 
-/** Runs `gather`, and tells the caller by `resolve` and `reject`; see there for what it throws. */
-export function startGathering<Answer>(
-  request: MemberRequest<Answer>,
-  system: QuorumSystem,
-  options: GatherOptions<Answer>,
-  resolve: (gathered: Gathered<Answer>) => void,
-  reject: (reason: unknown) => void,
-): void {
-  const { members } = checkSystem('system', system);
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
-  const clock = checkClock(options.clock);
-  const first = check(options, timeoutMs, members);
-  const [yes, no, unknown] = [new Map<NodeId, Answer>(), new Map<NodeId, unknown>(), new Map<NodeId, unknown>()];
-  const pending = new Set<NodeId>();
-  const states = members.map(() => NOT_ASKED);
-  const [stopping, releaseProcess] = [new AbortController(), holdProcess(clock)];
-  let decided = false;
-  let settle: (gathered: Gathered<Answer>) => void;
-  const settled = new Promise<Gathered<Answer>>((resolve) => (settle = resolve));
-  const gathered = (): Gathered<Answer> => {
-    return { yes: new Map(yes), no: new Map(no), unknown: new Map(unknown), pending: [...pending], settled };
-  };
-  const notReached = (cause?: unknown): unknown => new QuorumNotReachedError(system, gathered(), cause);
+/** Who waits for the decision. */
+interface Caller<Answer> {
+  resolve(gathered: Gathered<Answer>): void;
+  reject(reason: unknown): void;
+}
 
-  // Asks a member if it may. Says whether to ask others later; nothing is answered before it returned.
-  const ask = (place: number): boolean => {
-    const member = members[place]!;
-    if (decided || states[place] !== NOT_ASKED) return false;
-    states[place] = mayBeAsked(options, member, giveUp) ? PENDING : NOT_YES;
+/** One call of `gather`: whom it has asked, and what they have said. */
+export class Gathering<Answer> {
+  readonly #request: MemberRequest<Answer>;
+  readonly #system: QuorumSystem;
+  readonly #options: GatherOptions<Answer>;
+  readonly #caller: Caller<Answer>;
+  readonly #yes = new Map<NodeId, Answer>();
+  readonly #no = new Map<NodeId, unknown>();
+  readonly #unknown = new Map<NodeId, unknown>();
+  readonly #pending = new Set<NodeId>();
+  /** Of each member, by its place in the system. */
+  readonly #states: number[];
+  readonly #stopping = new AbortController();
+  #settle!: (gathered: Gathered<Answer>) => void;
+  readonly #settled = new Promise<Gathered<Answer>>((resolve) => (this.#settle = resolve));
+  readonly #releaseProcess: Cancel;
+  readonly #cancelTimers: Cancel;
+  readonly #unwatch: Cancel | undefined;
+  #isDecided = false;
+
+  /** Asks the first members. Throws what `gather` rejects with when its arguments are wrong. */
+  constructor(
+    request: MemberRequest<Answer>,
+    system: QuorumSystem,
+    options: GatherOptions<Answer>,
+    caller: Caller<Answer>,
+  ) {
+    const { members } = checkSystem('system', system);
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
+    const clock = checkClock(options.clock);
+    const first = check(options, timeoutMs, members);
+    this.#request = request;
+    this.#system = system;
+    this.#options = options;
+    this.#caller = caller;
+    this.#states = members.map(() => NOT_ASKED);
+    this.#releaseProcess = holdProcess(clock);
+    const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReached(error));
+    const askOneMore = (): boolean => members.some((_, place) => this.#ask(place));
+    this.#cancelTimers = arm(clock, options, timeoutMs, timeOut, askOneMore);
+    this.#unwatch = signal && onAbort(signal, () => this.#giveUp(signal.reason));
+    for (const place of first) this.#ask(place);
+    this.#advance();
+  }
+
+  /** Asks a member if it may, and says whether it did. No answer is taken before this has returned. */
+  #ask(place: number): boolean {
+    const states = this.#states;
+    const member = this.#system.members[place]!;
+    if (this.#isDecided || states[place] !== NOT_ASKED) return false;
+    states[place] = mayBeAsked(this.#options, member, (error) => this.#giveUp(error)) ? PENDING : NOT_YES;
     if (states[place] !== PENDING) return false;
-    pending.add(member);
+    this.#pending.add(member);
     const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
-      if (!pending.delete(member)) return; // too late
+      if (!this.#pending.delete(member)) return; // too late
       result.set(member, answer);
-      states[place] = result === yes ? YES : NOT_YES;
-      advance();
+      states[place] = result === this.#yes ? YES : NOT_YES;
+      this.#advance();
     };
-    new Promise<Answer>((answer) => answer(request(member, stopping.signal)))
-      .then((answer) => take(options.accepts?.(answer, member) === false ? no : yes, answer))
-      .catch((error: unknown) => take(isQuorateError(error) && error.outcome === 'failed' ? no : unknown, error));
-    return !decided;
-  };
-  const advance = (): void => {
-    const canReach = (state: number): boolean => hasReached(system, states, state);
-    while (!decided && !canReach(PENDING) && canReach(NOT_ASKED)) needed(system, states).forEach(ask);
-    if (!decided && (canReach(YES) || !canReach(PENDING))) {
-      decided = true;
-      if (canReach(YES)) resolve(gathered());
-      else reject(notReached());
-      if (options.stopRest) stopping.abort();
+    const request = this.#request;
+    new Promise<Answer>((answer) => answer(request(member, this.#stopping.signal)))
+      .then((answer) => take(this.#options.accepts?.(answer, member) === false ? this.#no : this.#yes, answer))
+      .catch((error: unknown) => take(isRefusal(error) ? this.#no : this.#unknown, error));
+    return !this.#isDecided;
+  }
+
+  /** Asks whoever is needed now, decides if that is possible, and ends when nobody is left to answer. */
+  #advance(): void {
+    const canReach = (state: number): boolean => hasReached(this.#system, this.#states, state);
+    while (!this.#isDecided && !canReach(PENDING) && canReach(NOT_ASKED))
+      for (const place of needed(this.#system, this.#states)) this.#ask(place);
+    if (!this.#isDecided && (canReach(YES) || !canReach(PENDING))) {
+      this.#isDecided = true;
+      if (canReach(YES)) this.#caller.resolve(this.#gathered());
+      else this.#caller.reject(this.#notReached());
+      if (this.#options.stopRest) this.#stopping.abort();
     }
-    if (decided) releaseProcess();
-    if (pending.size > 0) return;
-    cancelTimers();
-    unwatch?.();
-    settle(gathered());
-  };
-  const giveUp = (reason: unknown, toError = (): unknown => reason): void => {
-    decided = true;
-    for (const member of pending) unknown.set(member, reason);
-    pending.clear();
-    advance();
-    reject(toError());
-    stopping.abort(reason);
-  };
-  const timeOut = (error: TimeoutError): void => giveUp(error, () => notReached(error));
-  const cancelTimers = arm(clock, options, timeoutMs, timeOut, () => states.some((_, place) => ask(place)));
-  const unwatch = signal && onAbort(signal, () => giveUp(signal.reason));
-  first.forEach(ask);
-  advance();
+    if (this.#isDecided) this.#releaseProcess();
+    if (this.#pending.size > 0) return;
+    this.#cancelTimers();
+    this.#unwatch?.();
+    this.#settle(this.#gathered());
+  }
+
+  /** @param toError - what the caller is told, once those who have not answered count as unknown */
+  #giveUp(reason: unknown, toError = (): unknown => reason): void {
+    this.#isDecided = true;
+    for (const member of this.#pending) this.#unknown.set(member, reason);
+    this.#pending.clear();
+    this.#advance();
+    this.#caller.reject(toError());
+    this.#stopping.abort(reason);
+  }
+
+  #gathered(): Gathered<Answer> {
+    return {
+      yes: new Map(this.#yes),
+      no: new Map(this.#no),
+      unknown: new Map(this.#unknown),
+      pending: [...this.#pending],
+      settled: this.#settled,
+    };
+  }
+
+  #notReached(cause?: unknown): QuorumNotReachedError {
+    return new QuorumNotReachedError(this.#system, this.#gathered(), cause);
+  }
+}
+
+/** Whether an error says that nothing has happened. */
+function isRefusal(error: unknown): boolean {
+  return isQuorateError(error) && error.outcome === 'failed';
 }
 
 /** What `mayAsk` says. Hands on what it throws, which nobody would catch in the callback of a timer. */

@@ -97,7 +97,7 @@ export const quorumMutants: readonly Mutant[] = [
     name: 'takes a request whose effect is unknown for one that failed',
     suite: 'test/quorum/gather.test.ts',
     file: 'quorum/gathering.ts',
-    find: "isQuorateError(error) && error.outcome === 'failed' ? no : unknown",
-    replace: 'no',
+    find: 'isRefusal(error) ? this.#no : this.#unknown',
+    replace: 'this.#no',
   },
 ];
