@@ -44,15 +44,18 @@ export class AnswerWatch {
     if (original !== this.#original) this.#listening = listening(original, this.#unread);
     this.#original = original;
     this.#unread.begin(turn, UNREAD_MS, turn.server.answeredAt);
-    (response as Answered)[TURN] = turn; // first: after a change of prototype V8 would make a new hidden class for each response
-    Object.setPrototypeOf(response, this.#listening);
-    return response;
+    return watched(response, turn, this.#listening);
   }
 
   /** Waits for bodies no longer that nobody reads. */
   close(): void {
     this.#unread.expireAll();
   }
+}
+
+function watched(response: Response, turn: Turn, prototype: object | null): Response {
+  (response as Answered)[TURN] = turn; // first: after a change of prototype V8 would make a new hidden class for each response
+  return Object.setPrototypeOf(response, prototype) as Response;
 }
 
 /** A prototype for responses that does what theirs does, and ends turns. */
@@ -78,9 +81,7 @@ function listening(original: Response, unread: TimeLimit<Turn>): object {
     clone(this: Answered): Response {
       const substitute = this[SUBSTITUTE];
       if (substitute !== undefined) return substitute.clone();
-      const copy = original.clone.call(this);
-      Object.setPrototypeOf(copy, prototype);
-      return Object.assign(copy, { [TURN]: this[TURN] }); // all has come when either was read
+      return watched(original.clone.call(this), this[TURN], prototype); // all has come when either was read
     },
   };
   for (const name of READERS) {

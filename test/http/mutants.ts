@@ -59,8 +59,8 @@ export const httpMutants: readonly Mutant[] = [
     name: 'a server seems free while its answer is read',
     suite: answered,
     file: 'http/answered.ts',
-    find: '    this.#unread.begin(turn, UNREAD_MS, turn.server.answeredAt);\n    (response',
-    replace: '    turn.done();\n    (response',
+    find: '    this.#unread.begin(turn, UNREAD_MS, turn.server.answeredAt);\n    return watched',
+    replace: '    turn.done();\n    return watched',
   },
   {
     name: 'a server seems busy for ever when nobody reads its answer',
