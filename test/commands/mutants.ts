@@ -31,7 +31,7 @@ let group: number | undefined;
 /** Runs suites in a folder; whether they pass. In a group of their own, since a worker that hangs outlives its parent. */
 function passes(folder: string, suites: readonly string[]): Promise<boolean> {
   const vitest = `${root}node_modules/vitest/vitest.mjs`;
-  const args = [vitest, 'run', '--root', folder, ...suites];
+  const args = [vitest, 'run', '--bail=1', '--root', folder, ...suites];
   const child = spawn(process.execPath, args, {
     cwd: root,
     env: { ...process.env, TEST_BUDGET: 'thorough' },
