@@ -13,11 +13,21 @@ describe('Fallback', () => {
     expect(fallback.status()).toEqual({ used: 2, inFlight: 0 });
   });
 
-  it('hides neither wrong values nor that the caller gave up', async () => {
+  it('does not hide wrong values', async () => {
     const fallback = new Fallback({ use: () => 'stored' });
     await expect(fallback.run(fail(new InvalidOptionError('x', 1, 'a text')))).rejects.toThrow('x is 1');
+  });
+
+  it('does not hide that the caller gave up while the task ran', async () => {
+    const caller = new AbortController();
+    const result = new Fallback({ use: () => 'stored' }).run(fail(new Error('enough')), { signal: caller.signal });
+    caller.abort();
+    await expect(result).rejects.toThrow('enough');
+  });
+
+  it('is not used for a caller who gave up before the call', async () => {
     const signal = AbortSignal.abort(new Error('enough'));
-    await expect(fallback.run(fail(new Error('enough')), { signal })).rejects.toThrow('enough');
+    await expect(new Fallback({ use: () => 'stored' }).run(() => 'new', { signal })).rejects.toThrow('enough');
   });
 
   it('runs only so many at a time', async () => {
