@@ -51,7 +51,7 @@ export function plantWithTests(mutant: Mutant): string {
   for (const name of ['src/', 'test/']) cpSync(new URL(name, root), new URL(name, folder), { recursive: true });
   edit(mutant);
   copyFileSync(new URL('vitest.config.ts', root), new URL('vitest.config.ts', folder));
-  symlinkSync(new URL('scripts', root), new URL('scripts', folder));
+  for (const name of ['scripts', 'examples']) symlinkSync(new URL(name, root), new URL(name, folder));
   return fileURLToPath(folder);
 }
 

@@ -1,9 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { build } from 'tsup';
 import { afterAll, beforeAll } from 'vitest';
+
+/** Of the sources that these tests lie beside, which may be a copy with a planted bug. */
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 /** How a program names another one that it starts, which lies beside it. */
 const BESIDE = /(?<=new URL\('\.\/[\w-]+)\.ts(?=', import\.meta\.url\))/g;
@@ -25,7 +29,7 @@ export async function bundle(
   { change = (source) => source }: BundleOptions = {},
 ): Promise<void> {
   await build({
-    entry: Object.fromEntries(sources.map((source) => [basename(source, '.ts'), source])),
+    entry: Object.fromEntries(sources.map((source) => [basename(source, '.ts'), resolve(ROOT, source)])),
     outDir: folder,
     config: false,
     format: 'esm',
