@@ -62,6 +62,18 @@ describe('LeastConnections', () => {
     expect(Array.from({ length: 30 }, () => balancer.pick().node)).not.toContain('a');
   });
 
+  it.each([
+    ['removed', (balancer: LeastConnections) => balancer.remove('a')],
+    ['not available', (balancer: LeastConnections) => balancer.setAvailable('a', false)],
+  ])('counts for no other node what ends on one that is %s', (_, leaveOut) => {
+    const balancer = new LeastConnections(['a', 'b', 'c']);
+    const open = Array.from({ length: 6 }, () => balancer.pick());
+    leaveOut(balancer);
+    expect(balancer.pick().node).toBe('b'); // 3 and 2
+    for (const { node, done } of open) if (node === 'a') done();
+    expect(balancer.pick().node).toBe('c');
+  });
+
   it('goes on with what a node holds that is removed and added again', () => {
     const balancer = new LeastConnections(['a', 'b']);
     const old = Array.from({ length: 6 }, () => balancer.pick()).filter(({ node }) => node === 'a');

@@ -148,6 +148,11 @@ describe('messagePackCodec', () => {
     for (const key of again) expect(codec.decode(codec.encode({ [key]: 1 }))).toEqual({ [key]: 1 });
   });
 
+  it('tells apart more keys of one length than it remembers', () => {
+    const object = Object.fromEntries(Array.from({ length: 9000 }, (_, i) => [`key${1000 + i}`, i]));
+    expect(codec.decode(codec.encode(object))).toEqual(object);
+  });
+
   it('takes bytes of another realm, and gives back those of this one', () => {
     const foreign = runInNewContext('new Uint8Array([1, 2, 3])') as Uint8Array;
     const bytes = codec.encode({ value: foreign });

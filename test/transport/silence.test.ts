@@ -80,6 +80,20 @@ describe('a connection on which something is on its way', () => {
     expect(atA.notices.toSorted()).toEqual(['b down', 'b up', 'b up', 'c down', 'c up', 'c up']);
   });
 
+  // Not all of these cuts can end just when the peer is dialled again anyway.
+  it.each([10_000, 10_080, 10_160])('is made anew at once when another peer answers after %i ms', async (cutMs) => {
+    const [a] = await pair();
+    const atA = listen(a);
+    wire.node('c');
+    wire.cut('a');
+    talk(a, 'b');
+    await run(cutMs);
+    wire.heal();
+    a.setAddress('c', 'c');
+    await run(20);
+    expect(atA.notices).toEqual(['b up', 'b down', 'c up', 'b up']);
+  });
+
   it('is replaced when it carries nothing any more though the peer can be dialled', async () => {
     const [a, , atB] = await pair();
     talk(a, 'b');
