@@ -18,6 +18,9 @@ const SMALL = ['--innodb-log-file-size=4M', '--innodb-buffer-pool-size=32M', '--
 
 const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
 
+/** A server that starts deletes all temporary tables in its `tmpdir`. In a shared one that can crash another server. */
+const filesIn = (data: string, temporary: string): string[] => [`--datadir=${data}`, `--tmpdir=${temporary}`];
+
 async function emptyDatabase(): Promise<string> {
   const { stdout } = await run(findProgram('mariadbd')!, ['--version']);
   const folder = join(CACHE, `mariadb-${/\d+\.\d+\.\d+/.exec(stdout)![0]}`);
@@ -25,7 +28,7 @@ async function emptyDatabase(): Promise<string> {
   await mkdir(CACHE, { recursive: true });
   const fresh = await mkdtemp(join(CACHE, 'new-'));
   const how = ['--auth-root-authentication-method=normal', '--skip-test-db', ...asRoot, ...SMALL];
-  await run(findProgram('mariadb-install-db')!, ['--no-defaults', `--datadir=${fresh}`, ...how]);
+  await run(findProgram('mariadb-install-db')!, ['--no-defaults', ...filesIn(fresh, fresh), ...how]);
   // Another worker may have been faster.
   await rename(fresh, folder).catch(() => rm(fresh, { recursive: true }));
   return folder;
@@ -41,7 +44,12 @@ export async function startMariadb(isDurable = false): Promise<EngineServer & { 
   const server = await startServer({
     command: findProgram('mariadbd')!,
     args: (folder) => [
-      ...['--no-defaults', `--datadir=${folder}/data`, `--socket=${folder}/socket`, `--pid-file=${folder}/pid`],
+      ...[
+        '--no-defaults',
+        ...filesIn(`${folder}/data`, folder),
+        `--socket=${folder}/socket`,
+        `--pid-file=${folder}/pid`,
+      ],
       ...[`--port=${port}`, '--bind-address=127.0.0.1', '--skip-name-resolve', ...asRoot, ...(isDurable ? [] : SMALL)],
     ],
     async prepare(folder) {
