@@ -95,7 +95,7 @@ export class Gathering<Answer> {
     return !this.#isDecided;
   }
 
-  /** Asks whoever is needed now, decides if that is possible, and ends when nobody is left to answer. */
+  /** Asks more members if a quorum needs them. Decides as soon as it can. Ends when no answer is pending. */
   #advance(): void {
     const canReach = (state: number): boolean => hasReached(this.#system, this.#states, state);
     while (!this.#isDecided && !canReach(PENDING) && canReach(NOT_ASKED))
