@@ -163,4 +163,25 @@ export const transportMutants: readonly Mutant[] = [
     find: ' || !isUtf8(bytes.subarray(FIXED_BYTES, fromAt))',
     replace: '',
   },
+  {
+    name: 'lets bytes of a socket overtake those that wait',
+    suite: 'test/transport/socket-stream.test.ts',
+    file: 'transport/tcp/socket-stream.ts',
+    find: ' || socket.readableLength > 0',
+    replace: '',
+  },
+  {
+    name: 'uses the memory of an answer again before the system has it',
+    suite: 'test/transport/socket-stream.test.ts',
+    file: 'transport/tcp/socket-stream.ts',
+    find: 'socket.writableLength === 0',
+    replace: 'socket.writableLength >= 0',
+  },
+  {
+    name: 'takes each write to a socket for an answer',
+    suite: 'test/transport/socket-stream.test.ts',
+    file: 'transport/tcp/socket-stream.ts',
+    find: '    this.#hasRead = false;\n',
+    replace: '',
+  },
 ];

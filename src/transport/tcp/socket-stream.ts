@@ -1,14 +1,21 @@
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.js';
-import { formatAddress } from '../../core/index.js';
+import { formatAddress, inMicrotask } from '../../core/index.js';
 import { peerCertificate, refusalByTls } from './certificate.js';
 import { keepAlive } from './keep-alive.js';
 
 /** What all sockets that were dialed without TLS read into, one after the other. */
 let memory: Uint8Array | undefined;
 
-/** A socket, plain or with TLS, as a {@link ByteStream}. */
+const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
+
+/**
+ * A socket, plain or with TLS, as a {@link ByteStream}.
+ *
+ * Streams of Node.js call `process.nextTick` after each read, and after each write with a callback. A process that wakes for one message
+ * at a time pays dearly for that, so reads and answers go around it.
+ */
 export class SocketStream implements ByteStream {
   readonly remote: string;
   readonly host: string;
@@ -16,6 +23,8 @@ export class SocketStream implements ByteStream {
   readonly #certified: boolean;
   #certificate: PeerCertificate | null = null;
   #listener: ByteStreamListener | null = null;
+  /** Whether bytes came since the last write. */
+  #hasRead = false;
 
   /**
    * Dials without TLS. Such a socket can read into memory that is used again, which Node.js does not offer for those that were accepted: a frame
@@ -24,7 +33,7 @@ export class SocketStream implements ByteStream {
   static dial(where: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
     const buffer = (memory ??= new Uint8Array(65_536));
     const callback = (length: number): boolean => {
-      stream.#listener?.data(buffer.subarray(0, length), true);
+      stream.#read(buffer.subarray(0, length), true);
       return true;
     };
     const stream = new SocketStream(connect({ ...where, onread: { buffer, callback } }), keepAliveMs, false);
@@ -59,12 +68,27 @@ export class SocketStream implements ByteStream {
     const socket = this.#socket;
     this.#listener = listener;
     socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => listener.connected());
-    socket.on('data', (chunk) => listener.data(chunk));
+    onBytes(socket, (chunk) => this.#read(chunk, false));
     socket.once('close', () => listener.closed(socket.errored, refusalByTls(socket.errored)));
   }
 
+  #read(chunk: Uint8Array, isLent: boolean): void {
+    this.#hasRead = true;
+    this.#listener?.data(chunk, isLent);
+  }
+
+  /**
+   * The first write after a read is likely an answer, and all there is to say. Any other one waits for its callback, which comes after
+   * all microtasks: what those send gathers meanwhile. TLS never writes at once.
+   */
   write(bytes: Uint8Array, written: () => void): void {
-    if (!this.#socket.destroyed) this.#socket.write(bytes, written);
+    const socket = this.#socket;
+    if (socket.destroyed) return;
+    if (!this.#hasRead || socket instanceof TLSSocket) return void socket.write(bytes, written);
+    this.#hasRead = false;
+    socket.write(bytes);
+    if (socket.writableLength === 0) inMicrotask(written);
+    else socket.write(NO_BYTES, written);
   }
 
   end(): void {
@@ -74,4 +98,15 @@ export class SocketStream implements ByteStream {
   destroy(): void {
     this.#socket.destroy();
   }
+}
+
+/** Listens to `data`, and takes what the socket pushes into its stream before the stream does, unless older bytes wait there. */
+function onBytes(socket: Socket, listener: (chunk: Uint8Array) => void): void {
+  const push = socket.push.bind(socket);
+  socket.on('data', listener);
+  socket.push = (chunk: Uint8Array | null): boolean => {
+    if (chunk === null || socket.readableLength > 0) return push(chunk);
+    listener(chunk);
+    return true;
+  };
 }

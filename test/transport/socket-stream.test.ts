@@ -1,0 +1,74 @@
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { SocketStream } from '../../src/transport/tcp/socket-stream.js';
+
+/** An accepted socket as a stream, and the socket at its other end. */
+async function pair() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const other = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  server.close();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    other.destroy();
+    socket.destroy();
+  });
+  const stream = new SocketStream(socket, 0, false);
+  const begin = (data: (chunk: Uint8Array) => void) => stream.begin({ connected() {}, data, closed() {} });
+  return { stream, begin, socket, other };
+}
+
+/** A stream that has read something, so that its next write is an answer. */
+async function asked() {
+  const { stream, begin, other } = await pair();
+  other.write('?');
+  await new Promise(begin);
+  return { stream, other };
+}
+
+const write = (stream: SocketStream, bytes: Uint8Array) => new Promise<void>((done) => stream.write(bytes, done));
+
+describe('a socket as a stream', () => {
+  it('tells bytes that waited before newer ones', async () => {
+    const { begin, socket } = await pair();
+    const told: number[] = [];
+    socket.push(Uint8Array.of(1));
+    await new Promise<void>((resolve) => {
+      begin((chunk) => told.push(...chunk) === 2 && resolve());
+      socket.push(Uint8Array.of(2));
+    });
+    expect(told).toEqual([1, 2]);
+  });
+
+  it('needs the bytes of a long answer no more once it says that they are written', async () => {
+    const { stream, other } = await asked();
+    const bytes = new Uint8Array(32 << 20).fill(7); // more than the system takes at once
+    stream.write(bytes, () => {
+      bytes.fill(0);
+      stream.end();
+    });
+    const came = Buffer.concat(await other.toArray());
+    expect([came.length, came.indexOf(0)]).toEqual([bytes.length, -1]);
+  });
+
+  it('reads and answers without a tick', async () => {
+    const { stream, begin, other } = await pair();
+    const ticks = await new Promise((resolve) => {
+      begin(() => stream.write(Uint8Array.of(1), () => resolve(nextTick.mock.calls.length)));
+      setImmediate(() => other.write('?', () => nextTick.mockClear()));
+      const nextTick = vi.spyOn(process, 'nextTick');
+    });
+    expect(ticks).toBe(0);
+  });
+
+  it('lets microtasks go on before it calls back a write that follows an answer', async () => {
+    const { stream } = await asked();
+    await write(stream, Uint8Array.of(1));
+    let steps = 0;
+    const stepsBefore = write(stream, Uint8Array.of(2)).then(() => steps);
+    for (; steps < 100; steps++) await Promise.resolve();
+    expect(await stepsBefore).toBe(100);
+  });
+});
