@@ -193,6 +193,7 @@ export function lostAnswer(error: unknown): unknown {
 }
 
 function unavailable(cause: unknown): QuorateError {
+  if (isQuorateError(cause, 'database-unavailable')) return cause; // of another Database, on which this one stands
   const remedy =
     isPermanent(cause) || isRefusedLogin(cause)
       ? 'check host, user, password and database in the settings of the pool'

@@ -1,12 +1,18 @@
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it } from 'vitest';
-import { Fence, mysqlDatabase, postgresDatabase, type Database } from '../../../src/transaction/index.js';
+import { Database, Fence, mysqlDatabase, postgresDatabase } from '../../../src/transaction/index.js';
 import { isFinal } from '../../../src/transaction/coordinator/errors.js';
 import { isPermanent } from '../../../src/transaction/sql/errors.js';
 import { onEachDatabase, serversHere } from '../databases.js';
 
 const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
+
+it('says once that the database cannot be reached, also if one stands on another', async () => {
+  const below = new Database({ dialect: 'postgres', connect: () => Promise.reject(error({}, 'refused')) });
+  const above = new Database({ dialect: 'postgres', connect: () => below.connection(() => expect.unreachable()) });
+  await expect(above.transaction(() => null)).rejects.toThrow(/^the database cannot be reached: refused; try again$/);
+});
 
 it.each<[string, Error]>([
   ['a lost connection', error({ code: 'ECONNRESET' })],
