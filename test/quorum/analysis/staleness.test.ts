@@ -82,12 +82,12 @@ describe('sampleStaleness', () => {
   const one = { members: 3, read: 1, write: 1, trials: budget(50_000, 200_000) };
 
   it.each([
-    ['SSD', linkedInSsd(), 0, 97.4],
-    ['disk', linkedInDisk(), 0, 43.8],
-    ['disk', linkedInDisk(), 10, 92.55],
-    ['YMMR', yammer(), 0, 89],
-    ['YMMR', yammer(), 1364, 99.9],
-  ])('published: with N = 3, R = W = 1, %s, %d ms after', (_name, delays, afterMs, percent) => {
+    ['SSD', 0, 97.4, linkedInSsd()],
+    ['disk', 0, 43.8, linkedInDisk()],
+    ['disk', 10, 92.55, linkedInDisk()],
+    ['YMMR', 0, 89, yammer()],
+    ['YMMR', 1364, 99.9, yammer()],
+  ])('published: with N = 3, R = W = 1, %s, %d ms after', (_name, afterMs, percent, delays) => {
     const staleness = sampleStaleness({ ...one, delays, random: seededRandom(1) });
     expect(Math.abs(100 * staleness.visibleProbability(afterMs) - percent)).toBeLessThan(0.7);
   });
