@@ -22,10 +22,10 @@ async function pair() {
 
 /** A stream that has read something, so that its next write is an answer. */
 async function asked() {
-  const { stream, begin, other } = await pair();
-  other.write('?');
-  await new Promise(begin);
-  return { stream, other };
+  const ends = await pair();
+  ends.other.write('?');
+  await new Promise(ends.begin);
+  return ends;
 }
 
 const write = (stream: SocketStream, bytes: Uint8Array) => new Promise<void>((done) => stream.write(bytes, done));
@@ -42,15 +42,16 @@ describe('a socket as a stream', () => {
     expect(told).toEqual([1, 2]);
   });
 
-  it('needs the bytes of a long answer no more once it says that they are written', async () => {
-    const { stream, other } = await asked();
-    const bytes = new Uint8Array(32 << 20).fill(7); // more than the system takes at once
+  it('needs the bytes of an answer that had to wait no more once it says that they are written', async () => {
+    const { stream, socket, other } = await asked();
+    const bytes = Uint8Array.of(7, 7);
+    socket.cork(); // as when the system takes no more
+    setImmediate(() => socket.uncork());
     stream.write(bytes, () => {
       bytes.fill(0);
       stream.end();
     });
-    const came = Buffer.concat(await other.toArray());
-    expect([came.length, came.indexOf(0)]).toEqual([bytes.length, -1]);
+    expect([...Buffer.concat(await other.toArray())]).toEqual([7, 7]);
   });
 
   it('reads and answers without a tick', async () => {

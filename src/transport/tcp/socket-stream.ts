@@ -78,14 +78,15 @@ export class SocketStream implements ByteStream {
   }
 
   /**
-   * The first write after a read is likely an answer, and all there is to say. Any other one waits for its callback, which comes after
-   * all microtasks: what those send gathers meanwhile. TLS never writes at once.
+   * A short write after a read is likely an answer and all there is to say, and the system takes it at once, except with TLS. Any other write
+   * waits for its callback, which comes after all microtasks: what those send gathers meanwhile.
    */
   write(bytes: Uint8Array, written: () => void): void {
     const socket = this.#socket;
     if (socket.destroyed) return;
-    if (!this.#hasRead || socket instanceof TLSSocket) return void socket.write(bytes, written);
+    const isAnswer = this.#hasRead && bytes.length < socket.writableHighWaterMark;
     this.#hasRead = false;
+    if (!isAnswer || socket instanceof TLSSocket) return void socket.write(bytes, written);
     socket.write(bytes);
     if (socket.writableLength === 0) inMicrotask(written);
     else socket.write(NO_BYTES, written);
