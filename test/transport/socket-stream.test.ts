@@ -55,13 +55,12 @@ describe('a socket as a stream', () => {
   });
 
   it('reads and answers without a tick', async () => {
-    const { stream, begin, other } = await pair();
-    const ticks = await new Promise((resolve) => {
-      begin(() => stream.write(Uint8Array.of(1), () => resolve(nextTick.mock.calls.length)));
-      setImmediate(() => other.write('?', () => nextTick.mockClear()));
-      const nextTick = vi.spyOn(process, 'nextTick');
-    });
-    expect(ticks).toBe(0);
+    const { stream, begin, socket } = await pair();
+    begin((chunk) => stream.write(chunk, () => {}));
+    await once(socket, 'resume');
+    const nextTick = vi.spyOn(process, 'nextTick');
+    socket.push(Uint8Array.of(1));
+    expect({ ticks: nextTick.mock.calls.length, answered: socket.bytesWritten }).toEqual({ ticks: 0, answered: 1 });
   });
 
   it('lets microtasks go on before it calls back a write that follows an answer', async () => {
