@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SocketStream } from '../../src/transport/tcp/socket-stream.js';
 
@@ -61,6 +62,20 @@ describe('a socket as a stream', () => {
     const nextTick = vi.spyOn(process, 'nextTick');
     socket.push(Uint8Array.of(1));
     expect({ ticks: nextTick.mock.calls.length, answered: socket.bytesWritten }).toEqual({ ticks: 0, answered: 1 });
+  });
+
+  it.each([
+    ['a long answer', (plain: Socket) => plain, 1 << 20],
+    ['an answer with TLS', (plain: Socket) => new TLSSocket(plain, { isServer: true }), 1],
+  ])('hands %s to the socket in one write', async (_, wrap, length) => {
+    const socket = wrap((await pair()).socket);
+    const stream = new SocketStream(socket, 0, false);
+    stream.begin({ connected() {}, data: () => stream.write(new Uint8Array(length), () => {}), closed() {} });
+    const writes = vi.spyOn(socket, 'write');
+    socket.cork();
+    socket.push(Uint8Array.of(1));
+    stream.destroy();
+    expect(writes).toHaveBeenCalledOnce();
   });
 
   it('lets microtasks go on before it calls back a write that follows an answer', async () => {
