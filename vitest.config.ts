@@ -19,6 +19,10 @@ export default defineConfig({
     execArgv: ['--disable-warning=QuorateWarning'],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.
     testTimeout: 60_000,
+    // Hooks start servers and remove folders, which takes seconds while the disk is busy.
+    hookTimeout: 60_000,
+    // Less than a test has, so that it fails with the value that it saw last.
+    expect: { poll: { timeout: 30_000 } },
     // One more than cores: some files wait for processes and sockets.
     maxWorkers: availableParallelism() + 1,
     // Files share the modules of their worker: loading them anew took half of the time. So what a helper keeps, or does before

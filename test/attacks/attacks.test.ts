@@ -106,6 +106,6 @@ describe.each(['tls', 'websocket'] as const)('attacks on %s', (transport) => {
     const { node } = await start();
     const attacker = await attackerOf(node, 'half a frame');
     void attacksOn(transport)['half a frame']!(attacker);
-    await expect.poll(() => node.status().peers.length, { timeout: 5000 }).toBe(9); // eight of them, and the honest client
+    await expect.poll(() => node.status().peers.length).toBe(9); // eight of them, and the honest client
   });
 });

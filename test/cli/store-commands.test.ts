@@ -69,7 +69,7 @@ describe('the commands that use a store', () => {
   it('end a command with all that it has started when the lock is lost', async () => {
     const file = join(folder, 'started');
     const running = quorate('lock', 'lost', '--ttl', '1', '--', 'sh', '-c', `sleep 60 & echo $! > ${file}; wait`);
-    await expect.poll(() => readFile(file, 'utf8').catch(() => ''), { timeout: 20_000 }).toMatch(/\d/);
+    await expect.poll(() => readFile(file, 'utf8').catch(() => '')).toMatch(/\d/);
     const [place] = (await store.list('locks/lost/')).entries;
     const calls = accessOf(store).with({});
     await calls.revoke((await calls.get(place!.key))![4]);
@@ -83,7 +83,7 @@ describe('the commands that use a store', () => {
     const file = join(folder, 'stubborn');
     const script = `trap '' TERM; echo > ${file}; sleep 4; echo late > ${file}`;
     const running = quorate('lock', 'stubborn', '--ttl', '1', '--grace', '0', '--', 'sh', '-c', script);
-    await expect.poll(() => readFile(file, 'utf8').catch(() => null), { timeout: 20_000 }).toBe('\n');
+    await expect.poll(() => readFile(file, 'utf8').catch(() => null)).toBe('\n');
     const [place] = (await store.list('locks/stubborn/')).entries;
     const calls = accessOf(store).with({});
     await calls.revoke((await calls.get(place!.key))![4]);
@@ -101,7 +101,7 @@ describe('the commands that use a store', () => {
   it('say which process holds the lock', async () => {
     const file = join(folder, 'holder');
     const held = quorate('lock', 'held', '--', 'sh', '-c', `echo > ${file}; while [ -e ${file} ]; do sleep 0.05; done`);
-    await expect.poll(() => readFile(file, 'utf8').catch(() => null), { timeout: 20_000 }).not.toBeNull();
+    await expect.poll(() => readFile(file, 'utf8').catch(() => null)).not.toBeNull();
     const { error } = await quorate('lock', 'held', '--wait', '0.1', '--', 'true');
     expect(error).toBe(`quorate: another process holds held: process ${process.pid} on ${hostname()}\n`);
     await rm(file);

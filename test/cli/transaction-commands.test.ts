@@ -40,7 +40,7 @@ describe.each(dialectsHere)('quorate transactions on %s', (dialect) => {
     address = host.address;
     store = new TransactionTable(host.open());
     await store.createTables();
-  }, 60_000);
+  });
   afterAll(() => host.stop());
   beforeEach(async () => {
     await store.database.connection((query) => query('DELETE FROM quorate_transactions'));

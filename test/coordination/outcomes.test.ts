@@ -66,11 +66,11 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
   beforeAll(async () => {
     server = await start();
     store = await connect(server.port);
-  }, 60_000);
+  });
   afterAll(async () => {
     await store.close();
     await server.stop();
-  }, 60_000);
+  });
 
   it('create if absent, twice', async () => {
     await store.put('twice', '1', { ifRevision: 0n });
@@ -96,7 +96,7 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     await owner.put('owned', 'plain'); // a lock does not keep others from this
     expect((await store.get('owned'))?.text).toBe('plain');
     await owner.close();
-  }, 30_000);
+  });
 
   it('connection cut: watches go on, and sessions live', async () => {
     await using cable = await layCable(server.port);
@@ -110,7 +110,7 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     await follower.until(() => follower.state.has('cut/meanwhile'), 'what was written meanwhile');
     await behind.put('cut/mine', 'again', { session });
     await behind.close();
-  }, 30_000);
+  });
 
   it('delete, create: revision grows', async () => {
     const first = await store.put('again', '');
@@ -132,5 +132,5 @@ function testOutcomes({ start, connect, afterRestart }: Engine): void {
     await server.restart();
     const entry = await store.get('kept').catch(() => store.get('kept')); // the connection was cut
     expect(entry === null ? 'nothing' : 'all').toBe(afterRestart);
-  }, 60_000);
+  });
 }

@@ -27,33 +27,29 @@ function start(name: string, ...args: readonly string[]): ReturnType<typeof star
 }
 
 describe.concurrent('the example of changing members', () => {
-  it(
-    'replaces the members under load, and each of the new ones has each command once',
-    { timeout: 60_000 },
-    async () => {
-      const { code, stdout, stderr } = await start('whole', '--json').ended;
-      expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
-      const lines = stdout
-        .trimEnd()
-        .split('\n')
-        .map((line) => JSON.parse(line) as Line);
-      const steps = lines.filter((line) => line.event === 'step');
-      expect(steps.map(({ members, learners }) => [members.length, learners.length])).toEqual([
-        [3, 1],
-        [4, 0],
-        [3, 0],
-        [3, 0],
-        [3, 0],
-      ]);
-      expect(steps.at(-1)!.members).toEqual(['d', 'e', 'f']);
-      const { acknowledged, counts } = lines.find((line) => line.event === 'summary')!;
-      expect(acknowledged).toBeGreaterThan(0);
-      expect(counts).toEqual({ d: acknowledged, e: acknowledged, f: acknowledged });
-      expect(readdirSync(join(work, 'whole'))).toEqual([]);
-    },
-  );
+  it('replaces the members under load, and each of the new ones has each command once', async () => {
+    const { code, stdout, stderr } = await start('whole', '--json').ended;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    const lines = stdout
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line) as Line);
+    const steps = lines.filter((line) => line.event === 'step');
+    expect(steps.map(({ members, learners }) => [members.length, learners.length])).toEqual([
+      [3, 1],
+      [4, 0],
+      [3, 0],
+      [3, 0],
+      [3, 0],
+    ]);
+    expect(steps.at(-1)!.members).toEqual(['d', 'e', 'f']);
+    const { acknowledged, counts } = lines.find((line) => line.event === 'summary')!;
+    expect(acknowledged).toBeGreaterThan(0);
+    expect(counts).toEqual({ d: acknowledged, e: acknowledged, f: acknowledged });
+    expect(readdirSync(join(work, 'whole'))).toEqual([]);
+  });
 
-  it.runIf(isThorough)('stops on Ctrl-C and leaves nothing behind', { timeout: 60_000 }, async () => {
+  it.runIf(isThorough)('stops on Ctrl-C and leaves nothing behind', async () => {
     const { child, ended } = start('stopped', '--json');
     await new Promise((resolve) => child.stdout!.once('data', resolve));
     child.kill('SIGINT');
@@ -61,7 +57,7 @@ describe.concurrent('the example of changing members', () => {
     expect(readdirSync(join(work, 'stopped'))).toEqual([]);
   });
 
-  it.runIf(isThorough)('refuses an option that it does not know', { timeout: 60_000 }, async () => {
+  it.runIf(isThorough)('refuses an option that it does not know', async () => {
     const { code, stderr } = await start('wrong', '--fast').ended;
     expect(code).toBe(2);
     expect(stderr).toContain('--fast');

@@ -113,7 +113,7 @@ describe('dnsEndpoints against a real DNS server', () => {
   });
 });
 
-describe('a process that uses dnsEndpoints', { timeout: 30_000 }, () => {
+describe('a process that uses dnsEndpoints', () => {
   /** Runs a program with the sources of the package until it ends; returns what it has printed. */
   async function run(program: string): Promise<string> {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-dns-'));

@@ -200,7 +200,7 @@ describe.runIf(isInstalled('chromium'))('the page', () => {
     });
     await page.addInitScript('window.setTimeout = (run, ms) => void pause(ms).then((goesOn) => goesOn && run())');
     await page.goto(url);
-    await expect.poll(() => pauses.slice(29), { timeout: 20_000 }).toEqual([2000, 5000, 2000]);
+    await expect.poll(() => pauses.slice(29)).toEqual([2000, 5000, 2000]);
   });
 
   it('follows no events while it is hidden', async () => {

@@ -16,7 +16,7 @@ function settled(size: number, seed: number, options: Partial<ConstructorParamet
   return group;
 }
 
-describe.each(SEEDS)('a group, seed %i', { timeout: 60_000 }, (seed) => {
+describe.each(SEEDS)('a group, seed %i', (seed) => {
   it('loses almost nobody when 30 % of all messages are lost', () => {
     const group = settled(30, seed, { conditions: { loss: 0.3 } });
     group.simulation.run(50_000);
@@ -92,7 +92,7 @@ describe.each(SEEDS)('a group, seed %i', { timeout: 60_000 }, (seed) => {
   });
 });
 
-describe('a large group', { timeout: 60_000 }, () => {
+describe('a large group', () => {
   it('costs a member as much as a small one', () => {
     const sent = (size: number): number => {
       const group = new Group({ size });

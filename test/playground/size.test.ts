@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { buildPlayground } from '../../scripts/site-playground.js';
 
-it('has less than 150 kB, compressed', { timeout: 60_000 }, async () => {
+it('has less than 150 kB, compressed', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-playground-'));
   try {
     await buildPlayground(folder);

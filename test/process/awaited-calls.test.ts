@@ -78,6 +78,6 @@ const programs = {
   `,
 };
 
-describe('a call keeps the process alive until it ends, and no longer', { timeout: 60_000 }, () => {
+describe('a call keeps the process alive until it ends, and no longer', () => {
   it.each(Object.entries(programs))('%s', (_name, program) => endsByItself(NETWORK + program));
 });

@@ -80,7 +80,7 @@ describe('a backup of a server', () => {
     expect(lines).toEqual(Array.from({ length: lines.length }, (_, i) => `line ${i + 1}`));
     expect(await leader.ask('more')).toEqual({ stored: lines.length + 1 });
     for (const server of servers) await server.stop();
-  }, 60_000);
+  });
 
   it('makes a journal that the old member cannot be started on', async () => {
     const root = await temporaryDirectory();

@@ -34,7 +34,7 @@ async function untilRenewed(store: CoordinationStore): Promise<void> {
     last = (await access.left(ids))[0]!;
     return last > before;
   };
-  await expect.poll(hasRisen, { timeout: 20_000 }).toBe(true);
+  await expect.poll(hasRisen).toBe(true);
 }
 
 /** What a script writes after quorate is killed. Its output ends when the last of its processes has. */

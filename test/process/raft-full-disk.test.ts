@@ -72,7 +72,6 @@ const skipped = MAY_MOUNT
 
 it.runIf(isThorough && !skipped)(
   `a leader in a process whose disk is full is replaced, and comes back when it has room; clients see one history${skipped}`,
-  { timeout: 60_000 },
   async () => {
     const { directory, disks } = await smallDisks(['n1', 'n2', 'n3']);
     const cluster = await startKvCluster(directory);

@@ -36,26 +36,22 @@ async function start(): Promise<{ child: ChildProcess; said: { output: string; e
   return { child, said };
 }
 
-describe.runIf(isThorough && !skipped)(
-  `three servers, each in a network namespace${skipped}`,
-  { timeout: 60_000 },
-  () => {
-    it('replace a leader that is cut off from them, or from clients too, and clients see one history', async () => {
-      const { child, said } = await start();
-      await once(child, 'close');
-      expect(said.errors).toBe('');
-      const { leaders, linearizable, checked } = JSON.parse(said.output.split('\n')[1]!) as CutReport;
-      expect({ linearizable, enough: checked > 200 }).toEqual({ linearizable: true, enough: true });
-      expect(leaders[1]).not.toBe(leaders[0]);
-      expect(leaders[2]).not.toBe(leaders[1]);
-    });
+describe.runIf(isThorough && !skipped)(`three servers, each in a network namespace${skipped}`, () => {
+  it('replace a leader that is cut off from them, or from clients too, and clients see one history', async () => {
+    const { child, said } = await start();
+    await once(child, 'close');
+    expect(said.errors).toBe('');
+    const { leaders, linearizable, checked } = JSON.parse(said.output.split('\n')[1]!) as CutReport;
+    expect({ linearizable, enough: checked > 200 }).toEqual({ linearizable: true, enough: true });
+    expect(leaders[1]).not.toBe(leaders[0]);
+    expect(leaders[2]).not.toBe(leaders[1]);
+  });
 
-    // The namespaces have no names, so they are gone when the last process in them is.
-    it.each(['SIGINT', 'SIGKILL'] as const)('end with the run when %s ends it', async (signal) => {
-      const { child } = await start();
-      await once(child.stdout!, 'data');
-      child.kill(signal);
-      expect(await once(child, 'close')).toEqual([null, signal]);
-    });
-  },
-);
+  // The namespaces have no names, so they are gone when the last process in them is.
+  it.each(['SIGINT', 'SIGKILL'] as const)('end with the run when %s ends it', async (signal) => {
+    const { child } = await start();
+    await once(child.stdout!, 'data');
+    child.kill(signal);
+    expect(await once(child, 'close')).toEqual([null, signal]);
+  });
+});

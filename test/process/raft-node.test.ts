@@ -134,5 +134,5 @@ describe('three Raft nodes over TCP, each with a journal in files', () => {
     members.clear();
     for (const id of IDS) members.set(id, await start(id, directory, await listenOn(id, addresses[id]), addresses));
     expect(await read()).toEqual(['one', ...more, 'last']);
-  }, 60_000);
+  });
 });

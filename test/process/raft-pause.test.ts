@@ -9,7 +9,6 @@ const startKvCluster = kvClusters();
 
 it.runIf(isThorough)(
   'a leader that SIGSTOP stops is replaced, and answers nothing stale after SIGCONT, but follows',
-  { timeout: 60_000 },
   async () => {
     const cluster = await startKvCluster(await temporaryDirectory());
     const clients = await KvClients.open(cluster.addresses);

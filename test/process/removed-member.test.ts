@@ -53,4 +53,4 @@ it('a removed member is dialled until no group on the transport has it, and stay
   expect(c.status().peers).toMatchObject([{ address: a.address }, { address: b.address }]); // it may have to ask them yet
   await c.close();
   await vi.waitFor(() => expect(dialed()).toEqual([undefined, undefined]), PATIENCE);
-}, 60_000);
+});

@@ -20,4 +20,4 @@ it('a signal stops a member in good order, though the program does not expect th
   expect(await once(child, 'close')).toEqual([null, 'SIGTERM']);
   expect(errors).toBe('');
   await rm(folder, { recursive: true });
-}, 30_000);
+});

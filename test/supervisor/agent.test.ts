@@ -70,7 +70,7 @@ describe('an agent', () => {
     status = 204;
     await agent.ready();
     status = 500;
-    await expect.poll(() => statusOf(agent, 'a').state, { timeout: 5000 }).toBe('starting');
+    await expect.poll(() => statusOf(agent, 'a').state).toBe('starting');
     server.close();
   });
 
@@ -95,7 +95,7 @@ describe('an agent', () => {
     const at = `127.0.0.1:${(server.address() as AddressInfo).port}`;
     const program = (ready: string): ProgramOptions => ({ command: shell(SLEEP), ready });
     const agent = await agents.open({ programs: { a: program(`http://${at}/`), b: program(`http://me:word@${at}/`) } });
-    const says = (name: string) => expect.poll(() => statusOf(agent, name).says, { timeout: 5000 });
+    const says = (name: string) => expect.poll(() => statusOf(agent, name).says);
     await says('a').toBe('its address for ready answers with 302, not with 200 to 299');
     await says('b').toBe('its address for ready must not have a user or a password');
     server.close().closeAllConnections();
@@ -121,10 +121,10 @@ describe('an agent', () => {
 
   it('stops a program by the stopMs that it was given last', async () => {
     const command = shell(`trap '' TERM; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`);
-    const agent = await agents.open({ programs: { a: { command, ready: 'message', stopMs: 8000 } } });
+    const agent = await agents.open({ programs: { a: { command, ready: 'message', stopMs: 45_000 } } });
     await agent.ready();
     agent.setPrograms({ a: { command, ready: 'message', stopMs: 0 } });
-    await expect.poll(() => statusOf(agent, 'a').lastEnd?.signal, { timeout: 4000 }).toBe('SIGKILL');
+    await expect.poll(() => statusOf(agent, 'a').lastEnd?.signal).toBe('SIGKILL');
   });
 
   it('restarts what has other options than the agent before gave it, though later programs need it', async () => {
@@ -134,7 +134,7 @@ describe('an agent', () => {
     await first.ready();
     await first.leave();
     const second = await agents.open({ ...options, programs: { a: { command, env: { X: '1' } }, b: { command } } });
-    await expect.poll(() => statusOf(second, 'a').run, { timeout: 5000 }).toMatch(/\/a\/2-/);
+    await expect.poll(() => statusOf(second, 'a').run).toMatch(/\/a\/2-/);
   });
 
   it('ends the children of a shell with it', async () => {

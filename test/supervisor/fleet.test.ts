@@ -26,7 +26,7 @@ async function open(options: FleetOptions = {}): Promise<{
     agents.onEnd(() => hosts[host]!.member.close());
   }
   await fleet.set({ programs: { web: program }, version: '1' });
-  await expect.poll(async () => (await fleet.status()).missing, { timeout: 20_000 }).toEqual([]);
+  await expect.poll(async () => (await fleet.status()).missing).toEqual([]);
   return { store, fleet, hosts };
 }
 
@@ -47,7 +47,7 @@ describe('a fleet', () => {
     process.kill(pid!, 'SIGKILL');
     const ends = async (): Promise<unknown> =>
       (await fleet.status()).hosts.find(({ host }) => host === 'h2')?.programs[0]?.ends;
-    await expect.poll(ends, { timeout: 20_000 }).toBe(1);
+    await expect.poll(ends).toBe(1);
     expect(given).not.toHaveBeenCalled();
   });
 
@@ -65,7 +65,7 @@ describe('a fleet', () => {
   it('upgrades one host after the other', async () => {
     const { fleet, hosts } = await open();
     await fleet.deploy('2');
-    await expect.poll(() => phaseOf(fleet), { timeout: 20_000 }).toBe('done');
+    await expect.poll(() => phaseOf(fleet)).toBe('done');
     expect(Object.values(hosts).map(({ agent }) => statusOf(agent, 'web').version)).toEqual(['2', '2', '2']);
   });
 
@@ -74,7 +74,7 @@ describe('a fleet', () => {
     const job = { command: ['true'], restart: 'temporary', ready: 'message', hosts: ['h1'] } as const;
     await fleet.set({ programs: { job, web: program }, version: '1' });
     await fleet.deploy('2');
-    await expect.poll(() => phaseOf(fleet), { timeout: 20_000 }).toBe('done');
+    await expect.poll(() => phaseOf(fleet)).toBe('done');
   });
 
   it('gives the deployed version to a host that gets a program later', async () => {
@@ -82,7 +82,7 @@ describe('a fleet', () => {
     await fleet.set({ programs: { web: { ...program, hosts: ['h1'] } }, version: '1' });
     await expect.poll(() => hosts.h2!.agent.status().programs).toEqual([]);
     await fleet.deploy('2');
-    await expect.poll(() => phaseOf(fleet), { timeout: 20_000 }).toBe('done');
+    await expect.poll(() => phaseOf(fleet)).toBe('done');
     await fleet.set({ programs: { web: program }, version: '1' });
     await expect.poll(() => statusOf(hosts.h2!.agent, 'web')?.version).toBe('2');
   });
@@ -92,9 +92,9 @@ describe('a fleet', () => {
     const { fleet, hosts } = await open({ gate: () => measure, rollout: { ...RULES.rollout, watchMs: 600_000 } });
     await fleet.deploy('2');
     const versions = (): unknown => Object.values(hosts).map(({ agent }) => statusOf(agent, 'web').version);
-    await expect.poll(versions, { timeout: 20_000 }).toEqual(['2', '2', '2']);
+    await expect.poll(versions).toEqual(['2', '2', '2']);
     measure = 'bad';
-    await expect.poll(() => phaseOf(fleet), { timeout: 20_000 }).toBe('reverted');
+    await expect.poll(() => phaseOf(fleet)).toBe('reverted');
     expect(versions()).toEqual(['1', '1', '1']);
   });
 
@@ -102,15 +102,15 @@ describe('a fleet', () => {
     const { fleet, hosts } = await open({ gate: () => 'unknown' });
     await fleet.deploy('2');
     const waitsFor = async (): Promise<unknown> => (await fleet.status()).rollout?.waitsFor;
-    await expect.poll(waitsFor, { timeout: 20_000 }).toContain('the gate');
+    await expect.poll(waitsFor).toContain('the gate');
     const { controller } = await fleet.status();
     await hosts[controller!]!.member.close();
     await expect.poll(async () => (await fleet.status()).controller).not.toBe(controller);
-    await expect.poll(async () => (await fleet.status()).controller, { timeout: 20_000 }).not.toBeNull();
+    await expect.poll(async () => (await fleet.status()).controller).not.toBeNull();
     await fleet.abort();
     const { agent } = hosts[controller!]!;
     hosts[controller!]!.member = fleet.join(agent, controller!);
-    await expect.poll(() => phaseOf(fleet), { timeout: 20_000 }).toBe('reverted');
+    await expect.poll(() => phaseOf(fleet)).toBe('reverted');
   });
 
   it('keeps its programs while the store is away', async () => {

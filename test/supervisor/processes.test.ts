@@ -44,7 +44,7 @@ describe('a process', () => {
     parent.stdin.write('are you cat?');
     await once(parent.stdout, 'data');
     process.kill(pid, 'SIGKILL');
-    await expect.poll(() => readProcess(pid)?.state, { timeout: 30_000 }).toBe('Z');
+    await expect.poll(() => readProcess(pid)?.state).toBe('Z');
     expect(process.kill(pid, 0)).toBe(true);
     expect(isAlive(processIdOf(pid)!)).toBe(false);
     parent.kill();

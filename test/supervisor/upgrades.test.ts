@@ -10,7 +10,6 @@ import { Agents, shell, statusOf } from './agents.js';
 const agents = new Agents();
 const server: ProgramOptions = { command: ['sleep', '1000'] };
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
-const LONG = { timeout: 10_000 };
 
 /** A server that gets ready in these versions only. */
 function readyIn(versions: string): ProgramOptions {
@@ -26,7 +25,7 @@ function versioned(options: Partial<AgentOptions>): Partial<AgentOptions> {
 
 async function deploy(agent: Agent, version: string, phase = 'done'): Promise<void> {
   agent.deploy(version);
-  await expect.poll(() => agent.status().rollout?.phase, LONG).toBe(phase);
+  await expect.poll(() => agent.status().rollout?.phase).toBe(phase);
 }
 
 describe('an upgrade by an agent', () => {
@@ -52,10 +51,10 @@ describe('an upgrade by an agent', () => {
     const first = await agents.open({ ...options, gate: () => 'unknown' });
     await first.ready();
     first.deploy('2');
-    await expect.poll(() => first.status().rollout?.waitsFor, LONG).toContain('the gate');
+    await expect.poll(() => first.status().rollout?.waitsFor).toContain('the gate');
     await first.leave();
     const second = await agents.open(options);
-    await expect.poll(() => second.status().rollout?.phase, LONG).toBe('done');
+    await expect.poll(() => second.status().rollout?.phase).toBe('done');
   });
 
   it('ends its way back when the old version does not get ready either', async () => {
@@ -73,11 +72,11 @@ describe('an upgrade by an agent', () => {
     const first = await agents.open({ ...options, rollout: { ...QUICK, watchMs: 600_000 } });
     await first.ready();
     first.deploy('2');
-    await expect.poll(() => first.status().rollout?.waitsFor, LONG).toContain('a, b, c to run well');
+    await expect.poll(() => first.status().rollout?.waitsFor).toContain('a, b, c to run well');
     first.abort();
     await first.leave();
     const second = await agents.open({ ...options, rollout: { ...QUICK, readyMs: 300 } });
-    await expect.poll(() => second.status().rollout?.stuck, LONG).toBe(true);
+    await expect.poll(() => second.status().rollout?.stuck).toBe(true);
     second.deploy('3');
     expect(second.status().rollout).toMatchObject({ to: '3', phase: 'forward', from: { a: '1', b: '1', c: '1' } });
   });

@@ -34,7 +34,7 @@ beforeAll(async () => {
   });
   const bundle = (await import(pathToFileURL(join(folder, 'all.mjs')).href)) as Readonly<Record<string, Module>>;
   modules = new Map(all.map(({ subpath }, i) => [subpath, bundle[`entry${i}`]!]));
-}, 60_000);
+});
 
 afterAll(() => {
   rmSync(folder, { recursive: true, force: true });

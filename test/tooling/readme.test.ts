@@ -12,7 +12,7 @@ describe('the first program of the README', () => {
     expect(program.text.trimEnd().split('\n').length).toBeLessThanOrEqual(25);
   });
 
-  it('goes on when a member is killed, which then comes back', { timeout: 60_000 }, async () => {
+  it('goes on when a member is killed, which then comes back', async () => {
     const members = ids.map((id) => program.start(id));
     await Promise.all(ids.map((id, i) => members[i]!.said(`${id} is ready`)));
     const client = program.start();
@@ -28,7 +28,7 @@ describe('the job of the guide to coordination', () => {
   beforeAll(async () => void (program = await GuideProgram.open('docs/guide/coordination.md', 4110)), 120_000);
   afterAll(() => program.close());
 
-  it('runs in one process, and in another one when that is killed', { timeout: 60_000 }, async () => {
+  it('runs in one process, and in another one when that is killed', async () => {
     const running = new Map(ids.map((id) => [id, program.start(id)]));
     const worker = (): Promise<string> =>
       Promise.any(Array.from(running, ([id, { said }]) => said(`${id} works`).then(() => id)));

@@ -128,7 +128,7 @@ export function onEachDatabase(title: string, tests: (here: DatabasesHere) => vo
     beforeAll(async () => {
       const host = await startDatabase(dialect);
       Object.assign(here, host, { database: host.open() });
-    }, 60_000);
+    });
     afterAll(() => here.stop());
     tests(here);
   });

@@ -67,7 +67,7 @@ describe('what a custom transport counts', () => {
     const transport = open({ send });
     const peerAfterSending = async (): Promise<unknown> => {
       transport.channel('c').send('b', 1);
-      await vi.waitUntil(() => transport.status().peers[0]!.queuedBytes === 0, { interval: 1 });
+      await expect.poll(() => transport.status().peers[0]!.queuedBytes, { interval: 1 }).toBe(0);
       return transport.status().peers[0];
     };
     expect(await peerAfterSending()).toMatchObject({ connected: false, problem: { message: 'no route' } });

@@ -67,7 +67,7 @@ it('a Raft cluster in three threads elects a leader, replicates, and ends by its
   const exits = Object.values(workers).map((worker) => once(worker, 'exit'));
   await main.close();
   expect(await Promise.all(exits)).toEqual([[0], [0], [0]]);
-}, 30_000);
+});
 
 it('tells that a peer is gone when its thread dies', async () => {
   const { main, workers } = start(['a']);
@@ -79,7 +79,7 @@ it('tells that a peer is gone when its thread dies', async () => {
   await life.noticed('a down');
   expect(code).not.toBe(0);
   expect(main.status().peers).toEqual([]);
-}, 30_000);
+});
 
 it('leaves nothing that keeps the process alive', async () => {
   await endsByItself(`

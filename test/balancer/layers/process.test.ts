@@ -1,7 +1,7 @@
 import { it } from 'vitest';
 import { endsByItself } from '../../transport/ends-by-itself.js';
 
-it('a pause between two attempts keeps the process alive', { timeout: 60_000 }, async () => {
+it('a pause between two attempts keeps the process alive', async () => {
   const program = `
     import { LeastConnections } from './src/balancer/index.ts';
     import { retrying, RetryBudget } from './src/balancer/layers.ts';
@@ -17,7 +17,7 @@ it('a pause between two attempts keeps the process alive', { timeout: 60_000 }, 
   await endsByItself(program);
 });
 
-it('a pause whose length cannot be drawn does not keep the process alive', { timeout: 60_000 }, async () => {
+it('a pause whose length cannot be drawn does not keep the process alive', async () => {
   const program = `
     import { LeastConnections } from './src/balancer/index.ts';
     import { retrying, RetryBudget } from './src/balancer/layers.ts';

@@ -16,7 +16,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
   beforeAll(async () => {
     server = await startEtcd();
     url = `http://127.0.0.1:${server.port}`;
-  }, 60_000);
+  });
   afterAll(async () => {
     await Promise.all(stores.map((store) => store.close()));
     await server.stop();

@@ -19,7 +19,7 @@ describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
     await ask('user/grant', { user: 'root', role: 'root' });
     await ask('user/grant', { user: 'app', role: 'app' });
     await ask('enable', {});
-  }, 60_000);
+  });
   afterAll(() => server.stop());
 
   async function ask(path: string, body: object): Promise<void> {

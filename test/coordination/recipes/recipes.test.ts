@@ -91,7 +91,7 @@ describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.inc
       if (!isHere) return;
       place = await start();
       stores = [await place.open(), await place.open()];
-    }, 60_000);
+    });
     afterAll(async () => {
       if (!isHere) return;
       for (const store of [...stores].reverse()) await store.close(); // the first one may be the member

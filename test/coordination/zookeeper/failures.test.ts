@@ -22,13 +22,13 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   beforeAll(async () => {
     server = await startZooKeeper({ maxSessionTimeout: 1000 });
     cable = await layCable(server.port);
-  }, 60_000);
+  });
   afterAll(async () => {
     cable.cut(); // what is silent would be waited for
     await Promise.all(stores.map((store) => store.close()));
     await cable.close();
     await server.stop();
-  }, 60_000);
+  });
 
   /** Two clients of the same keys: one behind the cable, the other beside it. */
   async function connect(options: ZooKeeperOptions = {}) {
@@ -133,7 +133,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     await server.restart();
     await until(async () => (await store.put('b', '2')) > 0n);
     expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['b']);
-  }, 40_000);
+  });
 });
 
 /** The package, with something that happens before each transaction. */

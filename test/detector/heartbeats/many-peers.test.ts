@@ -36,7 +36,7 @@ describe(`${COUNT} peers`, () => {
     }
   };
 
-  it('share one queue, which heartbeats do not touch', { timeout: 60_000 }, () => {
+  it('share one queue, which heartbeats do not touch', () => {
     for (const peer of peers) monitor.watch(peer);
     second();
     // Each is looked at about once in five seconds, and not at each heartbeat.
@@ -50,7 +50,7 @@ describe(`${COUNT} peers`, () => {
     expect(monitor.machine.counters().received).toBe(11 * COUNT);
   });
 
-  it('are suspected one by one when they fall silent, each once', { timeout: 60_000 }, () => {
+  it('are suspected one by one when they fall silent, each once', () => {
     const before = monitor.wakes;
     monitor.run(6000);
     const said = monitor.said();

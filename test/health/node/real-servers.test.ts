@@ -155,11 +155,8 @@ it('closing cuts the connections of checks that are under way', async () => {
   expect(watch.changes).toEqual([]);
 });
 
-it(
-  'checks that go on keep no process alive, nor do those that were closed under way',
-  { timeout: 30_000 },
-  async () => {
-    await endsByItself(`
+it('checks that go on keep no process alive, nor do those that were closed under way', async () => {
+  await endsByItself(`
     import { createServer } from 'node:net';
     import { once } from 'node:events';
     import { HealthChecks } from './src/health/index.ts';
@@ -179,5 +176,4 @@ it(
     socket.unref();
     await busy.close();
   `);
-  },
-);
+});

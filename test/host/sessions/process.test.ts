@@ -24,7 +24,7 @@ const client = (body: string): string => `
   void main();
 `;
 
-it('an open call keeps the process alive, and an idle session does not', { timeout: 60_000 }, async () => {
+it('an open call keeps the process alive, and an idle session does not', async () => {
   const program = client(`
     refusals = 2;
     const session = await openSession(log, { keepAlive: true });
@@ -34,7 +34,7 @@ it('an open call keeps the process alive, and an idle session does not', { timeo
   await endsByItself(program);
 });
 
-it('a call whose attempt waits for nothing but a timer keeps the process alive', { timeout: 60_000 }, async () => {
+it('a call whose attempt waits for nothing but a timer keeps the process alive', async () => {
   const program = client(`
     const session = await openSession(log);
     const { propose } = log;
@@ -48,7 +48,7 @@ it('a call whose attempt waits for nothing but a timer keeps the process alive',
   await endsByItself(program);
 });
 
-it('a call that was given up no longer keeps the process alive', { timeout: 60_000 }, async () => {
+it('a call that was given up no longer keeps the process alive', async () => {
   const program = client(`
     const session = await openSession(log);
     refusals = Infinity;

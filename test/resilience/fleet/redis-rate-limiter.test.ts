@@ -12,7 +12,7 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter with Redis', () => {
   beforeAll(async () => {
     server = await startRedis();
     redis = new Redis(server.port, '127.0.0.1');
-  }, 60_000);
+  });
   afterAll(async () => {
     redis.disconnect();
     await server.stop();

@@ -76,14 +76,14 @@ const models: readonly (readonly [string, NaiveModel, number])[] = [
 ];
 
 describe.each(models.slice(budget(-2, 0)))('symmetry of %s', (_, model, maxDepth) => {
-  it('leaves one state of each group', { timeout: 60_000 }, () => {
+  it('leaves one state of each group', () => {
     const { states } = naiveMachines(model, maxDepth);
     const groups = new Set([...states.values()].map(({ state }) => canonical(least(model, state))));
     expect(exploreMachines(model, { maxDepth }).distinct).toBe(groups.size);
     expect(groups.size).toBeLessThan(states.size / 1.5);
   });
 
-  it('counts the transitions that the naive explorer counts', { timeout: 60_000 }, () => {
+  it('counts the transitions that the naive explorer counts', () => {
     const { states, generated } = naiveMachines(model, maxDepth, (state) => least(model, state));
     expect(exploreMachines(model, { maxDepth })).toMatchObject({ distinct: states.size, generated });
   });

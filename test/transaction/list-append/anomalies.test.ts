@@ -173,7 +173,7 @@ function testKinds(here: DatabasesHere, tested: typeof kinds): void {
   let other: DatabaseHost;
   beforeAll(async () => {
     other = await startDatabase(here.dialect);
-  }, 60_000);
+  });
   afterAll(() => other.stop());
 
   describe.each(tested)('by $kind', ({ kind, excludes, excludesWithLocks, shows }) => {
