@@ -14,6 +14,9 @@ import {
 /** How many messages may wait for the disk: what a machine answers in a second under heavy load. */
 const MAX_HELD_MESSAGES = 65_536;
 
+/** After so many eager turns in a row the event loop has one: transports and journals in memory answer in microtasks, and would starve timers. */
+const MAX_EAGER_TURNS = 16;
+
 /** What a {@link Driver} needs to run a machine. */
 export interface DriverOptions<Message, Command, Output, Write, State> {
   readonly machine: Machine<Message, Command, Output, Write, State>;
@@ -29,12 +32,20 @@ export interface DriverOptions<Message, Command, Output, Write, State> {
   readonly deliver: (output: Output) => void;
   /** The machine is over: a write failed, or something threw that must not. Called at most once. */
   readonly failed: (error: unknown) => void;
+  /**
+   * Whether a message or a finished write begins a turn in a microtask, without waiting for other sockets. That saves time when there
+   * are few peers, whose messages are batches already. Commands still gather.
+   *
+   * @defaultValue `false`
+   */
+  readonly eager?: boolean;
 }
 
 /**
  * Runs any {@link Machine} on a network, a journal and a clock: steps inputs, takes effects, and holds back what waits for
  * the disk. All inputs of one turn of the event loop (see `Clock.soon`) are stepped before effects are taken, which is where
- * batches come from. Writes are handed to the journal at once and not awaited; messages that need not wait leave meanwhile.
+ * batches come from, unless it is `eager`. Writes are handed to the journal at once and not awaited; messages that need not
+ * wait leave meanwhile.
  *
  * Never re-entrant: what arrives while a turn runs, a disk's immediate answer for instance, waits for its end.
  */
@@ -42,6 +53,8 @@ export class Driver<Message, Command, Output, Write, State> {
   readonly #options: DriverOptions<Message, Command, Output, Write, State>;
   #inbox: Input<Message, Command>[] = [];
   #scheduled = false;
+  /** How many turns in a row did not wait for the event loop. */
+  #eagerTurns = 0;
   #over = false;
   #written = 0;
   #stored = 0;
@@ -81,9 +94,12 @@ export class Driver<Message, Command, Output, Write, State> {
     this.#inbox.push(input);
     if (this.#scheduled) return;
     this.#scheduled = true;
-    const { clock } = this.#options;
-    if (clock.soon === undefined) queueMicrotask(this.#turn);
-    else clock.soon(this.#turn);
+    const { clock, eager = false } = this.#options;
+    if (clock.soon === undefined) return queueMicrotask(this.#turn);
+    const isNews = input.type === 'message' || input.type === 'stored';
+    if (eager && isNews && this.#eagerTurns++ < MAX_EAGER_TURNS) return inMicrotask(this.#turn);
+    this.#eagerTurns = 0;
+    clock.soon(this.#turn);
   }
 
   /** Stops for good: nothing more leaves. Harmless when called twice. */

@@ -216,6 +216,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
     this.driver = new ChannelDriver({
       ...options,
+      eager: true,
       holds: (to, message) => this.#notices.holds(to, message),
       sent: (to, message) => roundTrips.sent(to, message),
       received: (from, message) => roundTrips.received(from, message),

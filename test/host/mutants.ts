@@ -29,6 +29,20 @@ export const hostMutants: readonly Mutant[] = [
     replace: 'else if (this.#heldMessages.length < Infinity)',
   },
   {
+    name: 'an eager driver starves the event loop',
+    suite: driver,
+    file: 'host/driver.ts',
+    find: 'this.#eagerTurns++ < MAX_EAGER_TURNS',
+    replace: 'true',
+  },
+  {
+    name: 'an eager driver judges its timers before it has read its sockets',
+    suite: driver,
+    file: 'host/driver.ts',
+    find: "input.type === 'message' || input.type === 'stored'",
+    replace: "input.type !== 'command'",
+  },
+  {
     name: 'nobody hears that a slow disk works on what one turn brought',
     suite: 'test/host/append-records.test.ts',
     file: 'host/append-records.ts',
