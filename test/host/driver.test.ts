@@ -592,7 +592,7 @@ describe('a clock that has soon', () => {
     expect(stage.puppet.steps.at(-1)).toMatchObject({ type: 'stored' });
   });
 
-  it.each([{ type: 'command', command: {} }, { type: 'wake' }] as const)(
+  it.each([{ type: 'command', command: {} }, { type: 'wake' }, { type: 'peer', id: 'b', up: false }] as const)(
     'lets an eager driver read its sockets before a $type',
     async (input) => {
       const { stage, turnLoop } = withLoop({ eager: true });
