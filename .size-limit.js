@@ -21,9 +21,9 @@ const budgets = {
   './config': 6_700,
   './config/node': 6_500,
   './hashing': 9_900,
-  './hashing/sharding': 8_900,
-  './hashing/node': 5_000, // a ring, not only MD5
-  './balancer': 15_500,
+  './hashing/sharding': 7_300,
+  './hashing/node': 3_200, // a ring, not only MD5
+  './balancer': 13_800,
   './balancer/layers': 16_000,
   './balancer/node': 2_000,
   './health': 6_000,
@@ -32,9 +32,9 @@ const budgets = {
   './http': 14_300, // balancers, layers and checks take most of it
   './http/node': 24_000,
   './cache': 5_000,
-  './cache/fleet': 15_000,
-  './merge/replica': 30_000,
-  './merge/ranges': 6_500,
+  './cache/fleet': 13_300,
+  './merge/replica': 28_700,
+  './merge/ranges': 4_900,
   './detector': 5_300, // most of it is the procedures of Chen's; a detector alone is below
   './detector/heartbeats': 10_300,
   './metrics': 8_000,
@@ -107,7 +107,7 @@ const strategies = {
   PeakEwma: 2200,
   LatencyQuantile: 2300,
   NginxIpHash: 2400, // addresses take 800 of it
-  ConsistentHashing: 6800, // a ring takes 4700 of it
+  ConsistentHashing: 5000, // a ring takes 3000 of it
 };
 
 export default [
@@ -132,7 +132,7 @@ export default [
     import: '{ createMultiPaxos }',
     limit: '11300 B',
   },
-  { name: 'quorate/hashing { HashRing }', path: 'dist/hashing/index.js', import: '{ HashRing }', limit: '5200 B' },
+  { name: 'quorate/hashing { HashRing }', path: 'dist/hashing/index.js', import: '{ HashRing }', limit: '3380 B' },
   ...Object.entries(detectors).map(([name, bytes]) => ({
     name: `quorate/detector { ${name} }`,
     path: 'dist/detector/index.js',

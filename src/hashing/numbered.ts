@@ -1,6 +1,6 @@
 import { bytesOf } from './key.js';
 import { mix32 } from './mix.js';
-import { scrambled, withWord } from './murmur-steps.js';
+import { scrambled, withWord, wordAt } from './murmur-steps.js';
 
 const ZERO = 0x30;
 const NINE = 0x39;
@@ -44,8 +44,4 @@ function countOn(bytes: Uint8Array, start: number, end: number): number {
   bytes[start] = ZERO + 1;
   bytes[end] = ZERO;
   return end + 1;
-}
-
-function wordAt(bytes: Uint8Array, at: number): number {
-  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }

@@ -27,9 +27,14 @@ describe('hashKey32', () => {
     }
   });
 
-  it('leaves the checks of the library to others who use it', () => {
-    expect(() => hashKey32('key')).not.toThrow();
-    expect((murmur as { readonly inputValidation?: boolean }).inputValidation).toBe(true);
+  it('agrees with a library, on bytes anywhere in a buffer', () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(3), fc.nat(2 ** 32 - 1), (all, start, seed) => {
+        const bytes = all.subarray(start);
+        expect(hashKey32(bytes, seed)).toBe(murmur.x86.hash32(bytes, seed));
+      }),
+      { numRuns: 1000 },
+    );
   });
 
   it("has the author's verification value", () => {

@@ -24,6 +24,13 @@ export const hashingMutants: readonly Mutant[] = [
     replace: 'return Math.min(point, this.length - 1);',
   },
   {
+    name: 'leaves out the first of the bytes that fill no word',
+    suite: 'test/hashing/key.test.ts',
+    file: 'hashing/key.ts',
+    find: 'last >= at',
+    replace: 'last > at',
+  },
+  {
     name: 'hashes only the low byte of each character',
     suite: 'test/hashing/key.test.ts',
     file: 'hashing/key.ts',
