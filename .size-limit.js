@@ -124,13 +124,13 @@ export default [
     name: 'quorate/paxos/core { createPaxos }',
     path: 'dist/paxos/core.js',
     import: '{ createPaxos }',
-    limit: '5600 B',
+    limit: '4950 B',
   },
   {
     name: 'quorate/paxos/core { createMultiPaxos }',
     path: 'dist/paxos/core.js',
     import: '{ createMultiPaxos }',
-    limit: '11300 B',
+    limit: '10700 B',
   },
   { name: 'quorate/hashing { HashRing }', path: 'dist/hashing/index.js', import: '{ HashRing }', limit: '3380 B' },
   ...Object.entries(detectors).map(([name, bytes]) => ({

@@ -4,7 +4,7 @@ import { copyBytes, MalformedError } from '../core/index.js';
 const FIRST_OF_MESSAGE_PACK = 0x80;
 
 const general = /* @__PURE__ */ messagePackCodec();
-const NO_BYTES = new Uint8Array(0);
+const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
 
 /**
  * The codec of a protocol whose messages with entries have a form of their own. All others are MessagePack, whose maps begin with a

@@ -2,7 +2,7 @@ import { MAX_QUORUM_PARTS, type QuorumSystem } from './system.js';
 
 // Not typed arrays: out of those, engines bring whole numbers back as fractions, and these go on into logs and messages.
 const values = Array.from({ length: MAX_QUORUM_PARTS }, () => 0);
-const weights = [...values];
+const weights = /* @__PURE__ */ values.slice();
 
 /**
  * Whether the members whose value is at least `least` are a quorum, which is `reached(system, of) >= least`. O(parts), and

@@ -39,13 +39,19 @@ function applied(given: unknown): Accepted['applied'] | undefined {
   return entries.length <= MAX_APPLIED && entries.every(fits) ? Object.fromEntries(entries) : undefined;
 }
 
+// Without `...`: bundlers keep an object that is spread together, with all that it names, for those who use no registers too.
 const QUESTION: Fields<OfRegister> = { key, ballot: parseBallot };
-const ACCEPTED: Fields<Accepted> = { accepted: parseBallotOrNone, value, applied };
-const PROPOSAL: Fields<RegisterItems['accept']> = { ...QUESTION, value, applied, next: parseBallotOrNone };
-const REPORT: Fields<RegisterItems['report']> = { ...QUESTION, ...ACCEPTED };
-const ACCEPTANCE: Fields<RegisterItems['accepted']> = { ...QUESTION, undecided: truth };
-const REFUSAL: Fields<RegisterItems['refused']> = { ...QUESTION, promised: parseBallot };
-const REGISTER: Fields<Registers['registers'][number]> = { ...ACCEPTED, key, accepted: parseBallot };
+const PROPOSAL: Fields<RegisterItems['accept']> = { key, ballot: parseBallot, value, applied, next: parseBallotOrNone };
+const REPORT: Fields<RegisterItems['report']> = {
+  key,
+  ballot: parseBallot,
+  accepted: parseBallotOrNone,
+  value,
+  applied,
+};
+const ACCEPTANCE: Fields<RegisterItems['accepted']> = { key, ballot: parseBallot, undecided: truth };
+const REFUSAL: Fields<RegisterItems['refused']> = { key, ballot: parseBallot, promised: parseBallot };
+const REGISTER: Fields<Registers['registers'][number]> = { accepted: parseBallot, value, applied, key };
 
 function listOf<Item>(fields: Fields<Item>): Parse<Item[]> {
   return (given) => parseList(given, (item) => parseFields(item, fields));
@@ -72,7 +78,7 @@ const MESSAGES: Kinds<RegisterMessage> = {
 
 const RECORDS: Kinds<RegisterRecord> = {
   promised: { key, ballot: parseBallot },
-  accepted: { key, ...ACCEPTED, next: parseBallotOrNone },
+  accepted: { key, accepted: parseBallotOrNone, value, applied, next: parseBallotOrNone },
   collected: { key, accepted: parseBallotOrNone, floor: parseBallot },
   fence: { ballot: parseBallot },
   reserved: { ballot: parseBallot },
