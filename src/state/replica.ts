@@ -9,7 +9,7 @@ import {
 } from '../core/index.js';
 import type { ReadyOptions, ReplicatedLog, RequestOptions, Requests, StateMachine } from '../host/index.js';
 import { isPromise } from '../host/internal.js';
-import { LeaderRoute, type SessionAnswer, type SessionMachineStatus } from '../host/sessions.js';
+import type { SessionAnswer, SessionMachineStatus } from '../host/sessions.js';
 import { RaftNode, type RaftNodeOptions } from '../raft/index.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
@@ -19,6 +19,7 @@ import { ClockCheck } from './clock-check.js';
 import { Comparison } from './comparison.js';
 import { Housekeeping } from './housekeeping.js';
 import { createStateMachine, type CollectionMachine } from './machine.js';
+import { MemberRoute } from './member-route.js';
 import { openStateRequests, StateService, TIME_OF_DAY, type OnRequest, type ServiceRequest } from './service.js';
 import type { Warn } from './store.js';
 
@@ -195,7 +196,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   readonly #machine: CollectionMachine;
   readonly #listeners: Set<() => void>;
   readonly #service: StateService;
-  readonly #route: LeaderRoute<CallResult>;
+  readonly #route: MemberRoute;
   readonly #caller: Caller;
   readonly #housekeeping: Housekeeping;
   readonly #comparison: Comparison | null;
@@ -219,11 +220,10 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     this.#listeners = parts.listeners;
     this.local = localQueries<State>(definition, machine);
     this.#service = new StateService({ log: node, machine, clock, onRequest });
-    const members = [transport.id, ...this.#others()];
     const ask = (request: ServiceRequest, signal?: AbortSignal): Promise<unknown> => this.#service.ask(request, signal);
     const self = async (body: unknown, signal?: AbortSignal): Promise<unknown> =>
       isBytes(body) ? ask(body, signal) : this.#service.answerOther(body, signal);
-    const route = new LeaderRoute<CallResult>({ transport, requests, members, self });
+    const route = new MemberRoute({ transport, requests, self }, this.#others());
     this.#route = route;
     this.#caller = new Caller({ ...settings, definition, route, ask, keepAlive: true });
     this.state = this.#caller.calls();
@@ -248,6 +248,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   }
 
   #keepHouse(): void {
+    this.#route.follow(this.#others());
     void this.#housekeeping.run();
   }
 

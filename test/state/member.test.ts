@@ -97,6 +97,8 @@ describe('openMember', () => {
     await client.state.put('k', 2);
     expect([await client.state.get('k'), await second.state.get('k')]).toEqual([2, 2]);
     expect(client.status().members.toSorted()).toEqual(['a', 'b']);
+    await second.state.put('k', 3);
+    expect(await first.state.get('k')).toBe(3);
   });
 
   it.each<[string, object, string, string]>([
