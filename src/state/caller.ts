@@ -99,8 +99,11 @@ export class Caller {
   #failed(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
     if (isQuorateError(error, 'timeout')) throw this.#explained(name, error);
     if (!isQuorateError(error, 'session-expired')) throw traced(error);
-    this.#session = null; // this client was silent for too long
-    this.#current = null;
+    // Of many commands that find it expired, the first opens the next session for all.
+    if (this.#current?.status().expired === true) {
+      this.#session = null; // this client was silent for too long
+      this.#current = null;
+    }
     if (error.outcome === 'unknown') throw error;
     return this.#proposeFirst(payload, options).then(valueOf);
   }

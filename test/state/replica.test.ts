@@ -237,6 +237,18 @@ describe('a client of a state', () => {
     }
     expect(await cluster.settled(client.state.add())).toBe(22);
   });
+
+  it('opens one session for all commands that find its own forgotten', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    await cluster.settled(client.state.add());
+    await cluster.clock.run(760_000);
+    const results = await cluster.settled(Promise.all(Array.from({ length: 200 }, () => client.state.add())));
+    expect(Math.max(...results)).toBe(201);
+    expect(cluster.leader!.status().sessions.sessions).toBe(4);
+    await cluster.settled(client.close());
+    expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
+  });
 });
 
 describe('an upgrade of the program, one member at a time', () => {
