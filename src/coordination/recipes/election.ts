@@ -27,7 +27,7 @@ export class Election {
    */
   constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
     this.#queue = new Queue(store, `elections/${checkName(name)}/`, options);
-    this.#lock = new QueueLock(this.#queue);
+    this.#lock = new QueueLock(this.#queue, { abortsOnRelease: true });
   }
 
   /**
@@ -45,7 +45,7 @@ export class Election {
     return grant;
   }
 
-  /** Gives up the leadership, or a campaign that is under way. Resolves once others can lead. */
+  /** Gives up the leadership, whose signal aborts at once, or a campaign that is under way. Resolves once others can lead. */
   async resign(): Promise<void> {
     this.#resignation.abort(new ClosedError('the campaign'));
     this.#resignation = new AbortController();

@@ -23,7 +23,7 @@ export interface Grant extends Guard, AsyncDisposable {
   readonly isShared: boolean;
   /** Until when it is certainly held, by the clock of the store; moves on while its owner is alive. */
   readonly validUntil: number;
-  /** Aborts when the lock is lost: stop what depends on it. */
+  /** Aborts when the lock is lost: stop what depends on it. That of an `Election` aborts when the leader resigns, too. */
   readonly signal: AbortSignal;
   /**
    * Looks at the clock: a process that was paused notices here, and perhaps later by the signal.

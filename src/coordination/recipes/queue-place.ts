@@ -1,7 +1,8 @@
-import { isQuorateError, pause } from '../../core/index.js';
+import { ClosedError, isQuorateError, pause } from '../../core/index.js';
 import type { Entry } from '../entry.js';
 import { SessionLostError } from '../errors.js';
 import { leave, Place } from './grant.js';
+import { linkAbort } from '../link-abort.js';
 import { persist } from '../retry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Enqueued, Guard } from '../store.js';
@@ -15,6 +16,8 @@ export interface QueuePlaceOptions {
   /** What the key holds, for people. */
   readonly owner: string;
   readonly isShared: boolean;
+  /** Whether its signal aborts when it is released, and not only with its session. */
+  readonly abortsOnRelease: boolean;
   readonly session: Session;
   /** Whether it asks again after a temporary refusal of the store. After a lost answer it does in any case. */
   readonly waits: boolean;
@@ -34,6 +37,23 @@ export class QueuePlace extends Place {
   override async release(): Promise<void> {
     await super.release();
     this.#cleanUp();
+  }
+}
+
+/** A place that another part of its process may give up, while the work under it follows its signal. */
+class Office extends QueuePlace {
+  readonly #over = new AbortController();
+  readonly #unlink = linkAbort(this.#over, [super.signal]);
+
+  override get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  override release(): Promise<void> {
+    const releasing = super.release();
+    this.#unlink();
+    this.#over.abort(new ClosedError(`the lock ${this.key}`));
+    return releasing;
   }
 }
 
@@ -70,7 +90,8 @@ export async function takePlace(
       attempt,
       ({ outcome }) => !waits && outcome === 'failed',
     );
-    return { place: new QueuePlace(store, options, { key, token: revision }, cleanUp), previous };
+    const Kind = options.abortsOnRelease ? Office : QueuePlace;
+    return { place: new Kind(store, options, { key, token: revision }, cleanUp), previous };
   } catch (error) {
     void leave(store, session, key).then(cleanUp);
     throw error;

@@ -55,6 +55,8 @@ export interface PlaceKind {
   readonly group?: string;
   /** As of `Grant`. @defaultValue `false` */
   readonly isShared?: boolean;
+  /** Whether the signal of a place aborts when that is released, too. @defaultValue `false` */
+  readonly abortsOnRelease?: boolean;
 }
 
 /** How a queue is joined. */
@@ -91,7 +93,7 @@ export class Queue {
   async join<Result>(
     action: (turn: Turn) => Promise<Result>,
     given?: AbortSignal,
-    { group = '', isShared = false, waits = false }: JoinOptions = {},
+    { group = '', isShared = false, abortsOnRelease = false, waits = false }: JoinOptions = {},
   ): Promise<Result> {
     const { store, prefix } = this;
     const release = holdProcess(store.clock);
@@ -101,7 +103,8 @@ export class Queue {
         const signal = partOf(given, either);
         // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
         const name = `${group}${session.id}-${++places}.`;
-        const turn = await takePlace(store, { prefix, name, owner: this.#owner, isShared, session, waits }, signal);
+        const options = { prefix, name, owner: this.#owner, isShared, abortsOnRelease, session, waits };
+        const turn = await takePlace(store, options, signal);
         try {
           return await action({ place: turn.place, previous: turn.previous, signal });
         } catch (error) {

@@ -43,6 +43,16 @@ describe('an election', () => {
     expect(leaders).toEqual(['old', 'new']);
   });
 
+  it.each(['resign', 'release'])('tells a leader by its signal that it leads no longer: %s', async (how) => {
+    const store = new Owners().open();
+    const election = new Election(store, 'scheduler');
+    const [leadership, other] = [await election.campaign(), await new Election(store, 'other').campaign()];
+    const ending = how === 'resign' ? election.resign() : leadership.release();
+    expect(leadership.signal.reason).toMatchObject({ code: 'closed' }); // before another one can lead
+    await ending;
+    expect([other.signal.aborted, (await election.campaign()).signal.aborted]).toEqual([false, false]);
+  });
+
   it('ends a campaign by resigning, and can begin another one', async () => {
     const owners = new Owners();
     const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
