@@ -6,6 +6,7 @@ import {
   lockAll,
   Mutex,
   ReadWriteLock,
+  Registry,
   Semaphore,
   type CoordinationStore,
   type LockOptions,
@@ -129,5 +130,26 @@ describe('a full etcd', () => {
 
   it('is named at once when it refuses a session', async () => {
     await expect(new Mutex(new Owners().open({ openSession: full }), 'a').lock()).rejects.toThrow('etcd is full');
+  });
+});
+
+describe('what is given back while the store is away', () => {
+  it('waits no longer than the session of a lock lives', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    const grant = await cluster.settled(new Mutex(store, 'a', short).lock());
+    cluster.cut(id);
+    await cluster.settled(grant.release());
+    expect(cluster.clock.now()).toBeLessThanOrEqual(grant.validUntil + 10);
+  });
+
+  it('waits no longer than the session of a registration lives, and takes to end', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    const registration = await cluster.settled(new Registry(store, short).register('a', { address: '10.0.0.1:80' }));
+    cluster.cut(id);
+    const began = cluster.clock.now();
+    await cluster.settled(registration.deregister());
+    expect(cluster.clock.now() - began).toBeLessThanOrEqual(short.ttlMs + 5000);
   });
 });

@@ -1,5 +1,6 @@
 import { ClosedError, holdProcess, isQuorateError, pause, type Clock } from '../../core/index.js';
 import type { Fenced } from './fence.js';
+import { unlessAborted } from './waiting.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 
@@ -104,7 +105,8 @@ export async function leave(store: CoordinationStore, session: Session, key: str
   try {
     while (!session.signal.aborted) {
       try {
-        await store.delete(key, token === undefined ? {} : { ifRevision: token });
+        // Without the signal, with which it would not share a request with others.
+        await unlessAborted(store.delete(key, token === undefined ? {} : { ifRevision: token }), session.signal);
         return;
       } catch (error) {
         if (!isQuorateError(error) || error.code === 'conflict') return;

@@ -178,7 +178,7 @@ export class Registration implements AsyncDisposable {
   async #sayGoodbye(session: Session): Promise<void> {
     const key = this.#keyOf(session);
     const value = JSON.stringify({ ...this.#instance, isDraining: true });
-    await this.#store.put(key, value, { session }).catch(() => {});
+    await this.#store.put(key, value, { session, signal: session.signal }).catch(() => {});
   }
 
   /** As {@link Registration.deregister}. */

@@ -2,6 +2,7 @@ import { checkSignal, isQuorateError, onAbort, type QuorateError } from '../../c
 import { persist } from '../retry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
+import { unlessAborted } from './waiting.js';
 
 /** By store, then by TTL: those that live, or are being opened. */
 const sessions = new WeakMap<CoordinationStore, Map<number, Promise<Session>>>();
@@ -15,11 +16,7 @@ export async function sharedSession(store: CoordinationStore, ttlMs: number, sig
   const ofStore = sessions.get(store) ?? new Map<number, Promise<Session>>();
   sessions.set(store, ofStore);
   const opening = ofStore.get(ttlMs) ?? open(store, ttlMs, ofStore);
-  if (signal === undefined) return opening;
-  return new Promise((resolve, reject) => {
-    const unwatch = onAbort(signal, () => reject(signal.reason as Error)); // the others go on waiting
-    opening.then(resolve, reject).finally(unwatch);
-  });
+  return signal === undefined ? opening : unlessAborted(opening, signal); // the others go on waiting
 }
 
 /** As {@link sharedSession}, and waits for the end of an outage. Not for a store that has never answered, or is full: that takes a person. */
