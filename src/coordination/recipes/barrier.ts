@@ -9,6 +9,9 @@ import { withDeadline, type LockOptions } from '../deadline.js';
 
 const REVISION = /^\d{1,24}$/;
 
+/** The places of waits that failed, which the store may still have. The next wait deletes them first, or its process would count twice. */
+const givenUp = new WeakMap<CoordinationStore, Set<string>>();
+
 /**
  * Lets processes wait for each other: when so many have come, all of them go on, and the next ones form the next round. So one barrier is
  * enough for those who begin together and end together: they wait twice.
@@ -35,15 +38,32 @@ export class Barrier {
   }
 
   /**
-   * Waits until all have come. Processes that died or gave up do not count.
+   * Waits until all have come. Processes that died or gave up do not count, once the store knows of it.
    *
    * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
    * @throws SessionLostError when this process was cut off for too long: the others may have gone on without it
    */
   wait(options: LockOptions = {}): Promise<void> {
     return withDeadline(this.#store.clock, `the barrier ${this.#places.prefix}`, options, (signal) =>
-      this.#places.join((turn) => this.#pass(turn), signal, { waits: true }),
+      this.#join(signal),
     );
+  }
+
+  async #join(signal: AbortSignal | undefined): Promise<void> {
+    const store = this.#store;
+    const former = givenUp.get(store) ?? new Set<string>();
+    givenUp.set(store, former);
+    for (const key of former) {
+      await persist(store.clock, signal, () => store.delete(key, signal && { signal }));
+      former.delete(key);
+    }
+    let own: string | undefined;
+    try {
+      await this.#places.join((turn) => this.#pass(turn), signal, { waits: true, onKey: (key) => (own = key) });
+    } catch (error) {
+      if (own !== undefined) former.add(own);
+      throw error;
+    }
   }
 
   async #pass({ place, signal }: Turn): Promise<void> {

@@ -63,6 +63,8 @@ export interface PlaceKind {
 interface JoinOptions extends PlaceKind {
   /** Whether it waits while the store is away. @defaultValue `false`: it asks again only when an answer was lost */
   readonly waits?: boolean;
+  /** Is told the key of the place before that is asked for. @defaultValue none */
+  readonly onKey?: (key: string) => void;
 }
 
 /** Places that are taken here get numbers, so that each has a name of its own. */
@@ -93,7 +95,7 @@ export class Queue {
   async join<Result>(
     action: (turn: Turn) => Promise<Result>,
     given?: AbortSignal,
-    { group = '', isShared = false, abortsOnRelease = false, waits = false }: JoinOptions = {},
+    { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions = {},
   ): Promise<Result> {
     const { store, prefix } = this;
     const release = holdProcess(store.clock);
@@ -103,6 +105,7 @@ export class Queue {
         const signal = partOf(given, either);
         // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
         const name = `${group}${session.id}-${++places}.`;
+        onKey?.(prefix + name);
         const options = { prefix, name, owner: this.#owner, isShared, abortsOnRelease, session, waits };
         const turn = await takePlace(store, options, signal);
         try {
