@@ -2,13 +2,14 @@ import {
   checkOptions,
   ClosedError,
   InvalidOptionError,
-  holdProcess,
   isQuorateError,
   pause,
   QuorateError,
+  TimeoutError,
   type Clock,
 } from '../core/index.js';
-import { openCall, type CallOptions } from '../host/index.js';
+import { openCall, type CallOptions, type OpenCall } from '../host/index.js';
+import { Deadlines } from '../host/internal.js';
 import { isWorthRepeating, openSession, type Session } from '../host/sessions.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { encodeCall, type StateCall } from './command.js';
@@ -44,6 +45,13 @@ export interface CallerOptions {
   readonly ask?: (request: ServiceRequest, signal: AbortSignal | undefined) => Promise<unknown>;
 }
 
+/** A query, or a read, that waits for its answer. */
+interface Question {
+  readonly name: string;
+  readonly reject: (reason: unknown) => void;
+  lastFailure?: QuorateError;
+}
+
 /** The pauses between two attempts of a query, as between those of a session, in milliseconds. */
 const MIN_PAUSE_MS = 20;
 const MAX_PAUSE_MS = 1000;
@@ -52,6 +60,8 @@ const MAX_PAUSE_MS = 1000;
 export class Caller {
   readonly #options: CallerOptions;
   readonly #over = new AbortController();
+  readonly #questions = new Set<Question>();
+  readonly #deadlines: Deadlines<Question>;
   /** Opened by the first command. */
   #session: Promise<Session<CallResult>> | null = null;
   /** That session once it is open; `null` before, and after this was closed. */
@@ -59,6 +69,12 @@ export class Caller {
 
   constructor(options: CallerOptions) {
     this.#options = options;
+    this.#deadlines = new Deadlines({
+      clock: options.clock,
+      count: () => this.#questions.size,
+      isOpen: (question) => this.#questions.has(question),
+      expire: (question) => this.#timeOut(question),
+    });
   }
 
   /** A function for each one of the state. */
@@ -137,7 +153,13 @@ export class Caller {
   async #query(call: StateCall, local: boolean, signal: AbortSignal | undefined): Promise<unknown> {
     const { route, ask = (...given) => route.ask(...given) } = this.#options;
     const request = { query: encodeCall(call), local };
-    return valueOf((await this.repeated(call.name, () => ask(request, signal), signal)) as CallResult | null);
+    let result: unknown;
+    try {
+      result = await this.repeated(call.name, () => ask(request, signal), signal);
+    } catch (error) {
+      throw error === signal?.reason ? error : traced(error);
+    }
+    return valueOf(result as CallResult | null);
   }
 
   /**
@@ -145,25 +167,43 @@ export class Caller {
    *
    * @param name - what errors call it
    */
-  async repeated<Value>(name: string, ask: () => Promise<Value>, signal?: AbortSignal): Promise<Value> {
-    const { clock, random, callTimeoutMs } = this.#options;
-    const deadline = clock.now() + callTimeoutMs;
-    const releaseProcess = holdProcess(clock);
+  repeated<Value>(name: string, ask: () => Promise<Value>, signal?: AbortSignal): Promise<Value> {
+    const { clock, callTimeoutMs } = this.#options;
+    const begin = ({ resolve, reject, deadline }: OpenCall<Value>): void => {
+      if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
+      const question: Question = { name, reject };
+      this.#questions.add(question);
+      this.#deadlines.add(question, deadline);
+      this.#repeat(question, ask, signal).then(resolve, reject);
+    };
+    return openCall(clock.now() + callTimeoutMs, signal && { signal }, begin, clock);
+  }
+
+  /** Makes attempts while the question is open. Nobody waits for the one that is under way when it is given up. */
+  async #repeat<Value>(question: Question, ask: () => Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
+    const { clock, random } = this.#options;
     try {
       for (let pauseMs = MIN_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
-        signal?.throwIfAborted();
-        if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
         try {
           return await ask();
         } catch (error) {
-          if (!isQuorateError(error) || !isWorthRepeating(error)) throw traced(error);
-          if (clock.now() + pauseMs > deadline) throw this.#explained(name, error);
+          if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
+          question.lastFailure = error;
         }
         await pause(clock, pauseMs * (1 - random() / 2), signal ?? this.#over.signal);
+        signal?.throwIfAborted();
+        if (!this.#questions.has(question)) throw question.lastFailure;
       }
     } finally {
-      releaseProcess();
+      this.#questions.delete(question);
     }
+  }
+
+  #timeOut(question: Question): void {
+    const { name, reject, lastFailure } = question;
+    this.#questions.delete(question);
+    const silence = new TimeoutError('the question', this.#options.callTimeoutMs, { outcome: 'failed' });
+    reject(this.#explained(name, lastFailure ?? silence));
   }
 
   /** The time is up: says why there was no answer. */
@@ -181,6 +221,9 @@ export class Caller {
     const session = this.#session;
     this.#current = null;
     this.#over.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
+    for (const { reject } of this.#questions) reject(new ClosedError('the client of the state'));
+    this.#questions.clear();
+    this.#deadlines.close();
     await (await session?.catch(() => null))?.close();
   }
 }
