@@ -1,4 +1,4 @@
-import { QuorateError, type Clock } from '../../core/index.js';
+import { QuorateError, withAnySignal, type Clock } from '../../core/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import { SessionLostError, unavailableError } from '../errors.js';
 import { readText } from '../requests/body.js';
@@ -52,15 +52,19 @@ export class ConsulClient {
     const { token, fetch } = this.#options;
     const method = body === undefined ? 'GET' : 'PUT';
     const headers = token === '' ? {} : { 'x-consul-token': token };
+    const send = async (endpoint: string, signal: AbortSignal): Promise<Result> => {
+      const url = `${endpoint}/v1/${path}`;
+      try {
+        const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) });
+        return readAnswer(request, await readText(response), response, url);
+      } catch (error) {
+        throw networkError('Consul', url, error, signal);
+      }
+    };
     return calls.run(request.signal, (signal) =>
-      this.#endpoints.ask(method === 'GET', signal, async (endpoint) => {
-        const url = `${endpoint}/v1/${path}`;
-        try {
-          const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) });
-          return readAnswer(request, await readText(response), response, url);
-        } catch (error) {
-          throw networkError('Consul', url, error, signal);
-        }
+      this.#endpoints.ask(method === 'GET', signal, (endpoint) => {
+        const silence = waitMs === 0 ? undefined : this.#endpoints.untilSilent(endpoint);
+        return withAnySignal([signal, silence], (either) => send(endpoint, either));
       }),
     );
   }

@@ -1,7 +1,8 @@
-import { isQuorateError, type Clock } from '../../core/index.js';
+import { isQuorateError, onAbort, type Clock } from '../../core/index.js';
 import type { User } from '../check-user.js';
 import { EngineCalls } from '../engine-calls.js';
 import { unavailableError } from '../errors.js';
+import { linkAbort } from '../link-abort.js';
 import { readLines, readText } from '../requests/body.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { networkError, type Fetch } from '../requests/fetch.js';
@@ -43,7 +44,7 @@ interface Request {
   readonly isRepeatable: boolean;
 }
 
-type Read<Result> = (response: Response, url: string) => Promise<Result>;
+type Read<Result> = (response: Response, url: string, endpoint: string) => Promise<Result>;
 
 /** Requests to the JSON gateway of etcd. */
 export class EtcdClient {
@@ -77,16 +78,18 @@ export class EtcdClient {
     );
   }
 
-  /** Opens a stream of answers, which lasts until the signal aborts, and resolves when the first one is there. */
+  /** Opens a stream of answers, which lasts until the signal aborts or its server falls silent, and resolves when the first one is there. */
   open<Answer, Result>(request: EtcdRequest<Answer, Result>, end: AbortSignal): Promise<EtcdStream<Result>> {
     const { path, body, decode } = request;
+    const cut = new AbortController();
     return this.#calls.run(end, (until) =>
       this.#authorized(
-        { path, body, signal: AbortSignal.any([end, until]), isRepeatable: true },
-        async (response, url) => {
+        { path, body, signal: AbortSignal.any([end, until, cut.signal]), isRepeatable: true },
+        async (response, url, endpoint) => {
           const others = readEach(response, url, decode);
           const { value, done } = await others.next();
           if (done === true) throw unavailableError('etcd', `${url} ended its answer at once`);
+          if (!end.aborted) onAbort(end, linkAbort(cut, [this.#endpoints.untilSilent(endpoint)]));
           return { first: value, others };
         },
       ),
@@ -135,7 +138,7 @@ export class EtcdClient {
       const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: token }) };
       const init = { method: 'POST', headers, body: JSON.stringify(body), signal };
       try {
-        return await read(await this.#options.fetch(url, init), url);
+        return await read(await this.#options.fetch(url, init), url, endpoint);
       } catch (error) {
         throw networkError('etcd', url, error, signal);
       }

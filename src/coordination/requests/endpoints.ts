@@ -1,9 +1,11 @@
-import { checkList, InvalidOptionError, isQuorateError } from '../../core/index.js';
+import { checkList, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
 import { withoutPassword } from '../checks.js';
 
 /** The servers of an engine: requests go to the one that answered last, and to the next when it does not. */
 export class Endpoints {
   readonly #urls: readonly string[];
+  /** By URL: see {@link Endpoints.untilSilent}. */
+  readonly #silences = new Map<string, AbortController>();
   #current = 0;
 
   constructor(urls: readonly string[]) {
@@ -30,10 +32,28 @@ export class Endpoints {
         // A server that lets people wait until they give up is passed over, too.
         if ((isUnavailable || signal.aborted) && asked === this.#current)
           this.#current = (asked + 1) % this.#urls.length;
+        if (isQuorateError(signal.reason, 'timeout')) this.#fellSilent(this.#urls[asked]!);
         const mayRepeat = isUnavailable && (isRepeatable || error.outcome === 'failed');
         if (!mayRepeat || left === 0 || signal.aborted) throw error;
       }
     }
+  }
+
+  /**
+   * Aborts when a server has not answered a request in time, and there are others: for what waits there for changes, and cannot tell a
+   * frozen server from a quiet one.
+   */
+  untilSilent(url: string): AbortSignal {
+    const silence = this.#silences.get(url) ?? new AbortController();
+    this.#silences.set(url, silence);
+    return silence.signal;
+  }
+
+  #fellSilent(url: string): void {
+    if (this.#urls.length === 1) return;
+    const silence = this.#silences.get(url);
+    this.#silences.delete(url);
+    silence?.abort(new QuorateError('unavailable', `${url} has not answered another request in time`));
   }
 }
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectConsul, type ConsulOptions } from '../../../src/coordination/consul.js';
+import { connectConsul, type ConsulOptions, type Fetch } from '../../../src/coordination/consul.js';
 import { Follower } from '../../../src/testing/conformance/store-bench.js';
 import { storeCases } from '../../../src/testing/index.js';
 import { FakeConsul } from '../../engines/fake-consul.js';
@@ -45,6 +45,25 @@ describe('Consul, which is played,', () => {
     const put = store.put('a', '1', { session });
     await expect(put).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
     consul.failure = null;
+    await store.close();
+  });
+
+  it('may freeze, and watches go along to the next agent when a call has had no answer', async () => {
+    let isFrozen = false;
+    let waits = 0;
+    const fetch: Fetch = (to, init) => {
+      const isWait = to.includes('&index=');
+      if (!to.includes('/first/') || !(isFrozen || isWait)) return globalThis.fetch(to.replace('/first/', '/'), init);
+      if (isWait) waits++;
+      return new Promise((_, reject) => init.signal!.addEventListener('abort', () => reject(init.signal!.reason)));
+    };
+    const store = await connectConsul({ endpoints: [`${endpoints}/first`, endpoints], fetch, callTimeoutMs: 1000 });
+    const follower = new Follower(store.watch('frozen'));
+    await expect.poll(() => waits).toBe(1);
+    isFrozen = true;
+    await expect(store.get('frozen')).rejects.toMatchObject({ code: 'timeout' });
+    await store.put('frozen', '1');
+    await expect.poll(() => follower.state.has('frozen')).toBe(true);
     await store.close();
   });
 

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../src/coordination/etcd.js';
 import { Mutex, type CoordinationStore } from '../../../src/coordination/index.js';
-import { systemClock, type Clock } from '../../../src/core/index.js';
+import { onAbort, systemClock, type Clock } from '../../../src/core/index.js';
 import { Follower } from '../../../src/testing/conformance/store-bench.js';
 import { startEtcd } from '../../engines/etcd.js';
 import { isInstalled } from '../../engines/installed.js';
@@ -150,6 +150,30 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
     isHung = true;
     await expect(store.put('a', '1')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
     await store.put('a', '2');
+  });
+
+  it('takes its watches along when it passes over a server that is frozen', async () => {
+    let isFrozen = false;
+    const fetch: Fetch = async (to, init) => {
+      if (!to.startsWith(`${url}/first`)) return globalThis.fetch(to, init);
+      const silence = new Promise<never>((_, reject) => onAbort(init.signal!, () => reject(init.signal!.reason)));
+      silence.catch(() => {});
+      if (isFrozen) return silence;
+      const { body, status } = await globalThis.fetch(to.replace('/first', ''), init);
+      const gate = new TransformStream({ transform: (chunk, out) => (isFrozen ? silence : out.enqueue(chunk)) });
+      return new Response(body!.pipeThrough(gate), { status });
+    };
+    const clock: Clock = {
+      ...systemClock,
+      after: (ms, callback) => (ms === 60_000 ? () => {} : systemClock.after(ms, callback)), // no stream ends by its age
+    };
+    const { store, other } = await connect({ endpoints: [`${url}/first`, url], fetch, clock, callTimeoutMs: 1000 });
+    const follower = await follow(store);
+    isFrozen = true;
+    await other.put('a', '1');
+    await expect(store.get('a')).rejects.toMatchObject({ code: 'timeout' });
+    await follower.until(() => follower.state.has('a'), 'the change');
+    expect(typesOf(follower)).toEqual(['resync', 'put']);
   });
 
   it('needs one request for a free lock, and one to release it', async () => {
