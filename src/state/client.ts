@@ -55,7 +55,10 @@ export interface StateClient<State extends AnyState = AnyState> extends AsyncDis
    * @throws whatever `request` of `Requests` throws
    */
   ask(body: unknown, options?: RequestOptions): Promise<unknown>;
-  /** Who the members are and who leads, as far as is known here. */
+  /**
+   * The members, and the last leader that this client knows of. `leader` is `''` while it knows none: a command finds the leader, but
+   * a query does not, because followers answer queries too.
+   */
   status(): { readonly members: readonly NodeId[]; readonly leader: NodeId };
   /** Ends it; calls under way reject. Closing twice is harmless. */
   close(): Promise<void>;
@@ -127,7 +130,7 @@ class Client<State extends AnyState> implements StateClient<State> {
   }
 
   status(): ReturnType<StateClient['status']> {
-    return { members: this.#route.members, leader: this.#route.leader };
+    return { members: this.#route.members, leader: this.#route.knownLeader ?? '' };
   }
 
   async close(): Promise<void> {

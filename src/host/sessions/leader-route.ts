@@ -2,6 +2,7 @@ import {
   checkList,
   checkNodeId,
   InvalidOptionError,
+  isBytes,
   isQuorateError,
   QuorateError,
   type NodeId,
@@ -59,6 +60,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** Former members stay: one that is cut off may know nobody but itself. */
   readonly #members: Set<NodeId>;
   #leader: NodeId;
+  #isLeaderKnown = false;
   /** The first question to that member. Calls wait for the answer. */
   #meeting: Promise<void> | null = null;
   /** Whether it was answered. */
@@ -74,9 +76,14 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     this.#leader = members[0]!;
   }
 
-  /** Who is asked next. */
+  /** The member that is asked next. It may be a follower: see {@link LeaderRoute.knownLeader}. */
   get leader(): NodeId {
     return this.#leader;
+  }
+
+  /** The member that answered the last proposal, or that a refusal named as leader; `null` before that, and after it fails to answer. */
+  get knownLeader(): NodeId | null {
+    return this.#isLeaderKnown ? this.#leader : null;
   }
 
   /**
@@ -116,7 +123,11 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** @param follows - whether a refusal that names the leader takes the request there */
   #ask(body: unknown, options: RequestOptions, follows = true): Promise<unknown> {
     const asked = this.#leader;
-    return this.#askMember(asked, body, options).catch(async (error: unknown) => {
+    const answered = (answer: unknown): unknown => {
+      if (asked === this.#leader && isBytes(body)) this.#isLeaderKnown = true; // followers answer other requests, too
+      return answer;
+    };
+    return this.#askMember(asked, body, options).then(answered, async (error: unknown) => {
       if (!isQuorateError(error) || !elsewhere.has(error.code)) throw error;
       if (asked === this.#leader) await this.#turnFrom(asked, error);
       const isSentOn = error.code === 'not-leader' && error.outcome === 'failed' && leaderIn(error) === this.#leader;
@@ -156,6 +167,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     if (!isKnown() && error instanceof RequestError) await this.#learnFrom(asked).catch(() => {}); // it answers, so it can tell
     if (asked !== this.#leader) return; // others have turned meanwhile
     this.#leader = isKnown() ? (leader as NodeId) : this.#after(asked);
+    this.#isLeaderKnown = isKnown();
     this.#meeting = null;
     this.#hasMet = false;
   }
