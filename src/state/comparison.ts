@@ -23,8 +23,8 @@ const EVERY_MS = 2000;
  */
 export class Comparison {
   readonly #options: ComparisonOptions;
-  /** By the name of the command. */
-  readonly #told = new Map<string, MemberProblem>();
+  /** The first difference with each member. */
+  readonly #told = new Map<NodeId, MemberProblem>();
   #comparedTo = 0;
   #cancel: Cancel = () => {};
 
@@ -51,16 +51,17 @@ export class Comparison {
     this.#comparedTo = effects.lastIndex;
     for (const member of others()) {
       const theirs = await effectsOf(member).catch(() => null); // it may be away, or not in development
-      for (const name of effects.differingFrom(theirs)) this.#tell(name, member);
+      const name = effects.firstDifferingFrom(theirs);
+      if (name !== undefined) this.#tell(name, member);
     }
   }
 
   #tell(name: string, member: NodeId): void {
-    if (this.#told.has(name)) return;
+    if (this.#told.has(member)) return;
     const message = `${name} had a different effect on member ${member}, so the members differ now`;
     const remedy =
       'run the same program everywhere, and let it depend on the state, its arguments and its context only';
-    this.#told.set(name, { member, reason: 'state-differs', message, remedy });
+    this.#told.set(member, { member, reason: 'state-differs', message, remedy });
     this.#options.warn(new QuorateError('not-deterministic', `${message}; ${remedy}`));
   }
 

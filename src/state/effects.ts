@@ -24,13 +24,18 @@ export class Effects {
     return [...this.#effects.values()];
   }
 
-  /** The names of commands that did something else on another member. @param others - comes from outside */
-  differingFrom(others: unknown): string[] {
-    if (!Array.isArray(others)) return [];
-    const differing = (others as readonly Effect[]).filter(([index, name, checksum]) => {
+  /**
+   * The name of the first command that did something else on another member. Later ones ran on different states, so they may differ
+   * though they are correct.
+   *
+   * @param others - comes from outside
+   */
+  firstDifferingFrom(others: unknown): string | undefined {
+    if (!Array.isArray(others)) return undefined;
+    const first = (others as readonly Effect[]).find(([index, name, checksum]) => {
       const own = this.#effects.get(index);
       return own !== undefined && own[1] === name && own[2] !== checksum;
     });
-    return [...new Set(differing.map(([, name]) => name))];
+    return first?.[1];
   }
 }

@@ -131,6 +131,43 @@ describe('members in development', () => {
     const problems = [...cluster.replicas.values()].flatMap((replica) => replica.status().problems);
     expect(problems.map(({ reason }) => reason)).toEqual(warnings.map(() => 'state-differs'));
   });
+
+  /** Runs `fill`, which adds these keys on each member, and two correct commands. Returns whom each member reports, and for what. */
+  async function differencesAfter(keys: Readonly<Record<string, readonly string[]>>): Promise<string[][]> {
+    const stateOf = (id: string) =>
+      defineState(
+        { values: map<string, number>() },
+        {
+          fill: ({ values }) => keys[id]!.forEach((key) => values.set(key, 1)),
+          put: ({ values }, key: string) => values.set(key, 1),
+        },
+      );
+    const cluster = new StateCluster<ReturnType<typeof stateOf>>();
+    const warnings: string[] = [];
+    const onWarning = ({ message }: QuorateError): number => warnings.push(message);
+    for (const id of ids) await cluster.open(id, stateOf(id), { onWarning });
+    const { state } = cluster.client(stateOf('a'));
+    await cluster.settled(Promise.all([state.fill(), state.put('soon')]));
+    await cluster.clock.run(5000);
+    await cluster.settled(state.put('later'));
+    await cluster.clock.run(5000);
+    const problems = ids.map((id) => cluster.replicas.get(id)!.status().problems);
+    expect(warnings).toHaveLength(problems.flat().length);
+    return problems.map((all) => all.map(({ member, message }) => `${member}: ${message.split(' ')[0]}`));
+  }
+
+  it('blame the first command that differs, and not the correct ones after it', async () => {
+    const found = await differencesAfter({ a: ['x'], b: [], c: ['x'] });
+    expect(found).toEqual([['b: fill'], ['a: fill', 'c: fill'], ['b: fill']]);
+  });
+
+  it('name each member that differs', async () => {
+    expect(await differencesAfter({ a: ['x'], b: ['y'], c: ['z'] })).toEqual([
+      ['b: fill', 'c: fill'],
+      ['a: fill', 'c: fill'],
+      ['a: fill', 'b: fill'],
+    ]);
+  });
 });
 
 describe('a client of a state', () => {
