@@ -49,6 +49,11 @@ export interface ClusterModel<Message, Command, Output, Write, State> extends Pr
   commands?(id: NodeId, state: State, given: number): readonly Command[];
   /** What is true in every state. @defaultValue nothing */
   readonly always?: Predicates<ClusterState<State>>;
+  /**
+   * What is true in at least one state. Only `exploreMachines` checks it: random runs may miss a state that can be reached.
+   * @defaultValue nothing
+   */
+  readonly sometimes?: Predicates<ClusterState<State>>;
 }
 
 /** Returns the model as it is. The call lets TypeScript find all types by itself. */

@@ -112,3 +112,19 @@ it('a model that is defined once has types for both', () => {
   expect(simulate({ ...model, seeds: 1, durationMs: 100 }).runs).toBe(1);
   expect(exploreMachines({ ...model, network: { maxInFlight: 2 } }).complete).toBe(true);
 });
+
+it('a model takes `sometimes`, which the explorer checks and a simulation does not', () => {
+  const model = defineModel({
+    nodes,
+    initialState,
+    replay,
+    create: (id, state) => create(id, state),
+    commands: () => [{ type: 'raise', value: 7 }],
+    sometimes: {
+      raised: (cluster) => Object.values(cluster.nodes).some(({ state }) => state.highest === 7),
+      negative: (cluster) => Object.values(cluster.nodes).some(({ state }) => state.highest < 0),
+    },
+  });
+  expect(simulate({ ...model, seeds: 1, durationMs: 100 }).runs).toBe(1);
+  expect(exploreMachines({ ...model, network: { maxInFlight: 2 } }).violation?.name).toBe('negative');
+});
