@@ -15,24 +15,29 @@ export interface RunningProgram {
   said(text: string): Promise<void>;
 }
 
-/** The first JavaScript program of a page, as it stands there, in a project that has the package as it is built. */
+/** The JavaScript blocks of a page. */
+export function blocksOf(page: string): string[] {
+  return Array.from(readFileSync(page, 'utf8').matchAll(/```js\n([^]*?)```/g), ([, block]) => block!);
+}
+
+/** A JavaScript program of a page, in a project that has the package as it is built. */
 export class GuideProgram {
-  readonly text: string;
+  readonly #env: NodeJS.ProcessEnv;
   readonly #folder = mkdtempSync(join(tmpdir(), 'quorate-guide-'));
   readonly #running: ChildProcess[] = [];
 
-  private constructor(page: string) {
-    this.text = /```js\n([^]*?)```/.exec(readFileSync(page, 'utf8'))![1]!;
+  private constructor(env: NodeJS.ProcessEnv) {
+    this.#env = { ...process.env, ...env };
   }
 
   /** @param firstPort - the first of three ports in the program, which become free ones */
-  static async open(page: string, firstPort: number): Promise<GuideProgram> {
+  static async open(source: string, firstPort: number, env: NodeJS.ProcessEnv = {}): Promise<GuideProgram> {
     execFileSync(process.execPath, ['scripts/build-when-needed.js'], { stdio: 'pipe' });
-    const program = new GuideProgram(page);
+    const program = new GuideProgram(env);
     mkdirSync(join(program.#folder, 'node_modules'));
     symlinkSync(resolve('.'), join(program.#folder, 'node_modules/quorate'), 'dir');
     const ports = await freePorts(3);
-    const text = ports.reduce((so, port, at) => so.replaceAll(`:${firstPort + at}`, `:${port}`), program.text);
+    const text = ports.reduce((so, port, at) => so.replaceAll(`:${firstPort + at}`, `:${port}`), source);
     writeFileSync(join(program.#folder, 'program.mjs'), text);
     return program;
   }
@@ -41,6 +46,7 @@ export class GuideProgram {
   start(...args: readonly string[]): RunningProgram {
     const child = spawn(process.execPath, ['program.mjs', ...args], {
       cwd: this.#folder,
+      env: this.#env,
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     this.#running.push(child);
