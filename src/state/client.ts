@@ -56,10 +56,10 @@ export interface StateClient<State extends AnyState = AnyState> extends AsyncDis
    */
   ask(body: unknown, options?: RequestOptions): Promise<unknown>;
   /**
-   * The members, and the last leader that this client knows of. `leader` is `''` while it knows none: a command finds the leader, but
-   * a query does not, because followers answer queries too.
+   * The members, as far as this client knows them. `knownLeader` is the last leader that it knows of, or `null`: a command finds the
+   * leader, but a query does not. `leader` is the member that it asks next, which is a guess while it knows no leader.
    */
-  status(): { readonly members: readonly NodeId[]; readonly leader: NodeId };
+  status(): { readonly members: readonly NodeId[]; readonly leader: NodeId; readonly knownLeader: NodeId | null };
   /** Ends it; calls under way reject. Closing twice is harmless. */
   close(): Promise<void>;
 }
@@ -130,7 +130,8 @@ class Client<State extends AnyState> implements StateClient<State> {
   }
 
   status(): ReturnType<StateClient['status']> {
-    return { members: this.#route.members, leader: this.#route.knownLeader ?? '' };
+    const { members, leader, knownLeader } = this.#route;
+    return { members, leader, knownLeader };
   }
 
   async close(): Promise<void> {

@@ -174,12 +174,12 @@ describe('a client of a state', () => {
   it.each(ids)('names no leader until a command shows who leads, when it asks %s first', async (first) => {
     const cluster = await StateCluster.start(store);
     const client = cluster.client(store, { members: [first] });
-    expect(client.status().leader).toBe('');
+    expect(client.status().knownLeader).toBeNull();
     await cluster.settled(client.state.get('k'));
-    expect(client.status().leader).toBe('');
+    expect(client.status().knownLeader).toBeNull();
     await cluster.settled(client.state.put('k', 1));
     await cluster.settled(client.state.get('k'));
-    expect(client.status().leader).toBe(cluster.leader!.transport.id);
+    expect(client.status().knownLeader).toBe(cluster.leader!.transport.id);
   });
 
   it('does not take the member that answers queries for the leader, when the leader is gone', async () => {
@@ -188,9 +188,9 @@ describe('a client of a state', () => {
     await cluster.settled(client.state.put('k', 1));
     await cluster.crash(client.status().leader);
     await cluster.settled(client.with({ reads: 'local' }).get('k'));
-    expect(client.status().leader).toBe('');
+    expect(client.status().knownLeader).toBeNull();
     await cluster.settled(client.state.put('k', 2));
-    expect(client.status().leader).toBe(cluster.leader!.transport.id);
+    expect(client.status().knownLeader).toBe(cluster.leader!.transport.id);
   });
 
   it('has each command applied once while leaders die', async () => {
