@@ -10,12 +10,11 @@ import {
 } from '../core/index.js';
 import { openCall, type CallOptions, type OpenCall } from '../host/index.js';
 import { Deadlines } from '../host/internal.js';
-import { isWorthRepeating, openSession, type Session } from '../host/sessions.js';
+import { isWorthRepeating, openSession, type LeaderRoute, type Session } from '../host/sessions.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { encodeCall, type StateCall } from './command.js';
 import { commandRequests } from './command-requests.js';
 import type { AnyState, Calls } from './define.js';
-import type { Route } from './member-route.js';
 import type { ServiceRequest } from './service.js';
 import { traceCall } from './traced.js';
 
@@ -35,7 +34,7 @@ export interface CallSettings {
 /** What a {@link Caller} is made with. */
 export interface CallerOptions {
   readonly definition: AnyState;
-  readonly route: Route;
+  readonly route: LeaderRoute<CallResult>;
   readonly clock: Clock;
   readonly random: () => number;
   readonly callTimeoutMs: number;

@@ -9,7 +9,7 @@ import {
 } from '../core/index.js';
 import type { ReadyOptions, ReplicatedLog, RequestOptions, Requests, StateMachine } from '../host/index.js';
 import { isPromise } from '../host/internal.js';
-import type { SessionAnswer, SessionMachineStatus } from '../host/sessions.js';
+import { LeaderRoute, type SessionAnswer, type SessionMachineStatus } from '../host/sessions.js';
 import { RaftNode, type RaftNodeOptions } from '../raft/index.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
@@ -19,7 +19,6 @@ import { ClockCheck } from './clock-check.js';
 import { Comparison } from './comparison.js';
 import { Housekeeping } from './housekeeping.js';
 import { createStateMachine, type CollectionMachine } from './machine.js';
-import { MemberRoute } from './member-route.js';
 import { openStateRequests, StateService, TIME_OF_DAY, type OnRequest, type ServiceRequest } from './service.js';
 import type { Warn } from './store.js';
 
@@ -196,7 +195,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   readonly #machine: CollectionMachine;
   readonly #listeners: Set<() => void>;
   readonly #service: StateService;
-  readonly #route: MemberRoute;
+  readonly #route: LeaderRoute<CallResult>;
   readonly #caller: Caller;
   readonly #housekeeping: Housekeeping;
   readonly #comparison: Comparison | null;
@@ -223,7 +222,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     const ask = (request: ServiceRequest, signal?: AbortSignal): Promise<unknown> => this.#service.ask(request, signal);
     const self = async (body: unknown, signal?: AbortSignal): Promise<unknown> =>
       isBytes(body) ? ask(body, signal) : this.#service.answerOther(body, signal);
-    const route = new MemberRoute({ transport, requests, self }, this.#others());
+    const route = new LeaderRoute<CallResult>({ transport, requests, members: [transport.id], self });
     this.#route = route;
     this.#caller = new Caller({ ...settings, definition, route, ask, keepAlive: true });
     this.state = this.#caller.calls();
@@ -248,7 +247,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   }
 
   #keepHouse(): void {
-    this.#route.follow(this.#others());
+    this.#route.addMembers(this.#others()); // one that joins knows nobody who could tell it
     void this.#housekeeping.run();
   }
 

@@ -173,6 +173,21 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 
   /**
+   * Adds members that this process knows of from elsewhere, such as its own log. The transport must have their addresses. Beyond 256
+   * members it forgets those that it has known longest.
+   *
+   * @throws InvalidOptionError
+   */
+  addMembers(members: Iterable<NodeId>): void {
+    const added = new Set(checkList('members', members, 'ids').map((id) => checkNodeId('members', id)));
+    for (const id of added) this.#members.add(id);
+    for (const id of this.#members) {
+      if (this.#members.size > MOST_MEMBERS && !added.has(id) && id !== this.#options.transport.id)
+        this.#members.delete(id);
+    }
+  }
+
+  /**
    * Learns from all known members who the members are and where they are reached. Call it regularly, once a minute for instance: a leader
    * that refuses nothing tells nothing, and its members may change.
    */

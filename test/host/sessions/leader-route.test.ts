@@ -37,6 +37,18 @@ describe('LeaderRoute', () => {
     expect([route.leader, route.members]).toEqual(['c', ['a', 'b', 'c']]);
   });
 
+  it('knows the members that were added, each once', () => {
+    const { route } = start(() => 'a', { a: null });
+    route.addMembers(['b', 'a', 'b']);
+    expect(route.members).toEqual(['a', 'b']);
+  });
+
+  it('forgets the oldest members beyond 256, but none of those that are added', () => {
+    const { route } = start(() => 'a', { a: null });
+    for (let i = 0; i < 300; i++) route.addMembers(['a', `m${i}`]);
+    expect(route.members).toEqual(['a', ...Array.from({ length: 255 }, (_, i) => `m${45 + i}`)]);
+  });
+
   it('follows one refusal for each call, where members name each other', async () => {
     const { clock, asked, route } = start((id) => (id === 'a' ? 'b' : 'a'), { a: null, b: null });
     await expect(settled(clock, route.propose(new Uint8Array(1)))).rejects.toMatchObject({ code: 'not-leader' });
