@@ -6,12 +6,12 @@ import { systemError } from './faulty-layer.js';
 function slowFile(...portions: readonly number[]): { write: WriteSome; content: Buffer } {
   const content = Buffer.alloc(10);
   let call = 0;
-  const write: WriteSome = async (source, offset, length, position) => {
+  const write: WriteSome = (source, position, done) => {
     const portion = portions[call++];
-    if (portion === undefined) throw systemError('ENOSPC');
-    const bytesWritten = Math.min(portion, length);
-    content.set(source.subarray(offset, offset + bytesWritten), position);
-    return { bytesWritten };
+    if (portion === undefined) return done(systemError('ENOSPC'), 0);
+    const written = source.subarray(0, portion);
+    content.set(written, position);
+    done(null, written.length);
   };
   return { write, content };
 }

@@ -156,20 +156,20 @@ export class BatchWriter {
     this.#running = undefined;
   }
 
+  /** A failure poisons the journal. */
   async #commit(batch: Batch): Promise<void> {
     const { directory, segments } = this.#store;
     const last = segments.at(-1);
     const isFull = last === undefined || last.stub || last.fileBytes >= this.#limits.segmentBytes;
     const path = isFull ? segmentPath(directory, batch.start) : last.path;
-    const write = (): Promise<Segment> => (isFull ? this.#beginSegment(path, batch) : this.#extend(last, batch));
     const { clock } = this.#limits;
     const begunAt = clock.now();
     try {
-      batch.place(await this.#store.change(write, path));
+      batch.place(await (isFull ? this.#beginSegment(path, batch) : this.#extend(last, batch)));
       this.syncSeconds.add((clock.now() - begunAt) / 1000);
       batch.finish();
     } catch (error) {
-      batch.finish(error as Error);
+      batch.finish(this.#store.fail(error, path));
     }
   }
 
@@ -182,14 +182,14 @@ export class BatchWriter {
   }
 
   /** Zeros never reach beyond `segmentBytes`, so that none are left between the frames of two segments. */
-  async #write(segment: Segment, batch: Batch): Promise<void> {
+  #write(segment: Segment, batch: Batch): Promise<void> {
     const offset = segment.offsetOf(batch.start);
     const end = offset + batch.length;
     const room = this.#limits.segmentBytes - end;
     const bringsZeros = end > segment.size && batch.length <= ZEROS_BYTES && room > 0; // where another like it fits
     const bytes = bringsZeros ? batch.withZeros(Math.min(ZEROS_BYTES, room)) : batch.bytes;
-    await segment.file.write(bytes, offset);
     segment.size = Math.max(segment.size, offset + bytes.length);
+    return segment.file.write(bytes, offset);
   }
 
   /** All before the batch is durable already: a segment therefore proves that the one before it is whole. */

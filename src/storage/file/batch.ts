@@ -6,6 +6,13 @@ import type { Segment } from './segment.js';
 const INITIAL_BYTES = 64 * 1024;
 const LARGEST_KEPT_BYTES = 4 * 1024 * 1024;
 
+/** What must be known of a record to find it once it is durable. */
+interface Frame {
+  readonly group: GroupState;
+  readonly index: number;
+  readonly size: number;
+}
+
 /** The frames that one write and one fsync make durable, in a buffer that is used again. */
 export class Batch {
   /** Bytes of frames. */
@@ -15,9 +22,7 @@ export class Batch {
   /** Whether its first records were appended together with the last ones of the batch before. */
   continues = false;
   #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
-  readonly #groups: GroupState[] = [];
-  readonly #indexes: number[] = [];
-  readonly #sizes: number[] = [];
+  #frames: Frame[] = [];
   #resolve: () => void = () => undefined;
   #reject: (error: Error) => void = () => undefined;
   /** Resolves when the batch is durable; all appends that joined it share it. Made anew by {@link Batch.reset}. */
@@ -44,9 +49,7 @@ export class Batch {
     this.start = start;
     this.continues = continues;
     this.length = 0;
-    this.#groups.length = 0;
-    this.#indexes.length = 0;
-    this.#sizes.length = 0;
+    this.#frames = [];
     this.finished = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
@@ -61,17 +64,13 @@ export class Batch {
     const place = { position: this.end, batchStart: this.start, salt };
     const size = encodeFrame(this.#buffer, this.length, record, place);
     this.length += size;
-    this.#groups.push(group);
-    this.#indexes.push(record.index);
-    this.#sizes.push(size);
+    this.#frames.push({ group, index: record.index, size });
   }
 
   /** Makes the frames visible: they are durable, in `segment`. */
   place(segment: Segment): void {
     let position = this.start;
-    for (const [i, group] of this.#groups.entries()) {
-      const size = this.#sizes[i] as number;
-      const index = this.#indexes[i] as number;
+    for (const { group, index, size } of this.#frames) {
       if (index === 0) group.loose.put(group.loose.last + 1, position, size);
       else group.entries.put(index, position, size);
       group.queuedBytes -= size;

@@ -64,9 +64,10 @@ class NodeFile implements OpenFile {
   readonly #writesSync: boolean;
   /** Whether something may not be durable yet; at first what an earlier process has written and not synced. */
   #dirty = true;
-  /** The writes under way. Another file may get the descriptor once this one is closed, so they end first. */
-  readonly #writes = new Set<Promise<unknown>>();
-  #isClosed = false;
+  /** How many writes are under way. Another file may get the descriptor once this one is closed, so they end first. */
+  #writes = 0;
+  #onIdle: (() => void) | undefined;
+  #closing: Promise<void> | null = null;
 
   constructor(handle: FileHandle, writesSync: boolean) {
     this.#handle = handle;
@@ -83,17 +84,14 @@ class NodeFile implements OpenFile {
   }
 
   /** By callback: the promises of a `FileHandle` make a small durable write a tenth slower. */
-  readonly #writeSome: WriteSome = (source, offset, length, position) => {
-    if (this.#isClosed) return this.#handle.write(source, offset, length, position); // which refuses as the system does
-    const written = new Promise<{ bytesWritten: number }>((resolve, reject) => {
-      write(this.#handle.fd, source, offset, length, position, (error, bytesWritten) => {
-        this.#writes.delete(written);
-        if (error === null) resolve({ bytesWritten });
-        else reject(error);
-      });
+  readonly #writeSome: WriteSome = (source, position, done) => {
+    if (this.#closing !== null)
+      return done(Object.assign(new Error('EBADF: the file is closed'), { code: 'EBADF' }), 0);
+    write(this.#handle.fd, source, 0, source.length, position, (error, bytesWritten) => {
+      if (--this.#writes === 0) this.#onIdle?.();
+      done(error, bytesWritten);
     });
-    this.#writes.add(written);
-    return written;
+    this.#writes++;
   };
 
   truncate(size: number): Promise<void> {
@@ -118,9 +116,12 @@ class NodeFile implements OpenFile {
     this.#dirty = false;
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await Promise.allSettled(this.#writes);
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    if (this.#writes > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
     await this.#handle.close();
   }
 }
