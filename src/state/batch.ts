@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '../codec/index.js';
-import { copyBytes, type Clock } from '../core/index.js';
+import { allocateBytes, copyBytes, type Clock } from '../core/index.js';
 import { stamped } from './stamp.js';
 
 /*
@@ -7,6 +7,8 @@ import { stamped } from './stamp.js';
  * more than to apply a command. The first byte stands where a single command has the format of its stamp.
  */
 const BATCH = 2;
+const LENGTH_BYTES = 4;
+const NO_COMMAND = /* @__PURE__ */ new Uint8Array(0);
 
 const writer = /* @__PURE__ */ new ByteWriter();
 
@@ -18,11 +20,21 @@ export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
   return copyBytes(writer.written());
 }
 
-/** The batch of a client as an entry: each of its commands gets a stamp. */
+/** The batch of a client as an entry: each of its commands gets a stamp, and is copied once. */
 export function stampedBatch(batch: Uint8Array, clock: Pick<Clock, 'wall'>): Uint8Array {
-  const now = clock.wall();
-  const stopped = { wall: () => now };
-  return encodeBatch(commandsIn(batch).map((command) => stamped(command, stopped)));
+  const stamp = stamped(NO_COMMAND, clock);
+  const commands = commandsIn(batch);
+  const entry = allocateBytes(commands.reduce((sum, { length }) => sum + LENGTH_BYTES + stamp.length + length, 1));
+  let at = 0;
+  entry[at++] = BATCH;
+  for (const command of commands) {
+    const length = stamp.length + command.length;
+    for (let left = LENGTH_BYTES - 1; left >= 0; left--) entry[at++] = length >>> (8 * left);
+    for (let i = 0; i < stamp.length; i++) entry[at++] = stamp[i]!;
+    entry.set(command, at);
+    at += command.length;
+  }
+  return entry;
 }
 
 /** Whether an entry claims to be a batch. */

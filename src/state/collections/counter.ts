@@ -23,6 +23,10 @@ export function counter(): CollectionKind<ReplicatedCounter, CounterReader> {
   return { kind: 'counter', create: (changes) => new CounterCollection(changes) };
 }
 
+function checkExact(name: string, value: number): number {
+  return Number.isSafeInteger(value) ? value : checkNumber(name, value, { min: Number.MIN_SAFE_INTEGER });
+}
+
 class CounterCollection implements Collection, ReplicatedCounter {
   readonly #changes: ChangeLog;
   #value = 0;
@@ -37,8 +41,7 @@ class CounterCollection implements Collection, ReplicatedCounter {
 
   add(amount = 1): number {
     this.#changes.requireOpen();
-    const range = { min: Number.MIN_SAFE_INTEGER };
-    const sum = checkNumber('the sum of a counter', this.#value + checkNumber('amount', amount, range), range);
+    const sum = checkExact('the sum of a counter', this.#value + checkExact('amount', amount));
     this.#changes.note(this, null, this.#value);
     this.#value = sum;
     return sum;

@@ -16,6 +16,8 @@ export class SortedKeys<K extends Key> {
   /** With what all keys begin, and abbreviations of what follows. Made by the first search that needs them; `null` before. */
   #prefix = '';
   #abbreviations: number[] | null = null;
+  /** The place behind the key that was looked for last. Keys often come in their order, and then need no search. */
+  #finger = 0;
 
   constructor(keys: K[]) {
     this.keys = keys;
@@ -29,6 +31,15 @@ export class SortedKeys<K extends Key> {
     const abbreviations = this.#abbreviations ?? this.#abbreviate();
     if (!key.startsWith(this.#prefix)) return key < this.#prefix ? 0 : keys.length;
     const sought = abbreviated(key, this.#prefix.length);
+    const finger = this.#finger;
+    const isNext = finger < keys.length && abbreviations[finger] === sought && keys[finger] === key;
+    const place = isNext ? finger : this.#search(abbreviations, sought, key);
+    this.#finger = place + 1;
+    return place;
+  }
+
+  #search(abbreviations: readonly number[], sought: number, key: K): number {
+    const { keys } = this;
     let [low, high] = [0, keys.length];
     while (low < high) {
       const middle = (low + high) >> 1;
