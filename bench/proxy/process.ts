@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '../ports.js';
 
 const PROGRAM = fileURLToPath(new URL('./program.js', import.meta.url));
 
@@ -62,7 +63,8 @@ export function nginxVersion(): string | undefined {
 }
 
 /** nginx as one process, with connections to the server that are kept as by the others. */
-export async function startNginx(server: string, port: number): Promise<Listening> {
+export async function startNginx(server: string): Promise<Listening> {
+  const port = await freePort();
   const folder = mkdtempSync(join(tmpdir(), 'quorate-nginx-'));
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (name) => `${name}_temp_path ${folder}/${name};`,

@@ -1,21 +1,11 @@
-import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
 import { ServiceBroker } from 'moleculer';
+import { freePort } from '../ports.js';
 import type { Contender } from './contender.js';
 
 /** Moleculer over its TCP transporter, without looking for others on the network. */
 function broker(nodeID: string, options: object): ServiceBroker {
   const transporter = { type: 'TCP', options: { udpDiscovery: false, ...options } };
   return new ServiceBroker({ nodeID, transporter, logger: false });
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 export const moleculer: Contender = {

@@ -99,7 +99,7 @@ const suite: Suite = async () => {
   cases.push(...proxyCases(await startNode('copying', url), `node:http@${process.versions.node}, nothing checked`));
   cases.push(...proxyCases(await startNode('node:http'), `node:http@${process.versions.node}, no proxy`));
   const nginx = nginxVersion();
-  if (nginx !== undefined) cases.push(...proxyCases(await startNginx(url, server.port + 1), `nginx@${nginx}`));
+  if (nginx !== undefined) cases.push(...proxyCases(await startNginx(url), `nginx@${nginx}`));
   const [first, ...others] = [...cases, ...fetchCases(url)];
   const close = async (): Promise<void> => {
     await first!.close?.();

@@ -1,12 +1,11 @@
 import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import type { Load } from '../../cluster/client.js';
 import type { LoadOptions } from '../../cluster/cluster.js';
 import { Scratch } from '../../cluster/scratch.js';
+import { freePorts } from '../../ports.js';
 
 const run = promisify(execFile);
 const folder = fileURLToPath(new URL('.', import.meta.url));
@@ -87,14 +86,6 @@ async function build(): Promise<void> {
   if (sources === undefined) throw new Error('the sources of its client were not found');
   const env = { ...process.env, GO111MODULE: 'off', GOPATH: sources };
   await run('go', ['build', '-o', binary, 'main.go'], { cwd: folder, env });
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
 }
 
 /** The client address of whoever leads: clients of a follower would pay for a detour. */
