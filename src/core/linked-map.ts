@@ -48,6 +48,7 @@ export class LinkedMap<Key, Value> {
 
   /** The value, whose entry is the last one from now on. */
   use(key: Key): Value | undefined {
+    if (this.#end.before.key === key) return this.last; // the same key often comes many times in a row
     const link = this.#links.get(key);
     if (link === undefined) return undefined;
     unlink(link);

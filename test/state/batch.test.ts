@@ -2,9 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { CommittedCommand } from '../../src/host/index.js';
 import type { SessionAnswer } from '../../src/host/sessions.js';
 import type { CallResult } from '../../src/state/call-result.js';
-import { commandsIn, encodeBatch } from '../../src/state/batch.js';
+import { commandsIn, encodeBatch, stampedBatch } from '../../src/state/batch.js';
 import { defineState, orderedMap } from '../../src/state/index.js';
 import { BATCHES } from '../../src/state/programs.js';
+import { stamped } from '../../src/state/stamp.js';
 import { StateLog } from './state-log.js';
 
 const state = defineState(
@@ -145,4 +146,17 @@ describe('a log begins to hold batches', () => {
     expect(() => log.call(BATCHES)).toThrow(expect.objectContaining({ code: 'command-unavailable' }));
     expect(log.machine.programs.batches).toBeUndefined();
   });
+});
+
+describe('the batch of a client as an entry', () => {
+  const clock = { wall: () => 1_798_000_000_123 };
+
+  it.each([[[]], [[0]], [[1, 248, 249, 70_000, 3]]])(
+    'has each command behind a stamp, for lengths of %j',
+    (lengths) => {
+      const commands = lengths.map((length, i) => new Uint8Array(length).fill(i + 1));
+      const expected = encodeBatch(commands.map((command) => stamped(command, clock)));
+      expect(stampedBatch(encodeBatch(commands), clock)).toEqual(expected);
+    },
+  );
 });

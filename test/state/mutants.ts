@@ -39,6 +39,13 @@ export const stateMutants: readonly Mutant[] = [
     replace: 'unit =',
   },
   {
+    name: 'takes the next key for the sought one when they begin alike',
+    suite: keys,
+    file: 'state/collections/sorted-keys.ts',
+    find: ' && keys[finger] === key;',
+    replace: ';',
+  },
+  {
     name: 'abbreviates a key that begins otherwise than the others',
     suite: keys,
     file: 'state/collections/sorted-keys.ts',

@@ -30,4 +30,10 @@ describe('SortedKeys', () => {
     });
     fc.assert(property);
   });
+
+  it('finds keys that come in their order, and those between them that begin alike', () => {
+    const all = ascending(Array.from({ length: 200 }, (_, i) => `${i % 4}aaaaaaa${i}`));
+    const keys = new SortedKeys(all.filter((_, at) => at % 3 > 0));
+    for (const one of [...all, ...all.toReversed()]) expect(keys.placeOf(one)).toBe(placeAmong(keys.keys, one));
+  });
 });
