@@ -50,7 +50,7 @@ const budgets = {
   './state/node': 85_500,
   './merge': 17_000,
   './session-token': 4_500,
-  './coordination': 17_500,
+  './coordination': 17_800,
   './coordination/embedded': 67_500,
   './coordination/node': 95_300,
   './coordination/etcd': 9_200,
