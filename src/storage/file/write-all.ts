@@ -2,7 +2,7 @@
 export type WriteSome = (
   source: Uint8Array,
   position: number,
-  done: (error: unknown, bytesWritten: number) => void,
+  done: (error: Error | null, bytesWritten: number) => void,
 ) => void;
 
 /**
