@@ -6,6 +6,7 @@ import type * as Detectors from 'quorate/detector';
 import type { FailureDetector } from 'quorate/detector';
 import { answer } from '../child.js';
 import { keep } from '../harness.js';
+import { liveBytes } from '../memory.js';
 
 /** What to measure: nanoseconds of a call, or the bytes of a detector besides its samples. */
 export interface Question {
@@ -209,19 +210,12 @@ function timed(seconds: number, run: (calls: number) => void): number {
 function bytes(make: () => Subject, samples: number): number {
   const COUNT = 100_000;
   const all = new Array<Subject | undefined>(COUNT).fill(undefined);
-  const before = used();
+  const before = liveBytes();
   for (let i = 0; i < COUNT; i++) {
     const one = (all[i] = make());
     for (let sequence = 1; sequence <= samples + 2; sequence++) one.heartbeat(arrivalOf(sequence), sequence);
   }
-  const taken = (used() - before) / COUNT - 8 * samples;
+  const taken = (liveBytes() - before) / COUNT - 8 * samples;
   keep(all);
   return taken;
-}
-
-function used(): number {
-  global.gc!();
-  global.gc!();
-  const { heapUsed, external } = process.memoryUsage(); // `external` has array buffers in it
-  return heapUsed + external;
 }

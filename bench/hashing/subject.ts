@@ -3,6 +3,7 @@
  * them: what several share, a hash above all, would otherwise be compiled for all of them at once, and be slower for each.
  */
 import { keep } from '../harness.js';
+import { liveMemory } from '../memory.js';
 
 /** What to measure, for {@link Answer}. */
 export interface Question {
@@ -101,12 +102,10 @@ function build(make: () => Getter): number {
 
 /** What typed arrays hold of a ring. */
 function bytesOfPoint(make: () => Getter, nodes: number): number {
-  global.gc!();
-  const before = process.memoryUsage().arrayBuffers;
+  const before = liveMemory().arrayBuffers;
   const ring = make();
   ring.get('key');
-  global.gc!();
-  const bytes = process.memoryUsage().arrayBuffers - before;
+  const bytes = liveMemory().arrayBuffers - before;
   keep(ring);
   return bytes / (nodes * POINTS);
 }

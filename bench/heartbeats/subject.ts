@@ -8,6 +8,7 @@ import { LogisticPhi, type FailureDetector } from 'quorate/detector';
 import { create, initialState, parseMessage, type Heartbeat, type HeartbeatMachine } from 'quorate/detector/heartbeats';
 import { answer } from '../child.js';
 import { keep } from '../harness.js';
+import { liveBytes } from '../memory.js';
 
 /** What to measure: nanoseconds of a heartbeat that arrives, or of each that is sent; bytes of a peer. */
 export interface Question {
@@ -114,16 +115,11 @@ function timeReceiving({ detector, seconds }: Question): number {
 
 /** All that a monitor holds for a peer that has beaten twice, but for its id and the window of its detector. */
 function bytesOfPeer(detector: Question['detector']): number {
-  const used = (): number => {
-    global.gc!();
-    const { heapUsed, arrayBuffers } = process.memoryUsage();
-    return heapUsed + arrayBuffers;
-  };
   keep(ids);
-  const before = used();
+  const before = liveBytes();
   const monitor = new Watched(detector);
   monitor.beat(PEERS);
-  const bytes = (used() - before) / PEERS;
+  const bytes = (liveBytes() - before) / PEERS;
   keep(monitor);
   return detector === 'phi' ? bytes - 8 * WINDOW : bytes;
 }

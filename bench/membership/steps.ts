@@ -1,5 +1,6 @@
 import { create } from 'quorate/membership';
 import { answer } from '../child.js';
+import { liveBytes } from '../memory.js';
 import { SimulatedGroup } from './group.js';
 import { least } from './least.js';
 import { RecordingMachine, replay, restore, type Recording } from './recording.js';
@@ -72,10 +73,9 @@ function stepNs(recordings: readonly Recording[], seconds: number, make: Paramet
 }
 
 function bytesAMember(recordings: readonly Recording[]): number {
-  const heapUsed = (): number => (gc!(), process.memoryUsage().heapUsed);
-  const before = heapUsed();
+  const before = liveBytes();
   const machines = recordings.map(restore);
-  return (heapUsed() - before) / machines.reduce((sum, { size }) => sum + size, 0);
+  return (liveBytes() - before) / machines.reduce((sum, { size }) => sum + size, 0);
 }
 
 const recorded = new Map<string, readonly Recording[]>();

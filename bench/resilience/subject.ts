@@ -4,6 +4,7 @@
  */
 import { answer } from '../child.js';
 import { keep } from '../harness.js';
+import { liveBytes } from '../memory.js';
 
 /** What to measure. */
 export interface Question {
@@ -116,7 +117,7 @@ async function time(one: Work, seconds: number): Promise<number> {
 async function bytesOfKey(subject: string): Promise<number> {
   const million = Array.from({ length: 1_000_000 }, (_, i) => `user:${100_000_000 + i * 97}`);
   for (const key of million) keep(Reflect.has({}, key)); // each text is hashed, and flat
-  const before = bytes();
+  const before = liveBytes();
   let limiter: unknown;
   if (subject === 'limiter') {
     const { RateLimiter } = await import('quorate/resilience');
@@ -129,13 +130,7 @@ async function bytesOfKey(subject: string): Promise<number> {
     for (const key of million) await peer.consume(key);
     limiter = peer;
   }
-  const after = bytes();
+  const after = liveBytes();
   keep([limiter, million]);
   return (after - before) / million.length;
-}
-
-function bytes(): number {
-  for (let i = 0; i < 3; i++) globalThis.gc!();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
 }

@@ -1,10 +1,9 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { openStoreClient, openStoreReplica } from 'quorate/coordination/embedded';
 import type { CoordinationStore } from 'quorate/coordination';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import type { Case, Suite } from '../harness.js';
+import { liveMemory } from '../memory.js';
 
 /*
  * What many watches and many sessions cost on a member and its client together, which share this process: memory of each, and processor time of
@@ -24,14 +23,6 @@ async function openStore(): Promise<{ readonly client: CoordinationStore; readon
   return { client, close: () => client.close().then(() => member.close()) };
 }
 
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
-
-function heapBytes(): number {
-  collectGarbage();
-  return process.memoryUsage().heapUsed;
-}
-
 function cpuNs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) * 1000;
@@ -39,7 +30,7 @@ function cpuNs(): number {
 
 async function measureWatches(count: number): Promise<{ readonly bytes: number; readonly ns: number }> {
   const { client, close } = await openStore();
-  const before = heapBytes();
+  const before = liveMemory().heapUsed;
   const end = new AbortController();
   let told = 0;
   let wake = (): void => {};
@@ -49,7 +40,7 @@ async function measureWatches(count: number): Promise<{ readonly bytes: number; 
   const watches = Array.from({ length: count }, () => watch().catch(() => {}));
   const allTold = (): Promise<void> => new Promise((resolve) => (wake = resolve));
   await allTold();
-  const bytes = (heapBytes() - before) / count;
+  const bytes = (liveMemory().heapUsed - before) / count;
   const start = cpuNs();
   for (let n = 0; n < PUTS; n++) {
     const all = allTold();
@@ -65,13 +56,13 @@ async function measureWatches(count: number): Promise<{ readonly bytes: number; 
 
 async function measureSessions(count: number): Promise<{ readonly bytes: number; readonly ns: number }> {
   const { client, close } = await openStore();
-  const before = heapBytes();
+  const before = liveMemory().heapUsed;
   const start = cpuNs();
   for (let left = count; left > 0; left -= 1000) {
     await Promise.all(Array.from({ length: 1000 }, () => client.openSession({ ttlMs: 600_000 })));
   }
   const ns = (cpuNs() - start) / count;
-  const bytes = (heapBytes() - before) / count;
+  const bytes = (liveMemory().heapUsed - before) / count;
   await close();
   return { bytes, ns };
 }

@@ -22,7 +22,7 @@ class Subject {
 
   async ask(question: Omit<Question, 'subject'>): Promise<number> {
     this.#process ??= fork(fileURLToPath(new URL('../hashing/subject.ts', import.meta.url)), {
-      execArgv: [...process.execArgv, '--expose-gc', '--no-deprecation'],
+      execArgv: [...process.execArgv, '--no-deprecation'],
     });
     const answered = once(this.#process, 'message') as Promise<[Answer]>;
     this.#process.send({ subject: this.#name, ...question });

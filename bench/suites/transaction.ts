@@ -1,6 +1,4 @@
 import { setImmediate } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import {
   Fence,
   HeldBranches,
@@ -15,6 +13,7 @@ import {
 } from 'quorate/transaction';
 import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/transaction/databases.js';
 import type { MeasuredCase, Suite } from '../harness.js';
+import { liveMemory } from '../memory.js';
 import { ByHand } from '../transaction/by-hand.js';
 import { takeTurns, withFloor, type Ratios, type Work } from '../transaction/turns.js';
 
@@ -39,14 +38,6 @@ const add = (id: number, amount: number): string =>
 
 /** Transfers that run at the same time share no account, so that none waits for another one. */
 const accountOf = (slot: number): number => (2 * slot) % ACCOUNTS;
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
-
-function heapBytes(): number {
-  collectGarbage();
-  return process.memoryUsage().heapUsed;
-}
 
 /** How the steps of a transfer take part in it. */
 type Mode = 'saga' | 'XA' | 'held';
@@ -164,7 +155,7 @@ class Bank {
       await this.#leaveOpen(name, count, part);
       await finished;
       while (coordinator.status().running > 0) await new Promise((resolve) => setTimeout(resolve, 10));
-      return heapBytes();
+      return liveMemory().heapUsed;
     };
     const few = await open('first', OPEN / 10);
     const many = await open('second', OPEN);
