@@ -24,7 +24,7 @@ export interface OrderedCommand {
   readonly stampMs: number;
   /** The log index at which the session was opened. */
   readonly session: number;
-  /** Counts the commands of the session, from 1. */
+  /** Counts the commands of the session, from any number above 0. */
   readonly sequence: number;
   /** The lowest sequence number whose answer the client lacks, at most `sequence`. */
   readonly lowest: number;

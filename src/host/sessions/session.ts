@@ -10,6 +10,7 @@ import {
   onAbort,
   OverloadedError,
   QuorateError,
+  streamOf,
   type Cancel,
   type Clock,
 } from '../../core/index.js';
@@ -46,6 +47,7 @@ export interface Session<Result = unknown> extends AsyncDisposable {
    * attempt at this command may have been applied. A log that follows the first rules (see `sessionRules`) may forget sessions that
    * are in use: then this one is opened anew, and only an unknown outcome is told
    * @throws QuorateError with code `result-not-kept` when it was applied, but its result is too large or cannot be encoded
+   * @throws QuorateError with code `already-answered` (unknown) when another client uses the session, which expires then
    * @throws OverloadedError (failed) when `maxWaiting` commands wait
    * @throws ClosedError (failed when closed before it was proposed, else unknown)
    * @throws TimeoutError after `callTimeoutMs`, when that is set; its `cause` is the last failure
@@ -67,6 +69,9 @@ export interface Session<Result = unknown> extends AsyncDisposable {
  * most for each, learns from them how time passes when nothing else happens.
  */
 const KEEP_ALIVES = 20;
+
+/** Where sequence numbers may begin: they fit into four bytes for a hundred million commands. */
+const OFFSETS = 2 ** 27;
 
 /** How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires. */
 const CLOSE_WITHIN_MS = 1000;
@@ -211,6 +216,11 @@ class ClientSession<Result> implements Session<Result> {
   /** Commands that wait for their turn, in the order of the calls. */
   readonly #waiting = new LinkedMap<Call<Result>, Call<Result>>();
   readonly #owner: CallOwner<Call<Result>, Result>;
+  /**
+   * Added to all sequence numbers in the log. A new log in place of this one may give the session's number to another session. Their
+   * sequence numbers are then far apart, so that one of them is refused, and none takes a result of the other for its own.
+   */
+  readonly #offset: number;
   #opened!: Opened;
   #nextSequence = 1;
   #idleSince = 0;
@@ -223,6 +233,7 @@ class ClientSession<Result> implements Session<Result> {
   constructor(proposer: Proposer<Result>, options: ResolvedOptions, opened: Opened) {
     this.#proposer = proposer;
     this.#options = options;
+    this.#offset = streamOf(options.id) % OFFSETS;
     const { rules } = options;
     this.#owner = {
       proposer,
@@ -317,10 +328,10 @@ class ClientSession<Result> implements Session<Result> {
   }
 
   #encode(call: Call<Result>): Uint8Array {
-    const { sequence, sent, length } = call;
+    const { sent, length } = call;
     const payload = sent === null ? call.payload : sent.subarray(sent.length - length);
     const stamp = stampMs(this.#options.rules.clock);
-    const [session, lowest] = [this.number, this.#lowest];
+    const [session, sequence, lowest] = [this.number, this.#offset + call.sequence, this.#offset + this.#lowest];
     call.sent = encodeSessionCommand({ type: 'command', stampMs: stamp, session, sequence, lowest, payload });
     return call.sent;
   }
@@ -334,7 +345,7 @@ class ClientSession<Result> implements Session<Result> {
 
   #failed(call: Call<Result>, error: unknown): void {
     const isExpired = error instanceof SessionExpiredError;
-    if (isExpired) this.#expire();
+    if (isExpired || isQuorateError(error, 'already-answered')) this.#expire(); // another session has its number
     if (!isExpired || error.outcome === 'unknown' || !this.#opensAnew) {
       return this.#reject(call, error);
     }
@@ -439,7 +450,8 @@ class ClientSession<Result> implements Session<Result> {
     if (clock.now() - this.#idleSince < this.#keepAliveMs) return this.#armKeepAlive();
     this.#idleSince = clock.now();
     this.#armKeepAlive();
-    const [session, lowest] = [this.number, this.#lowest];
+    const session = this.number;
+    const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest; // more than 1 marks the id as used
     const answer = await tryOnce(this.#proposer, { type: 'keepAlive', stampMs: stampMs(clock), session, lowest });
     const isOver = answer?.type === 'refused' && answer.code === 'session-expired';
     if (isOver && this.#closing === null && session === this.number) this.#expire();

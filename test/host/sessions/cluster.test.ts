@@ -12,7 +12,6 @@ import {
 import { NotLeaderError } from '../../../src/raft/index.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
 import { line, Notebook, startCluster } from '../../raft/node-cluster.js';
-import { encodeSessionCommand as encoded } from '../../../src/host/sessions/session-command.js';
 import { collect, Log } from './ledger.js';
 
 type Cluster = Awaited<ReturnType<typeof startCluster>>;
@@ -22,6 +21,8 @@ class SessionCluster implements Proposer<string> {
   readonly cluster: Cluster;
   readonly notebooks = new Map<string, Notebook>();
   readonly machines = new Map<string, SessionMachine<string>>();
+  /** The bytes of the last proposal. */
+  lastProposal!: Uint8Array;
   #proposals = 0;
 
   private constructor(cluster: Cluster) {
@@ -50,6 +51,7 @@ class SessionCluster implements Proposer<string> {
 
   async propose(command: Uint8Array): Promise<SessionAnswer<string>> {
     this.#proposals++;
+    this.lastProposal = command;
     const leader = [...this.cluster.running.values()].find(({ node }) => node.status().role === 'leader');
     if (leader === undefined) throw new NotLeaderError(null);
     return leader.node.propose(command) as Promise<unknown> as Promise<SessionAnswer<string>>;
@@ -134,8 +136,7 @@ describe('on a cluster of Raft', () => {
     for (const id of ['a', 'b', 'c']) await cluster.stop(id);
     for (const id of ['a', 'b', 'c']) await sessions.startMember(id);
     await cluster.leader();
-    const log = new Log();
-    const copy = await cluster.settled(sessions.propose(encoded(log.command(session.number, 1, 'one'))));
+    const copy = await cluster.settled(sessions.propose(sessions.lastProposal));
     expect(copy).toEqual({ type: 'result', result: '1: one' });
     expect(await cluster.settled(session.propose(line('two')))).toBe('2: two');
     await sessions.inStep();

@@ -173,6 +173,27 @@ export const clientSessionMutants: readonly Mutant[] = [
     replace: 'encode: (call) => ((call.sequence = this.#nextSequence++), this.#encode(call))',
   },
   {
+    name: 'begins each session with the same sequence number',
+    suite: client,
+    file: 'host/sessions/session.ts',
+    find: 'streamOf(options.id) % OFFSETS',
+    replace: 'streamOf(options.id) % 1',
+  },
+  {
+    name: 'marks the id of a session as used by a keep-alive',
+    suite: client,
+    file: 'host/sessions/session.ts',
+    find: 'this.#lowest === 1 ? 1 : this.#offset + this.#lowest',
+    replace: 'this.#offset + this.#lowest',
+  },
+  {
+    name: 'goes on in a session that another client uses',
+    suite: client,
+    file: 'host/sessions/session.ts',
+    find: "isExpired || isQuorateError(error, 'already-answered')",
+    replace: 'isExpired',
+  },
+  {
     name: 'repeats what a state machine without sessions has answered',
     suite: client,
     file: 'host/sessions/attempts.ts',

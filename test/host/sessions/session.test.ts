@@ -11,7 +11,11 @@ import {
   type SessionOptions,
 } from '../../../src/host/sessions.js';
 import { NotLeaderError } from '../../../src/raft/index.js';
-import { parseSessionCommand, type SessionCommand } from '../../../src/host/sessions/session-command.js';
+import {
+  parseSessionCommand,
+  type OrderedCommand,
+  type SessionCommand,
+} from '../../../src/host/sessions/session-command.js';
 import { VirtualClock } from '../../../src/testing/index.js';
 import { CountingClock } from '../counting-clock.js';
 import { bytes, Log } from './ledger.js';
@@ -23,7 +27,7 @@ type Fate = 'answered' | 'unanswered' | 'lost' | 'not the leader' | 'pending';
 class Way implements Proposer {
   readonly clock = new VirtualClock(0, 1_700_000_000_000);
   readonly timers = new CountingClock(this.clock);
-  readonly log: Log;
+  log: Log;
   fates: Fate[] = [];
   /** The attempts, and when they were made. */
   readonly attempts: (SessionCommand & { readonly at: number })[] = [];
@@ -44,6 +48,11 @@ class Way implements Proposer {
     const answer = await this.log.one(command);
     if (fate === 'unanswered') throw new TimeoutError('the proposal', 10);
     return answer;
+  }
+
+  /** The sequence number of the first attempt, which is a command. */
+  get first(): number {
+    return (this.attempts[0] as OrderedCommand).sequence;
   }
 
   /** The lines that were applied. */
@@ -83,7 +92,7 @@ describe('a command', () => {
       await way.clock.run(1000);
       expect(await proposal).toBe('1: x');
       expect(way.lines).toEqual(['x']);
-      expect(way.attempts.map((attempt) => attempt.type === 'command' && attempt.sequence)).toEqual([1, 1, 1]);
+      expect(way.attempts).toMatchObject(new Array(3).fill({ sequence: way.first }));
     },
   );
 
@@ -107,10 +116,11 @@ describe('a command', () => {
     await way.clock.run(1000);
     await Promise.all(proposals);
     const start = 1_700_000_000_000;
+    const [x, y] = [way.first, way.first + 1];
     expect(way.attempts).toMatchObject([
-      { sequence: 1, lowest: 1, stampMs: start },
-      { sequence: 2, lowest: 1, stampMs: start },
-      { sequence: 2, lowest: 2, stampMs: start + 20 },
+      { sequence: x, lowest: x, stampMs: start },
+      { sequence: y, lowest: x, stampMs: start },
+      { sequence: y, lowest: y, stampMs: start + 20 },
     ]);
   });
 
@@ -693,7 +703,16 @@ describe('keep-alive', () => {
     await way.clock.run(HOUR / 20 - 1);
     expect(way.attempts).toHaveLength(1);
     await way.clock.run(1);
-    expect(way.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: 2 }]);
+    expect(way.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: way.first + 1 }]);
+  });
+
+  it('does not use up the id of a session without commands', async () => {
+    const way = new Way();
+    const first = await way.open({ id: 'me', keepAlive: true });
+    await way.clock.run(HOUR / 20);
+    expect(way.attempts).toMatchObject([{ type: 'keepAlive' }]);
+    expect(await way.open({ id: 'me' })).toMatchObject({ number: first.number });
+    await first.close();
   });
 
   it('that is lost is followed by the next', async () => {
@@ -799,5 +818,34 @@ describe('what is worth repeating', () => {
     [false, 'an error of other origin', new Error()],
   ])('is %s for %s', (expected, _, error) => {
     expect(isWorthRepeating(error)).toBe(expected);
+  });
+});
+
+describe('a session that has outlived its log', () => {
+  /** It has had a command applied. Then a new log has given its number to another session, which has had one applied, too. */
+  async function sharingANumber(ids: readonly [old: string, young: string]) {
+    const way = new Way();
+    const old = await way.open({ id: ids[0] });
+    await old.propose(bytes('lost with its log'));
+    way.log = new Log();
+    const young = await way.open({ id: ids[1] });
+    await young.propose(bytes('first'));
+    expect(young.number).toBe(old.number);
+    return { way, old, young };
+  }
+
+  const bothOrders = [[['p', 'q']], [['q', 'p']]] as const;
+
+  it.each(bothOrders)('gets no result of a session with the same number, nor that one of it: %j', async (ids) => {
+    const { way, old, young } = await sharingANumber(ids);
+    const results = await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
+    const answered = results.flatMap((result, i) => (result.status === 'fulfilled' ? [['old', 'young'][i]] : []));
+    expect(answered).toEqual(way.lines.slice(1));
+  });
+
+  it.each(bothOrders)('or the other one expires, so that its client opens one of its own: %j', async (ids) => {
+    const { old, young } = await sharingANumber(ids);
+    await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
+    expect([old, young].filter((session) => session.status().expired)).toHaveLength(1);
   });
 });
