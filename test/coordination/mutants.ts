@@ -17,6 +17,13 @@ export const coordinationMutants: readonly Mutant[] = [
     replace: 'this.#extend(clock.now());',
   },
   {
+    name: 'lets the log number leases, as that of a new cluster does again',
+    suite: leases,
+    file: 'coordination/embedded/grant.ts',
+    find: 'grant(ttlMs, String(++last))',
+    replace: 'grant(ttlMs)',
+  },
+  {
     name: 'waits for the engine to say that a lock is lost',
     suite: mutex,
     file: 'coordination/session.ts',

@@ -1,7 +1,8 @@
-import { checkClock, type Clock } from '../../core/index.js';
-import { openClient, type ClientOptions, type StateClient } from '../../state/index.js';
+import { checkClock } from '../../core/index.js';
+import { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../../state/index.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore } from './access.js';
+import { granting } from './grant.js';
 import { GROUP } from './replica.js';
 import type { StoreStatus } from './service.js';
 import { storeState } from './state.js';
@@ -20,12 +21,15 @@ const GRACE_MS = 10_000;
  * @throws whatever `openClient` throws
  */
 export function openStoreClient(options: StoreClientOptions): CoordinationStore {
-  const { clock, group = GROUP } = options;
-  return storeOf(openClient({ ...options, group, state: storeState }), checkClock(clock));
+  const { group = GROUP } = options;
+  return storeOf(openClient({ ...options, group, state: storeState }), options);
 }
 
 /** The store that a client of its state reaches. */
-export function storeOf(client: StateClient<typeof storeState>, clock: Clock | undefined): CoordinationStore {
+export function storeOf(
+  client: StateClient<typeof storeState>,
+  { clock, random }: Pick<ClientSettings, 'clock' | 'random'>,
+): CoordinationStore {
   return createEmbeddedStore({
     clock: checkClock(clock),
     with: (settings) => client.with(settings),
@@ -33,6 +37,7 @@ export function storeOf(client: StateClient<typeof storeState>, clock: Clock | u
       const options = { timeoutMs: WATCH_MS + GRACE_MS, ...(signal && { signal }) };
       return (await client.ask({ watch }, options)) as WatchAnswer;
     },
+    grant: granting(client, random),
     renew: async (renew, signal) => (await client.ask({ renew }, { signal })) as readonly number[],
     left: async (left) => (await client.ask({ left })) as readonly number[],
     revoke: (id) => client.state.revoke(id),

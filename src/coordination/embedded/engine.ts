@@ -53,7 +53,7 @@ export class EmbeddedEngine implements StoreEngine {
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
-    const id = this.#answered(await answerTo('openSession', 'reads', this.#with(signal).grant(ttlMs)));
+    const id = this.#answered(await answerTo('openSession', 'reads', this.#access.grant(ttlMs, signal)));
     return {
       id,
       ttlMs,

@@ -12,6 +12,7 @@ import {
 import { withDeadline } from '../deadline.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore } from './access.js';
+import { granting } from './grant.js';
 import { StoreService, type StoreContents, type StoreStatus } from './service.js';
 import { storeState } from './state.js';
 
@@ -69,7 +70,7 @@ export interface StoreSettings {
 
 /** Opens a member whose replica is opened by a function. */
 export async function openMemberBy<Node extends ReplicaNode>(
-  { clock: given, group = GROUP }: Pick<StoreReplicaOptions, 'clock' | 'group'>,
+  { clock: given, random, group = GROUP }: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group'>,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
 ): Promise<StoreMember<Node>> {
   const clock = checkClock(given);
@@ -84,6 +85,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     clock,
     with: (settings) => replica.with(settings),
     watch: (request, signal) => opened.watch(request, signal),
+    grant: granting(replica, random),
     renew: (renew, signal) => replica.ask({ renew }, { signal }) as Promise<readonly number[]>,
     left: (left) => replica.ask({ left }) as Promise<readonly number[]>,
     revoke: (id) => {

@@ -101,7 +101,8 @@ const methods: Readonly<Record<string, Method | undefined>> = {
   },
   '/v3/lease/grant': async (access, fields) => {
     const ttl = Math.max(fields.number('TTL'), 1);
-    const id = await access.with({}).grant(ttl * 1000, fields.id('ID') || undefined);
+    const wanted = fields.id('ID');
+    const id = await (wanted === '' ? access.grant(ttl * 1000) : access.with({}).grant(ttl * 1000, wanted));
     return { ...(await headed(access)), ID: id, TTL: String(ttl) };
   },
   '/v3/lease/keepalive': async (access, fields, signal) => {

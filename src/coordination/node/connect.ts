@@ -14,5 +14,5 @@ export type ConnectStoreOptions = Omit<ConnectOptions<typeof storeState>, 'state
  */
 export async function connectStore(options: ConnectStoreOptions): Promise<CoordinationStore> {
   const client = await connect({ group: GROUP, ...options, state: storeState });
-  return storeOf(client, options.clock);
+  return storeOf(client, options);
 }

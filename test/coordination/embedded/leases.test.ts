@@ -42,6 +42,29 @@ describe('the leases of an embedded store', () => {
     expect(await cluster.settled(owner.store.get(`owners/${owner.id}`))).not.toBeNull();
   });
 
+  it('are lost with the data of their cluster, whatever leases a new cluster grants', async () => {
+    const cluster = await StoreCluster.start();
+    const owner = await openOwner(cluster, 60_000);
+    cluster.cut(owner.id);
+    await cluster.replace();
+    for (let i = 0; i < 20; i++) await cluster.settled(cluster.members.get('a')!.openSession({ ttlMs: 60_000 }));
+    cluster.cut(owner.id, false);
+    await cluster.clock.run(30_000);
+    expect(owner.session.signal.reason).toMatchObject({ code: 'session-lost' });
+  });
+
+  it('get an id that is free, though the one that a client would choose is taken', async () => {
+    const cluster = await StoreCluster.start();
+    const { store, session } = await openOwner(cluster, 5000);
+    const taken = await cluster.settled(
+      accessOf(store)
+        .with({})
+        .grant(5000, String(Number(session.id) + 1)),
+    );
+    const next = await cluster.settled(store.openSession());
+    expect([session.id, taken]).not.toContain(next.id);
+  });
+
   it('end when their owner is silent, after a change of the leader with their whole time again', async () => {
     const cluster = await StoreCluster.start();
     const owner = await openOwner(cluster, 5000);

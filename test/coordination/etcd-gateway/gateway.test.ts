@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { accessOf } from '../../../src/coordination/embedded/access.js';
 import { etcdGateway, type GatewayHandler } from '../../../src/coordination/etcd-gateway.js';
 import { memoryStore, type CoordinationStore } from '../../../src/coordination/index.js';
@@ -29,6 +29,18 @@ describe('the gateway for clients of etcd', () => {
     expect(kvs[0]!.value).toBe(base64('é'));
     await ask('/v3/kv/put', { key: base64('a'), value: base64('日本') });
     expect((await store.get('a'))!.text).toBe('日本');
+  });
+
+  it('gives a lease another id than a new cluster would', async () => {
+    const firstLease = async (): Promise<number> => {
+      const fresh = await embeddedPlace(['a']);
+      onTestFinished(() => fresh.remove!());
+      const request = new Request('http://localhost/v3/lease/grant', { method: 'POST', body: '{"TTL":60}' });
+      const answer = await etcdGateway(await fresh.open())(request);
+      return Number(((await answer.json()) as { ID: string }).ID);
+    };
+    const [one, other] = await Promise.all([firstLease(), firstLease()]);
+    expect(Math.abs(one - other)).toBeGreaterThan(100);
   });
 
   it('tells a watch each change from a revision on, and what was there before', async () => {
