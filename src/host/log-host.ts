@@ -134,7 +134,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
     >,
     Pick<
       AppliedLogOptions<Command, Entry, Result>,
-      'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
+      'committedIndex' | 'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
     >,
     Pick<SnapshotTakingOptions, 'maxTrailingEntries' | 'isSending'> {
   readonly electionTimeoutMs: number;

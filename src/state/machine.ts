@@ -1,4 +1,4 @@
-import { checkClock, isQuorateError, QuorateError, type Clock } from '../core/index.js';
+import { checkClock, checkFunction, isQuorateError, QuorateError, type Clock } from '../core/index.js';
 import type { CommittedCommand, StateMachine } from '../host/index.js';
 import { isSmall, withSessionsOf } from '../host/session-machine.js';
 import type { SessionAnswer, SessionMachine, SessionMachineStatus } from '../host/sessions.js';
@@ -26,6 +26,8 @@ export interface StateMachineOptions {
   readonly onWarning?: Warn;
   /** Told each time that commands were applied, or a snapshot was restored. It must not throw. @defaultValue none */
   readonly onApplied?: () => void;
+  /** See `maxApplyDelayMs` of `StateMachine`. @defaultValue none: commands are applied at once */
+  readonly maxApplyDelayMs?: () => number;
 }
 
 /** What came of a command of a client. */
@@ -50,12 +52,15 @@ export function createStateMachine(definition: AnyState, options: StateMachineOp
 
 /** Hands the stamps of the commands to the state, and what is behind them to the sessions. */
 class StampedMachine implements CollectionMachine {
+  readonly maxApplyDelayMs?: () => number;
   readonly #stamps = new Stamps();
   readonly #calls: CallMachine;
   readonly #sessions: SessionMachine<CallResult>;
   readonly #onApplied: () => void;
 
-  constructor(definition: AnyState, { clock, onWarning, onApplied = () => {} }: StateMachineOptions) {
+  constructor(definition: AnyState, { clock, onWarning, onApplied = () => {}, maxApplyDelayMs }: StateMachineOptions) {
+    if (maxApplyDelayMs !== undefined)
+      this.maxApplyDelayMs = checkFunction('maxApplyDelayMs', maxApplyDelayMs, 'a function, such as () => 20');
     this.#onApplied = onApplied;
     this.#calls = new CallMachine(definition, this.#stamps, checkClock(clock), onWarning ?? null);
     this.#sessions = withSessionsOf(this.#calls, {

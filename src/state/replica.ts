@@ -40,6 +40,13 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
    * @defaultValue none: they are refused
    */
   readonly onRequest?: OnRequest;
+  /**
+   * Returns how long a busy member may wait before it applies commands, in milliseconds, which saves processor time. Calls never wait for it,
+   * but `local` and `onApplied` lag by so much more.
+   *
+   * @defaultValue none: commands are applied at once
+   */
+  readonly maxApplyDelayMs?: () => number;
 }
 
 /** What a replica needs of its node, whatever protocol that speaks. */
@@ -124,7 +131,7 @@ export function openReplicaOf<State extends AnyState>(
 
 /** Options of {@link openReplicaOn}. */
 export type LogReplicaOptions<State extends AnyState = AnyState> = ClientSettings<State> &
-  Pick<ReplicaOptions<State>, 'transport' | 'journal' | 'onWarning' | 'onRequest'>;
+  Pick<ReplicaOptions<State>, 'transport' | 'journal' | 'onWarning' | 'onRequest' | 'maxApplyDelayMs'>;
 
 /** What the node of a replica is opened with, besides options of its own. */
 export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'> {
@@ -153,13 +160,18 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   closeOthers: () => Promise<void>,
 ): Promise<Replica<State, Node>> {
   const settings = checkClientSettings(options);
-  const { transport, journal, onWarning } = options;
+  const { transport, journal, onWarning, maxApplyDelayMs } = options;
   const { clock, group } = settings;
   const listeners = new Set<() => void>();
   const onApplied = (): void => {
     for (const listener of listeners) listener();
   };
-  const machine = createStateMachine(settings.state, { clock, onApplied, ...(onWarning && { onWarning }) });
+  const machine = createStateMachine(settings.state, {
+    clock,
+    onApplied,
+    ...(onWarning && { onWarning }),
+    ...(maxApplyDelayMs && { maxApplyDelayMs }),
+  });
   // Before the node is open clients are told to ask another member.
   const requests = openStateRequests(transport, group, { clock });
   try {

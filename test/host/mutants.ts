@@ -2,6 +2,7 @@ import type { Mutant } from '../mutants.js';
 
 const driver = 'test/host/driver.test.ts';
 const channelDriver = 'test/host/channel-driver.test.ts';
+const applyDelay = 'test/host/apply-delay.test.ts';
 const raftCalls = 'test/raft/node-calls.test.ts';
 const paxosNode = 'test/paxos/multi-paxos/node.test.ts';
 
@@ -13,6 +14,34 @@ export const hostMutants: readonly Mutant[] = [
     file: 'host/driver.ts',
     find: 'if (outgoing.after <= this.#stored) this.#send(outgoing);',
     replace: 'if (outgoing.after <= Infinity) this.#send(outgoing);',
+  },
+  {
+    name: 'commands wait though their proposer waits for them',
+    suite: applyDelay,
+    file: 'host/applied-log.ts',
+    find: 'this.proposals.size + this.reads.size > 0',
+    replace: 'this.reads.size > 0',
+  },
+  {
+    name: 'commands wait though more are committed, so that a follower falls behind for good',
+    suite: applyDelay,
+    file: 'host/applied-log.ts',
+    find: 'entries.at(-1)?.index !== committedIndex?.()',
+    replace: 'committedIndex === undefined',
+  },
+  {
+    name: 'a read waits until the delay of commands is over',
+    suite: applyDelay,
+    file: 'host/applied-log.ts',
+    find: 'this.#delay.end();\n    this.reads.readable(',
+    replace: 'this.reads.readable(',
+  },
+  {
+    name: 'commands that were committed during a delay have a delay of their own',
+    suite: applyDelay,
+    file: 'host/apply-delay.ts',
+    find: 'isBusy ? -Infinity : now',
+    replace: 'isBusy ? now + delayMs : now',
   },
   {
     name: 'an output leaves before what it relies on is durable',

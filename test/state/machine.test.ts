@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../src/core/index.js';
 import { plainCommand } from '../../src/host/sessions.js';
 import { counter, defineState, map, orderedMap } from '../../src/state/index.js';
-import type { StateMachineOptions } from '../../src/state/machine.js';
+import { createStateMachine, type StateMachineOptions } from '../../src/state/machine.js';
 import { VirtualClock } from '../../src/testing/index.js';
 import { StateLog } from './state-log.js';
 
@@ -286,4 +286,9 @@ describe('bytes that are no call', () => {
     const bare = plainCommand(Uint8Array.of(1, 3, 97, 100, 100, 0));
     expect(log.machine.apply([{ index: ++log.index, data: bare }])).toEqual([{ type: 'refused', code: 'malformed' }]);
   });
+});
+
+it('refuses a number as maxApplyDelayMs, and says what to give', () => {
+  const state = defineState({}, {}, {});
+  expect(() => createStateMachine(state, { maxApplyDelayMs: 20 as never })).toThrow('a function, such as () => 20');
 });

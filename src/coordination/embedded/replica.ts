@@ -20,7 +20,10 @@ import { storeState } from './state.js';
 type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof storeState, Node>;
 
 /** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
-export type StoreReplicaOptions = Omit<ReplicaOptions<typeof storeState>, 'state' | 'onRequest' | 'onWarning'>;
+export type StoreReplicaOptions = Omit<
+  ReplicaOptions<typeof storeState>,
+  'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'
+>;
 
 /** A member of a cluster that keeps a store: the store as its process sees it, and the member. */
 export interface StoreMember<Node extends ReplicaNode = Replica['node']>
@@ -55,7 +58,7 @@ export function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMem
  * @param openNode - opens the node with the parts that it gets
  */
 export function openStoreReplicaOn<Node extends ReplicaNode>(
-  options: Omit<LogReplicaOptions<typeof storeState>, 'state' | 'onRequest' | 'onWarning'>,
+  options: Omit<LogReplicaOptions<typeof storeState>, 'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'>,
   openNode: (parts: NodeParts) => Promise<Node>,
 ): Promise<StoreMember<Node>> {
   return openMemberBy(options, (settings) => openReplicaOn({ ...options, ...settings }, openNode));
@@ -66,6 +69,7 @@ export interface StoreSettings {
   readonly state: typeof storeState;
   readonly group: string;
   readonly onRequest: (body: unknown, signal?: AbortSignal) => unknown;
+  readonly maxApplyDelayMs: () => number;
 }
 
 /** Opens a member whose replica is opened by a function. */
@@ -79,7 +83,12 @@ export async function openMemberBy<Node extends ReplicaNode>(
     if (service === null) throw new NotLeaderError(null); // it is being opened
     return service.answer(body, signal);
   };
-  const replica = await open({ state: storeState, group, onRequest });
+  const replica = await open({
+    state: storeState,
+    group,
+    onRequest,
+    maxApplyDelayMs: () => service?.maxApplyDelayMs ?? 0,
+  });
   const opened = (service = new StoreService(replica, clock));
   const store = createEmbeddedStore({
     clock,

@@ -3,7 +3,10 @@ import { openMemberBy, type StoreMember } from '../embedded/replica.js';
 import type { storeState } from '../embedded/state.js';
 
 /** Options of {@link openStore}: those of `openMember`, without a state. */
-export type OpenStoreOptions = Omit<MemberOptions<typeof storeState>, 'state' | 'onRequest' | 'onWarning'>;
+export type OpenStoreOptions = Omit<
+  MemberOptions<typeof storeState>,
+  'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'
+>;
 
 /**
  * Opens a member that keeps a replicated store: listens on TCP, keeps its journal in files, and serves clients. With itself as the only

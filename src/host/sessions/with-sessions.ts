@@ -125,6 +125,7 @@ class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #codec: Codec;
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
+  readonly maxApplyDelayMs?: () => number;
   #table = new SessionTable();
 
   constructor(machine: StateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
@@ -132,6 +133,7 @@ class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#codec = codec;
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
+    if (typeof machine.maxApplyDelayMs === 'function') this.maxApplyDelayMs = () => machine.maxApplyDelayMs!();
   }
 
   apply(

@@ -36,6 +36,7 @@ export const memberNames: OptionNames<MemberOptions> = {
   listen: true,
   onWarning: true,
   onRequest: true,
+  maxApplyDelayMs: true,
   preVote: true,
   checkQuorum: true,
   electionPriority: true,
