@@ -51,7 +51,7 @@ export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | '
 type Lag = Pick<MemberStatus, 'id' | 'lag' | 'silentMs'>;
 
 /** How long a busy follower without watches lets commands wait, in milliseconds. */
-const APPLY_DELAY_MS = 20;
+const APPLY_DELAY_MS = 50;
 
 /** What a member does for a store besides its state: watches and leases. */
 export class StoreService {

@@ -20,7 +20,7 @@ describe('a follower of a busy store', () => {
   it('applies writes together while it has no watch', async () => {
     const { cluster, follower, write } = await start();
     expect(await write()).toBe(1);
-    await cluster.clock.run(20);
+    await cluster.clock.run(50);
     expect(follower.contents().keys).toBe(3);
   });
 
