@@ -1,5 +1,6 @@
 import { checkList, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
 import { withoutPassword } from '../checks.js';
+import { explainNotHttp } from './fetch.js';
 
 /** The servers of an engine: requests go to the one that answered last, and to the next when it does not. */
 export class Endpoints {
@@ -34,7 +35,7 @@ export class Endpoints {
           this.#current = (asked + 1) % this.#urls.length;
         if (isQuorateError(signal.reason, 'timeout')) this.#fellSilent(this.#urls[asked]!);
         const mayRepeat = isUnavailable && (isRepeatable || error.outcome === 'failed');
-        if (!mayRepeat || left === 0 || signal.aborted) throw error;
+        if (!mayRepeat || left === 0 || signal.aborted) throw explainNotHttp(this.#urls[asked]!, error);
       }
     }
   }

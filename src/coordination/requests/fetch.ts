@@ -1,4 +1,4 @@
-import { InvalidOptionError, QuorateError, reasonOf } from '../../core/index.js';
+import { InvalidOptionError, isQuorateError, QuorateError, reasonOf } from '../../core/index.js';
 import { unavailableError } from '../errors.js';
 
 /** What sends requests: `fetch` of the platform, or one like it. */
@@ -19,6 +19,13 @@ export function networkError(engine: string, url: string, cause: unknown, signal
   const wasSent = !NOT_SENT.test(String(inner?.code));
   const why = `${url}: ${reasonOf(inner ?? cause)}`;
   return unavailableError(engine, why, { cause, outcome: wasSent ? 'unknown' : 'failed' });
+}
+
+/** The error for a server that does not speak HTTP, if a {@link networkError} says so; otherwise the same error. */
+export function explainNotHttp(url: string, error: unknown): unknown {
+  const { cause } = Object(error) as { readonly cause?: { readonly cause?: { readonly code?: unknown } } };
+  if (!isQuorateError(error, 'unavailable') || cause?.cause?.code !== 'HPE_INVALID_CONSTANT') return error;
+  return new QuorateError('wrong-server', `${url} does not answer in HTTP; check the port in endpoints`, { cause });
 }
 
 /** @throws InvalidOptionError */

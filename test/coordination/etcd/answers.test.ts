@@ -22,6 +22,22 @@ describe('a server that is not etcd', () => {
     expect(error).toMatchObject({ code: 'wrong-server', outcome: 'failed' });
     expect((error as Error).message).toContain('http://127.0.0.1:2379/v3/kv/range');
   });
+
+  /** As `fetch` of Node.js, where port 22 speaks SSH, and all others are etcd. */
+  const fetch: Fetch = async (url) => {
+    if (!url.includes(':22/')) return Response.json({ header: { revision: '1' } });
+    throw new TypeError('fetch failed', { cause: { code: 'HPE_INVALID_CONSTANT' } });
+  };
+
+  it('is named when it does not speak HTTP', async () => {
+    const refused = { code: 'wrong-server', message: expect.stringContaining('http://127.0.0.1:22 ') };
+    await expect(connectEtcd({ endpoints: '127.0.0.1:22', fetch })).rejects.toMatchObject(refused);
+  });
+
+  it('is passed over when it does not speak HTTP, and there is another one', async () => {
+    await using store = await connectEtcd({ endpoints: ['127.0.0.1:22', '127.0.0.1:2379'], fetch });
+    expect(await store.get('a')).toBeNull();
+  });
 });
 
 describe('an error of etcd', () => {
