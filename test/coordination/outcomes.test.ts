@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { connectConsul } from '../../src/coordination/consul.js';
 import { connectEtcd } from '../../src/coordination/etcd.js';
 import type { CoordinationStore } from '../../src/coordination/index.js';
 import { connectNats } from '../../src/coordination/nats.js';
@@ -8,6 +9,7 @@ import { connectZooKeeper } from '../../src/coordination/zookeeper.js';
 import type { Clock } from '../../src/core/index.js';
 import { Follower } from '../../src/testing/conformance/store-bench.js';
 import { layCable } from '../engines/cable.js';
+import { MIN_TTL_MS, startConsul } from '../engines/consul.js';
 import { startEtcd } from '../engines/etcd.js';
 import { isInstalled, type EngineName } from '../engines/installed.js';
 import { startNats } from '../engines/nats.js';
@@ -28,6 +30,11 @@ const engines: Readonly<Record<Exclude<EngineName, 'mariadb' | 'prometheus' | 'c
   etcd: {
     start: startEtcd,
     connect: (port, clock) => connectEtcd({ endpoints: `http://127.0.0.1:${port}`, ...clock }),
+    afterRestart: 'all',
+  },
+  consul: {
+    start: startConsul,
+    connect: (port, clock) => connectConsul({ endpoints: `http://127.0.0.1:${port}`, minTtlMs: MIN_TTL_MS, ...clock }),
     afterRestart: 'all',
   },
   zookeeper: {

@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
-/** The engines, databases and checkers that tests start, each with the files that it needs, and what brings them on Debian. */
+/** The engines, databases and checkers that tests start, each with the files that it needs, and what brings them on Debian, which has no Consul. */
 const engines = {
   etcd: { files: ['etcd'], packages: 'etcd-server' },
   zookeeper: { files: ['/usr/share/java/zookeeper.jar'], packages: 'libzookeeper-java default-jre-headless' },
   redis: { files: ['redis-server'], packages: 'redis-server' },
+  consul: { files: ['consul'], packages: null },
   nats: { files: ['nats-server'], packages: 'nats-server' },
   postgres: { files: ['postgres'], packages: 'postgresql' },
   mariadb: { files: ['mariadbd', 'my_print_defaults'], packages: 'mariadb-server-core mariadb-client-core' },
@@ -32,6 +33,9 @@ export function isInstalled(name: EngineName): boolean {
 export function missingEngines(): string | null {
   const missing = (Object.keys(engines) as EngineName[]).filter((name) => !isInstalled(name));
   if (missing.length === 0) return null;
-  const packages = missing.map((name) => engines[name].packages).join(' ');
-  return `Not installed, so not tested: ${missing.join(', ')}. On Debian: apt-get install ${packages}`;
+  const packages = missing.flatMap((name) => engines[name].packages ?? []);
+  const sentences = [`Not installed, so not tested: ${missing.join(', ')}`];
+  if (missing.includes('consul')) sentences.push('conda-forge has consul');
+  if (packages.length > 0) sentences.push(`On Debian: apt-get install ${packages.join(' ')}`);
+  return sentences.join('. ');
 }

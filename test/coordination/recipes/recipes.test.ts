@@ -13,6 +13,7 @@ import { connectPostgres } from '../../../src/coordination/postgres.js';
 import { connectRedis } from '../../../src/coordination/redis.js';
 import { connectZooKeeper } from '../../../src/coordination/zookeeper.js';
 import { isThorough } from '../../budget.js';
+import { startConsul } from '../../engines/consul.js';
 import { startEtcd } from '../../engines/etcd.js';
 import { FakeConsul } from '../../engines/fake-consul.js';
 import { isInstalled, type EngineName } from '../../engines/installed.js';
@@ -54,6 +55,13 @@ const engines: Readonly<Record<string, { readonly engine?: EngineName; readonly 
       const server = new FakeConsul();
       const endpoints = await server.start();
       return { open: () => connectConsul({ endpoints }), stop: () => server.stop() };
+    },
+  },
+  Consul: {
+    engine: 'consul',
+    async start() {
+      const server = await startConsul();
+      return { open: () => connectConsul({ endpoints: `http://127.0.0.1:${server.port}` }), stop: () => server.stop() };
     },
   },
   Redis: {
