@@ -5,7 +5,7 @@ import { createStore } from '../create-store.js';
 import { pauseAfter } from '../retry.js';
 import type { CoordinationStore } from '../store.js';
 import { EmbeddedEngine } from './engine.js';
-import type { Grant } from './grant.js';
+import type { GrantLease } from './grant.js';
 import type { StoreStatus } from './service.js';
 import type { storeState } from './state.js';
 import type { WatchAnswer, WatchRequest } from './watch-hub.js';
@@ -15,7 +15,7 @@ export interface StoreAccess {
   readonly clock: Clock;
   with(settings: CallSettings): Calls<typeof storeState>;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
-  readonly grant: Grant;
+  readonly grant: GrantLease;
   /** Renews leases. Resolves with the TTL of each in milliseconds; 0 for one that is gone. */
   renew(ids: readonly string[], signal: AbortSignal): Promise<readonly number[]>;
   /** How long each lease has left, in milliseconds; below 0 for one that is gone. */
