@@ -186,7 +186,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   /** How long entries may wait: not at all when a call here waits for them, or more are committed behind them. */
   #delayMs(entries: readonly Entry[]): number {
     const { stateMachine, committedIndex } = this.#options;
-    const isNeeded = this.proposals.size + this.reads.size > 0 || entries.at(-1)?.index !== committedIndex?.();
+    const isNeeded = this.proposals.open + this.reads.size > 0 || entries.at(-1)?.index !== committedIndex?.();
     return isNeeded ? 0 : stateMachine.maxApplyDelayMs!();
   }
 

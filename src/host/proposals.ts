@@ -65,11 +65,15 @@ export class Proposals<Result> {
     return this.#waiting.size;
   }
 
+  /** How many are not answered, with those that the machine has not accepted yet. */
+  get open(): number {
+    const asking = [...this.#batches.values(), this.#gathering?.proposals ?? []];
+    return asking.reduce((sum, { length }) => sum + length, this.size);
+  }
+
   /** How many were rejected. */
   get failed(): number {
-    const asking = [...this.#batches.values(), this.#gathering?.proposals ?? []];
-    const open = asking.reduce((sum, { length }) => sum + length, this.size);
-    return this.#begun - open - this.seconds.status().count;
+    return this.#begun - this.open - this.seconds.status().count;
   }
 
   /** Proposes a payload. */

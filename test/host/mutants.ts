@@ -19,7 +19,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'commands wait though their proposer waits for them',
     suite: applyDelay,
     file: 'host/applied-log.ts',
-    find: 'this.proposals.size + this.reads.size > 0',
+    find: 'this.proposals.open + this.reads.size > 0',
     replace: 'this.reads.size > 0',
   },
   {
