@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { beforeEach } from 'vitest';
+import { afterEach, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../src/core/random.js';
 import { isThorough } from './budget.js';
 
@@ -13,6 +13,17 @@ fc.configureGlobal({
 // Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.
 beforeEach(({ task }) => {
   Math.random = seededRandom(1, streamOf(`${task.file.name} ${task.fullTestName}`));
+});
+
+// A part that passes its own options on to another would warn users of options that are right.
+const unknownOptions: string[] = [];
+const noteWarning = ({ code, message }: NodeJS.ErrnoException): void => {
+  if (code === 'unknown-option') unknownOptions.push(message);
+};
+beforeEach(() => void process.on('warning', noteWarning));
+afterEach(() => {
+  process.off('warning', noteWarning);
+  expect(unknownOptions.splice(0), 'a test that expects such a warning calls catchWarnings').toEqual([]);
 });
 
 function reportFailure(details: fc.RunDetails<unknown>): void {

@@ -1,4 +1,5 @@
-import { checkNumber, checkSignal, InvalidOptionError } from '../core/index.js';
+import { checkNumber, InvalidOptionError } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import { isDueEarly } from './early-refresh.js';
 import { Entry } from './entry.js';
 import type { EvictionPolicy } from './eviction-policy.js';

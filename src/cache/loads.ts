@@ -1,5 +1,6 @@
-import { describeValue, LinkedMap, onAbort, onDeadline, OverloadedError, TimeoutError } from '../core/index.js';
+import { describeValue, LinkedMap, OverloadedError, TimeoutError } from '../core/index.js';
 import type { Clock } from '../core/index.js';
+import { onAbort, onDeadline } from '../waiting/index.js';
 import { Load } from './load.js';
 import type { Loader } from './options.js';
 

@@ -4,9 +4,7 @@ import {
   checkNumber,
   checkOptions,
   checkSchema,
-  checkSignal,
   ClosedError,
-  holdProcess,
   InvalidOptionError,
   isQuorateError,
   tell,
@@ -14,6 +12,7 @@ import {
   type SchemaOutput,
   type StandardSchema,
 } from '../core/index.js';
+import { checkSignal, holdProcess } from '../waiting/index.js';
 import { build, type Built } from './build.js';
 import { ConfigError } from './config-error.js';
 import { isSameReading, readSources, type Reading } from './read-sources.js';

@@ -1,4 +1,5 @@
-import { onDeadline, TimeoutError, type Cancel, type Clock } from '../core/index.js';
+import { TimeoutError, type Cancel, type Clock } from '../core/index.js';
+import { onDeadline } from '../waiting/index.js';
 
 /** When {@link Rounds} begin. */
 export interface RoundsOptions {

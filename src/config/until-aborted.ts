@@ -1,4 +1,4 @@
-import { Interruptible, onAbort } from '../core/index.js';
+import { Interruptible, onAbort } from '../waiting/index.js';
 
 /** Waits for something, and rejects at once with the reason of the signal when that aborts. */
 export async function untilAborted<T>(signal: AbortSignal, begin: () => T | PromiseLike<T>): Promise<T> {

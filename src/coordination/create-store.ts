@@ -1,16 +1,6 @@
-import {
-  checkNumber,
-  checkOptions,
-  checkSignal,
-  ClosedError,
-  holdProcess,
-  isQuorateError,
-  onAbort,
-  withAnySignal,
-  type Cancel,
-  type Clock,
-} from '../core/index.js';
+import { checkNumber, checkOptions, ClosedError, isQuorateError, type Cancel, type Clock } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
+import { checkSignal, holdProcess, onAbort, withAnySignal } from '../waiting/index.js';
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';

@@ -1,5 +1,6 @@
-import { checkNumber, checkOptions, checkSignal, TimeoutError, withAnySignal, type Clock } from '../core/index.js';
+import { checkNumber, checkOptions, TimeoutError, type Clock } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
+import { checkSignal, withAnySignal } from '../waiting/index.js';
 import { keepSetback, type Setback } from './setbacks.js';
 
 /** Options of calls that wait for others. */
@@ -28,9 +29,7 @@ export async function withDeadline<Result>(
   const late = new AbortController();
   const setback: Setback = {};
   const cancel = clock.after(timeoutMs, () => {
-    const error = new TimeoutError(what, timeoutMs, { outcome: 'failed', cause: setback.error });
-    if (setback.error !== undefined) error.message += `; the last error was: ${setback.error.message}`;
-    late.abort(error);
+    late.abort(new TimeoutError(what, timeoutMs, { outcome: 'failed', cause: setback.error }));
   });
   try {
     return await withAnySignal([signal, late.signal], (either) => wait(keepSetback(either, setback)));

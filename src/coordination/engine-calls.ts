@@ -1,12 +1,5 @@
-import {
-  ClosedError,
-  holdProcess,
-  onAbort,
-  onDeadline,
-  OverloadedError,
-  TimeoutError,
-  type Clock,
-} from '../core/index.js';
+import { ClosedError, OverloadedError, TimeoutError, type Clock } from '../core/index.js';
+import { holdProcess, onAbort, onDeadline } from '../waiting/index.js';
 
 /** What {@link EngineCalls} are made with. */
 export interface EngineCallsOptions {

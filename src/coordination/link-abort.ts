@@ -1,4 +1,5 @@
-import { onAbort, type Cancel } from '../core/index.js';
+import type { Cancel } from '../core/index.js';
+import { onAbort } from '../waiting/index.js';
 
 /**
  * Aborts a controller with the first of some signals, until what is returned is called: `withAnySignal` for what outlasts a call. Of

@@ -1,4 +1,5 @@
-import { onAbort, pause, type Clock } from '../core/index.js';
+import type { Clock } from '../core/index.js';
+import { onAbort, pauseInBackground } from '../waiting/index.js';
 
 /** What a {@link Lookout} is made with. */
 export interface LookoutOptions {
@@ -84,7 +85,7 @@ export class Lookout {
     const { clock, pollMs, look } = this.#options;
     this.#isPolling = true;
     for (;;) {
-      await pause(clock, pollMs);
+      await pauseInBackground(clock, pollMs);
       if (this.#waiters.size === 0) break;
       try {
         const revision = await look();

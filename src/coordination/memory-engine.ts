@@ -1,4 +1,5 @@
-import { checkClock, pause, type Clock } from '../core/index.js';
+import { checkClock, type Clock } from '../core/index.js';
+import { pauseInBackground } from '../waiting/index.js';
 import { createStore } from './create-store.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
 import { StoredEntry, type Entry } from './entry.js';
@@ -67,7 +68,7 @@ export class MemoryEngine implements StoreEngine {
     for (let at = this.#sessions.get(id); at !== undefined; at = this.#sessions.get(id)) {
       const left = at - this.clock.now();
       if (left <= 0) return this.#end(id);
-      await pause(this.clock, left);
+      await pauseInBackground(this.clock, left);
     }
   }
 

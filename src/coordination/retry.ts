@@ -1,4 +1,5 @@
-import { holdProcess, isQuorateError, pause, type Clock, type QuorateError } from '../core/index.js';
+import { isQuorateError, type Clock, type QuorateError } from '../core/index.js';
+import { holdProcess, pauseInBackground } from '../waiting/index.js';
 import { noteAttempt } from './setbacks.js';
 
 const MIN_PAUSE_MS = 50;
@@ -35,7 +36,7 @@ export async function pauseAfter(
   if (!isQuorateError(error) || !PASSING.has(error.code)) throw error;
   noteAttempt(signal, error);
   const release = holdProcess(clock);
-  await pause(clock, pauseMs(failures, MAX_PAUSE_MS), signal);
+  await pauseInBackground(clock, pauseMs(failures, MAX_PAUSE_MS), signal);
   release();
   signal?.throwIfAborted();
 }
@@ -81,7 +82,7 @@ export async function insist<Result>(
       signal.throwIfAborted();
       if (isQuorateError(error, 'closed')) throw error;
       onError(error);
-      await pause(clock, pauseMs(failures, MAX_BACKGROUND_PAUSE_MS), signal);
+      await pauseInBackground(clock, pauseMs(failures, MAX_BACKGROUND_PAUSE_MS), signal);
       signal.throwIfAborted();
     }
   }

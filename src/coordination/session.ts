@@ -3,13 +3,12 @@ import {
   checkOptions,
   ClosedError,
   isQuorateError,
-  onDeadline,
-  pause,
   TimeoutError,
   type Cancel,
   type Clock,
 } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
+import { onDeadline, pauseInBackground } from '../waiting/index.js';
 import type { EngineSession } from './engine.js';
 import { SessionLostError } from './errors.js';
 
@@ -176,7 +175,7 @@ class KeptSession implements Session {
   #end(): Promise<void> {
     if (this.#ending !== null) return this.#ending;
     const ended = this.#session.end().catch(() => {});
-    return (this.#ending = Promise.race([ended, pause(this.#clock, END_WITHIN_MS)]));
+    return (this.#ending = Promise.race([ended, pauseInBackground(this.#clock, END_WITHIN_MS)]));
   }
 
   async close(): Promise<void> {

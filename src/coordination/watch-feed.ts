@@ -1,4 +1,5 @@
-import { checkSignal, onAbort, type Clock } from '../core/index.js';
+import type { Clock } from '../core/index.js';
+import { checkSignal, onAbort } from '../waiting/index.js';
 import { pauseAfter } from './retry.js';
 import type { Listing, WatchEvent } from './store.js';
 

@@ -1,4 +1,5 @@
-import { checkSignal, type Clock } from '../core/index.js';
+import type { Clock } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import type { Entry } from './entry.js';
 import { pauseAfter } from './retry.js';
 import type { Listing, WatchEvent } from './store.js';

@@ -79,14 +79,15 @@ export class ClosedError extends QuorateError {
   }
 }
 
-/** No answer came in time. Code `timeout`. The outcome is `unknown` unless the caller knows better. */
+/** No answer came in time. Code `timeout`. The outcome is `unknown` unless the caller knows better. The message names the `cause`. */
 export class TimeoutError extends QuorateError {
   static override get name(): string {
     return 'TimeoutError';
   }
 
   constructor(what: string, timeoutMs: number, options: QuorateErrorOptions = {}) {
-    super('timeout', `${what} had no answer within ${timeoutMs} ms`, { outcome: 'unknown', ...options });
+    const last = options.cause instanceof Error ? `; the last error was: ${options.cause.message}` : '';
+    super('timeout', `${what} had no answer within ${timeoutMs} ms${last}`, { outcome: 'unknown', ...options });
   }
 }
 

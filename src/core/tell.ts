@@ -1,4 +1,4 @@
-/** Tells listeners something. One that throws must not change what is told: what it threw surfaces as an uncaught error. */
+/** Calls listeners. If one throws, its error is rethrown later as an uncaught error, and the caller goes on. */
 export function tell(emit: () => void): void {
   try {
     emit();

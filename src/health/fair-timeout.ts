@@ -1,4 +1,5 @@
-import { onDeadline, type Cancel, type Clock } from '../core/index.js';
+import type { Cancel, Clock } from '../core/index.js';
+import { onDeadline } from '../waiting/index.js';
 
 /**
  * Calls `expire` when another process has had so much time to answer. Like `onDeadline`, for what takes several turns of the

@@ -3,15 +3,13 @@ import {
   checkList,
   checkNumber,
   checkOptions,
-  checkSignal,
-  holdProcess,
   InvalidOptionError,
-  pause,
   QuorateError,
   reasonOf,
   TimeoutError,
   type Clock,
 } from '../core/index.js';
+import { checkSignal, holdProcess, pauseInBackground } from '../waiting/index.js';
 import { onFairTimeout } from './fair-timeout.js';
 
 /** The steps for each server, in this order. */
@@ -299,7 +297,7 @@ class Restart {
 
   /** Also when the deadline has passed, or the signal has aborted. */
   async #untilIdle(node: string, signal: AbortSignal | undefined): Promise<void> {
-    await pause(this.#clock, this.#noticeMs, signal);
+    await pauseInBackground(this.#clock, this.#noticeMs, signal);
     const deadline = this.#clock.now() + this.#idleDeadlineMs;
     for (;;) {
       const left = deadline - this.#clock.now();
@@ -307,7 +305,7 @@ class Restart {
       const what = `the number of requests of ${node}`;
       const inFlight = await this.#within(this.#stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
       if (inFlight === 0) return;
-      await pause(this.#clock, Math.min(this.#pollMs, left), signal);
+      await pauseInBackground(this.#clock, Math.min(this.#pollMs, left), signal);
     }
   }
 
@@ -320,7 +318,7 @@ class Restart {
       since = healthy ? Math.min(since, now) : Infinity;
       if (now - since >= this.#settleMs) return;
       if (now >= deadline) throw new TimeoutError(`waiting for ${node} to be healthy`, this.#healthyDeadlineMs);
-      await pause(this.#clock, Math.min(this.#pollMs, deadline - now));
+      await pauseInBackground(this.#clock, Math.min(this.#pollMs, deadline - now));
     }
   }
 

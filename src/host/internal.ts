@@ -2,7 +2,6 @@
 export { blocksIn, encodeBlock } from './blocks.js';
 export { checkMethods } from './check-methods.js';
 export { commitRoleOf } from './commit-notices.js';
-export { Deadlines } from './deadlines.js';
 export { notOwn, requireOwn } from './group.js';
 export { HeaderCodec } from './header-codec.js';
 export { LogHost } from './log-host.js';

@@ -1,12 +1,12 @@
 import {
   checkBytes,
   copyBytes,
-  pause,
   trySend,
   type HistogramStatus,
   type JournalRecord,
   type NodeId,
 } from '../core/index.js';
+import { pauseInBackground } from '../waiting/index.js';
 import { appendRecords } from './append-records.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from './channel-driver.js';
@@ -304,7 +304,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   /** Resolves after the time from one heartbeat to the next, or as soon as the signal aborts; default when the node ends. */
   heartbeat(signal = this.#over.signal): Promise<void> {
-    return pause(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
+    return pauseInBackground(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
   }
 
   /** Stores the snapshot that was taken, with the log from `firstIndex` on behind it. */

@@ -1,4 +1,5 @@
-import { checkSignal, holdProcess, onAbort, QuorateError, type Clock, type NodeId } from '../core/index.js';
+import { QuorateError, type Clock, type NodeId } from '../core/index.js';
+import { checkSignal, holdProcess, onAbort } from '../waiting/index.js';
 import { idsOf, targetOf } from './members.js';
 import type { PendingRequests } from './pending-requests.js';
 import type { MemberProblem } from './problems.js';

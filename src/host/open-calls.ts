@@ -1,5 +1,5 @@
-import { checkSignal, holdProcess, onAbort, TimeoutError, type Clock } from '../core/index.js';
-import { Deadlines } from './deadlines.js';
+import { TimeoutError, type Clock } from '../core/index.js';
+import { checkSignal, Deadlines, holdProcess, onAbort } from '../waiting/index.js';
 import type { CallOptions } from './replicated-log.js';
 
 /** A promise that somebody waits for, with the means to settle it. */

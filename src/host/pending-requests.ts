@@ -1,4 +1,5 @@
-import { checkSignal, type QuorateError } from '../core/index.js';
+import type { QuorateError } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import { openCall, type OpenCall } from './open-calls.js';
 import type { CallOptions, MembershipChange } from './replicated-log.js';
 

@@ -1,14 +1,12 @@
 import {
   checkNumber,
   checkOptions,
-  checkSignal,
-  holdProcess,
-  onAbort,
   QuorateError,
   type Clock,
   type NodeId,
   type QuorateErrorOptions,
 } from '../core/index.js';
+import { checkSignal, holdProcess, onAbort } from '../waiting/index.js';
 import type { MemberProblem } from './problems.js';
 import type { CallOptions } from './replicated-log.js';
 

@@ -3,11 +3,9 @@ import {
   checkNodeId,
   checkNumber,
   checkOptions,
-  checkSignal,
   ClosedError,
   InvalidOptionError,
   NumberMap,
-  onAbort,
   OverloadedError,
   QuorateError,
   systemRandom,
@@ -15,7 +13,7 @@ import {
   trySend,
 } from '../core/index.js';
 import type { Channel, Clock, DropReason, NodeId, QuorateErrorOptions } from '../core/index.js';
-import { Deadlines } from './deadlines.js';
+import { checkSignal, Deadlines, onAbort } from '../waiting/index.js';
 import { parseEnvelope } from './request-envelope.js';
 import type { Envelope, ErrorEnvelope } from './request-envelope.js';
 import { Server } from './serve.js';

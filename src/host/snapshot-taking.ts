@@ -1,4 +1,5 @@
-import { Interruptible, type Clock, type Journal, type JournalRecord } from '../core/index.js';
+import type { Clock, Journal, JournalRecord } from '../core/index.js';
+import { Interruptible } from '../waiting/index.js';
 import { checkpoint, checkpointUnderWay } from './checkpoint.js';
 import { requireChunk, snapshotOf, type StateMachine } from './state-machine.js';
 

@@ -1,7 +1,8 @@
 import { skipsInvalid } from '../balancer/internal.js';
 import { followEndpoints } from '../balancer/layers.js';
-import { holdProcess, onDeadline, type Clock } from '../core/index.js';
+import type { Clock } from '../core/index.js';
 import type { Endpoint } from '../health/index.js';
+import { holdProcess, onDeadline } from '../waiting/index.js';
 import { parseServers, rotate, type HttpServer } from './server-list.js';
 import type { ServersOptions } from './server-options.js';
 import type { Servers } from './servers.js';

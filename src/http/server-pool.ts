@@ -8,12 +8,12 @@ import {
   ClosedError,
   InvalidOptionError,
   isQuorateError,
-  onAbort,
   reasonOf,
   systemRandom,
   type Clock,
 } from '../core/index.js';
 import { HealthChecks, type HealthCheck, type HealthChecksOptions } from '../health/index.js';
+import { onAbort } from '../waiting/index.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
 import { innermost, NoServerError } from './errors.js';
 import { followServers, isSource } from './follow-servers.js';

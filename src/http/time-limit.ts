@@ -1,4 +1,5 @@
-import { onDeadline, type Cancel, type Clock } from '../core/index.js';
+import type { Cancel, Clock } from '../core/index.js';
+import { onDeadline } from '../waiting/index.js';
 
 /** What a {@link TimeLimit} can hold: it keeps its place in the line itself, in one line at a time. */
 export class Timed {

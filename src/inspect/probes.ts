@@ -1,4 +1,5 @@
-import { onDeadline, TimeoutError, type Clock } from '../core/index.js';
+import { TimeoutError, type Clock } from '../core/index.js';
+import { onDeadline } from '../waiting/index.js';
 import { failureOf, type NamedPart } from './parts.js';
 import { within } from './within.js';
 

@@ -3,12 +3,12 @@ import {
   checkFunction,
   checkNumber,
   checkOptions,
-  checkSignal,
   InvalidOptionError,
   OverloadedError,
   type Clock,
   type NodeId,
 } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import type { MembershipCommand } from './commands.js';
 import { MAX_EVENTS } from './dissemination.js';
 import type { MembershipMachine } from './machine.js';

@@ -1,5 +1,6 @@
-import { checkFunction, checkOptions, checkSignal, onAbort } from '../core/index.js';
+import { checkFunction, checkOptions } from '../core/index.js';
 import type { Endpoint, HealthSource } from '../health/index.js';
+import { checkSignal, onAbort } from '../waiting/index.js';
 import { CHANGES } from './changes.js';
 import { isLiving, type Member } from './member.js';
 import type { Membership } from './membership.js';

@@ -4,9 +4,7 @@ import {
   checkNumber,
   checkOptions,
   checkRecord,
-  checkSignal,
   ClosedError,
-  holdProcess,
   InvalidOptionError,
   OverloadedError,
   parseAddress,
@@ -21,6 +19,7 @@ import {
 } from '../core/index.js';
 import { Emitter, type NodeEmitter } from '../host/emitter.js';
 import { Driver, MemberAddresses, tell, tellFailure } from '../host/index.js';
+import { checkSignal, holdProcess } from '../waiting/index.js';
 import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.js';
 import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.js';
 import { MembershipMachine } from './machine.js';

@@ -1,4 +1,5 @@
-import { holdProcess, onAbort, onDeadline, type Clock } from '../core/index.js';
+import type { Clock } from '../core/index.js';
+import { holdProcess, onAbort, onDeadline } from '../waiting/index.js';
 
 /** A promise that others settle. */
 export interface Waiter {

@@ -4,21 +4,11 @@ import type { RaftNode } from '../raft/index.js';
 import { counter } from './metric.js';
 import { collector, type Collector } from './metrics.js';
 
+export { pinoLog, winstonLog } from '../core/log.js';
+
 /** For `console`. All goes to the standard error output: programs may have JSON on the other one. */
 export function consoleLog(output: { error(...values: readonly unknown[]): void }): Log {
   return (level, event, fields) => output.error(`${level}: ${event}`, ...(fields === undefined ? [] : [fields]));
-}
-
-/** For a logger of pino, or one that takes fields before the text, too. Pino shows an `Error` by the name `err`. */
-export function pinoLog(logger: Readonly<Record<LogLevel, (fields: object, text: string) => void>>): Log {
-  return (level, event, { error, ...fields } = {}) =>
-    logger[level](error === undefined ? fields : { ...fields, err: error }, event);
-}
-
-/** For a logger of winston with its own levels, which has neither `fatal` nor `trace`. */
-export function winstonLog(logger: { log(level: string, text: string, fields?: object): unknown }): Log {
-  const levels: Partial<Record<LogLevel, string>> = { fatal: 'error', trace: 'silly' };
-  return (level, event, fields) => void logger.log(levels[level] ?? level, event, fields);
 }
 
 /** A {@link Log} that counts its lines. */

@@ -1,13 +1,6 @@
-import {
-  checkClock,
-  checkList,
-  checkNumber,
-  checkOptions,
-  checkSignal,
-  InvalidOptionError,
-  isQuorateError,
-} from '../core/index.js';
-import { holdProcess, onAbort, onDeadline, TimeoutError, type Cancel, type Clock, type NodeId } from '../core/index.js';
+import { checkClock, checkList, checkNumber, checkOptions, InvalidOptionError, isQuorateError } from '../core/index.js';
+import { TimeoutError, type Cancel, type Clock, type NodeId } from '../core/index.js';
+import { checkSignal, holdProcess, onAbort, onDeadline } from '../waiting/index.js';
 import type { Gathered, GatherOptions, MemberRequest } from './gather.js';
 import { QuorumNotReachedError } from './not-reached.js';
 import { hasReached } from './reached.js';

@@ -1,4 +1,5 @@
-import { checkNumber, checkOptions, checkSignal, OverloadedError, type NodeId } from '../core/index.js';
+import { checkNumber, checkOptions, OverloadedError, type NodeId } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import { Fifo } from './fifo.js';
 
 /** A value that is kept for a home, as plain data. */

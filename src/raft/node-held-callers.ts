@@ -1,6 +1,6 @@
-import { checkSignal } from '../core/index.js';
 import type { Cancel, Clock } from '../core/index.js';
 import { openCall, type CallOptions, type OpenCall } from '../host/index.js';
+import { checkSignal } from '../waiting/index.js';
 
 /** What {@link HeldCallers} are made with. */
 export interface HeldCallersOptions {

@@ -1,5 +1,5 @@
 import { payloadBytes } from '../consensus/index.js';
-import { ClosedError, copyBytes, holdProcess, isQuorateError, type NodeId } from '../core/index.js';
+import { ClosedError, copyBytes, isQuorateError, type NodeId } from '../core/index.js';
 import {
   tell,
   type CallOptions,
@@ -10,6 +10,7 @@ import {
 } from '../host/index.js';
 import { Emitter, type NodeEmitter } from '../host/emitter.js';
 import { commitRoleOf, LogHost, requireOwn, roundNumber } from '../host/internal.js';
+import { holdProcess } from '../waiting/index.js';
 import type { RaftCommand, RaftOutput, Role } from './commands.js';
 import { membersIn, memberIdsIn } from './configuration.js';
 import type { Configuration, Entry, RaftRecord } from './entry.js';

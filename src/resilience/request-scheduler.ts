@@ -1,4 +1,5 @@
-import { checkClock, checkNumber, checkOptions, checkSignal, OverloadedError, type Clock } from '../core/index.js';
+import { checkClock, checkNumber, checkOptions, OverloadedError, type Clock } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import type { Policy, Task, WaitOptions } from './policy.js';
 import { WaitingQueue } from './waiting-queue.js';
 

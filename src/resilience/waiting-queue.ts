@@ -1,15 +1,13 @@
 import {
   checkNumber,
-  checkSignal,
   ClosedError,
   LinkedMap,
-  onAbort,
-  onDeadline,
   OverloadedError,
   TimeoutError,
   type Cancel,
   type Clock,
 } from '../core/index.js';
+import { checkSignal, onAbort, onDeadline } from '../waiting/index.js';
 import type { WaitOptions } from './policy.js';
 import { shareTimer } from './shared-timer.js';
 

@@ -1,7 +1,8 @@
 import { NoNodeError, type Balancer, type Lease, type RequestResult } from '../balancer/index.js';
 import { hedged, pickExcept, type RetryBudget, type Send } from '../balancer/layers.js';
-import { holdProcess, isQuorateError, pause, type Clock, type NodeId } from '../core/index.js';
+import { isQuorateError, type Clock, type NodeId } from '../core/index.js';
 import { tracesRequests, type ChannelRequests, type Waiter } from '../host/internal.js';
+import { holdProcess, pauseInBackground } from '../waiting/index.js';
 import { decodeOutput, encodeValue } from './coded-values.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
@@ -280,7 +281,7 @@ class Repetition {
       const pauseMs = this.#pauseMs * (1 - random() / 2);
       if (clock.now() + pauseMs >= this.#deadline) throw last;
       const releaseProcess = holdProcess(clock);
-      await pause(clock, pauseMs, signal);
+      await pauseInBackground(clock, pauseMs, signal);
       releaseProcess();
       this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
       this.#tried.clear();

@@ -1,6 +1,6 @@
-import { isQuorateError, onAbort, TimeoutError, type Clock } from '../core/index.js';
+import { isQuorateError, TimeoutError, type Clock } from '../core/index.js';
 import { RequestError } from '../host/index.js';
-import { Deadlines } from '../host/internal.js';
+import { Deadlines, onAbort } from '../waiting/index.js';
 import { isCallError } from './errors.js';
 import { parseMetadata, type Metadata } from './metadata.js';
 import type { Call } from './middleware.js';

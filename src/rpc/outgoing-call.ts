@@ -1,4 +1,5 @@
-import { checkSignal, InvalidOptionError, TimeoutError } from '../core/index.js';
+import { InvalidOptionError, TimeoutError } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import type { Method, StreamKind } from './contract.js';
 import { passOn, type Metadata } from './metadata.js';
 import type { Call } from './middleware.js';

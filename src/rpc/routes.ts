@@ -1,6 +1,7 @@
-import { InvalidOptionError, onAbort, QuorateError } from '../core/index.js';
+import { InvalidOptionError, QuorateError } from '../core/index.js';
 import { RequestError } from '../host/index.js';
 import { isPromise } from '../host/internal.js';
+import { onAbort } from '../waiting/index.js';
 import { ServedCall, type CallContext } from './call-context.js';
 import { checkedItems, checkValue } from './check-value.js';
 import { COMMON_CODECS, type CallCodec, type MethodCodecs } from './codecs.js';

@@ -5,13 +5,13 @@ import {
   checkOptions,
   ClosedError,
   isQuorateError,
-  pause,
   type Clock,
   type NodeId,
   type Transport,
 } from '../core/index.js';
 import { RequestError, tell, type RequestContext } from '../host/index.js';
 import { isPromise } from '../host/internal.js';
+import { pauseInBackground } from '../waiting/index.js';
 import { ServedCall, Signals, type ArrivedCall, type CallContext } from './call-context.js';
 import { checkCodecs, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
 import { decodeValue, encodeOutput } from './coded-values.js';
@@ -217,7 +217,7 @@ export class RpcServer implements AsyncDisposable {
     const idle = new AbortController();
     const notice = (): void => idle.abort();
     this.#idle.add(notice);
-    await pause(this.#clock, timeoutMs, idle.signal);
+    await pauseInBackground(this.#clock, timeoutMs, idle.signal);
     this.#idle.delete(notice);
   }
 

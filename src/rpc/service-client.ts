@@ -1,5 +1,6 @@
-import { checkOptions, checkSignal, ClosedError, InvalidOptionError, withAnySignal } from '../core/index.js';
+import { checkOptions, ClosedError, InvalidOptionError } from '../core/index.js';
 import { isPromise } from '../host/internal.js';
+import { checkSignal, withAnySignal } from '../waiting/index.js';
 import { checkedItems, checkValue } from './check-value.js';
 import {
   isUnchecked,

@@ -3,15 +3,12 @@ import {
   checkFunction,
   checkNumber,
   checkOptions,
-  checkSignal,
   ClosedError,
-  holdProcess,
-  onAbort,
-  onDeadline,
   OverloadedError,
   type Clock,
   type Outcome,
 } from '../core/index.js';
+import { checkSignal, holdProcess, onAbort, onDeadline } from '../waiting/index.js';
 import { ReplicaBehindError, sessionLostError, tokenTooLargeError } from './errors.js';
 import {
   comparePositions,

@@ -3,14 +3,13 @@ import {
   ClosedError,
   InvalidOptionError,
   isQuorateError,
-  pause,
   QuorateError,
   TimeoutError,
   type Clock,
 } from '../core/index.js';
 import { openCall, type CallOptions, type OpenCall } from '../host/index.js';
-import { Deadlines } from '../host/internal.js';
 import { isWorthRepeating, openSession, type LeaderRoute, type Session } from '../host/sessions.js';
+import { Deadlines, pauseInBackground } from '../waiting/index.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { encodeCall, type StateCall } from './command.js';
 import { commandRequests } from './command-requests.js';
@@ -189,7 +188,7 @@ export class Caller {
           if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
           question.lastFailure = error;
         }
-        await pause(clock, pauseMs * (1 - random() / 2), signal ?? this.#over.signal);
+        await pauseInBackground(clock, pauseMs * (1 - random() / 2), signal ?? this.#over.signal);
         signal?.throwIfAborted();
         if (!this.#questions.has(question)) throw question.lastFailure;
       }

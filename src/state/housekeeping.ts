@@ -1,6 +1,7 @@
-import { isQuorateError, pause, type Clock } from '../core/index.js';
+import { isQuorateError, type Clock } from '../core/index.js';
 import type { ReplicatedLog } from '../host/index.js';
 import { plainCommand, sessionLimits } from '../host/sessions.js';
+import { pauseInBackground } from '../waiting/index.js';
 import { encodeCall } from './command.js';
 import type { AnyState } from './define.js';
 import type { CollectionMachine } from './machine.js';
@@ -44,7 +45,7 @@ export class Housekeeping {
     for (let command = this.#due(); !this.#over.signal.aborted; command = this.#due()) {
       if (command === null && this.#isLimited()) break;
       if (command !== null) await this.#say(command);
-      await pause(this.#options.clock, PAUSE_MS, this.#over.signal); // until it has been applied here, or is worth another try
+      await pauseInBackground(this.#options.clock, PAUSE_MS, this.#over.signal); // until it has been applied here, or is worth another try
     }
     this.#isRunning = false;
     if (!this.#over.signal.aborted) this.#options.done();

@@ -7,4 +7,4 @@ export { connect } from './node/connect.js';
 export type { ConnectOptions } from './node/connect.js';
 export { openMember, openMemberOn } from './node/member.js';
 export type { Member, MemberOn, MemberOptions } from './node/member.js';
-export { stopOnSignals } from '../host/signals.js';
+export { stopOnSignals } from '../waiting/shutdown.js';

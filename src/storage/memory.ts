@@ -6,7 +6,6 @@
 import {
   checkBytes,
   checkOptions,
-  checkSignal,
   ClosedError,
   copyBytes,
   InvalidOptionError,
@@ -19,6 +18,7 @@ import {
   type ReplayItem,
   type ReplayOptions,
 } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import {
   checkCheckpoint,
   checkCheckpointRead,

@@ -1,4 +1,5 @@
-import { pause, QuorateError } from '../core/index.js';
+import { QuorateError } from '../core/index.js';
+import { pauseInBackground } from '../waiting/index.js';
 import type { BranchContext } from './branch.js';
 import type { Fence, FencedOperation, FenceVerdict } from './fence.js';
 import { faultOf } from './sql/errors.js';
@@ -89,7 +90,7 @@ export async function endBranch(
     if (clock.now() >= deadline) {
       throw new QuorateError('branch-busy', `the work of ${nameOf(context)} still runs; try again later`);
     }
-    await pause(clock, pauseMs, context.signal);
+    await pauseInBackground(clock, pauseMs, context.signal);
   }
 }
 

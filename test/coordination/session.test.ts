@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pause } from '../../src/core/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 import { busyClock } from '../busy-clock.js';
 import { Owners } from './owners.js';
 
@@ -9,7 +9,7 @@ describe('a session', () => {
     const { openSession } = owners.client();
     const slowly = async <Result>(request: () => Promise<Result>): Promise<Result> => {
       const answer = await request();
-      await pause(owners.clock, 100);
+      await pauseInBackground(owners.clock, 100);
       return answer;
     };
     const store = owners.open({
@@ -30,7 +30,7 @@ describe('a session', () => {
     const store = owners.open({
       openSession: async (ttlMs) => {
         const session = await openSession(ttlMs);
-        await pause(owners.clock, 2500);
+        await pauseInBackground(owners.clock, 2500);
         return session;
       },
     });

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { pause, systemClock, type Cancel } from '../../src/core/index.js';
+import { systemClock, type Cancel } from '../../src/core/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 
 interface Pair {
   readonly LockIndex: number;
@@ -84,7 +85,7 @@ export class FakeConsul {
     const waitMs = Number.parseInt(options.get('wait') ?? '0');
     const deadline = systemClock.now() + waitMs;
     while (this.#index <= after && systemClock.now() < deadline) {
-      await pause(systemClock, deadline - systemClock.now(), this.#change.signal);
+      await pauseInBackground(systemClock, deadline - systemClock.now(), this.#change.signal);
     }
     const isMeant = (name: string): boolean => (options.has('recurse') ? name.startsWith(key) : name === key);
     const found = [...this.#pairs.values()].filter(({ Key }) => isMeant(Key));

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { pause, systemClock } from '../../src/core/index.js';
+import { systemClock } from '../../src/core/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 
 /** A server that a test started for itself alone. */
 export interface EngineServer {
@@ -90,7 +91,7 @@ function prints(child: ChildProcess, hasPrinted: () => boolean): Promise<boolean
 
 /** Whether a program answers, in time and before it ends. */
 async function answers(child: ChildProcess, ask: () => Promise<boolean>): Promise<boolean> {
-  for (const deadline = systemClock.now() + READY_WITHIN_MS; ; await pause(systemClock, 20)) {
+  for (const deadline = systemClock.now() + READY_WITHIN_MS; ; await pauseInBackground(systemClock, 20)) {
     if (await ask().catch(() => false)) return true;
     if (child.exitCode !== null || systemClock.now() >= deadline) return false;
   }

@@ -181,14 +181,14 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: 'what was answered in time is given up when the process was busy',
     suite: 'test/host/request-drops.test.ts',
-    file: 'host/deadlines.ts',
+    file: 'waiting/deadlines.ts',
     find: 'onDeadline(clock, at - clock.now(), (now) => this.#expireUntil(now));',
     replace: 'clock.after(at - clock.now(), () => this.#expireUntil(clock.now()));',
   },
   {
     name: 'each call that ends looks at all others',
-    suite: 'test/host/deadlines.test.ts',
-    file: 'host/deadlines.ts',
+    suite: 'test/waiting/deadlines.test.ts',
+    file: 'waiting/deadlines.ts',
     find: '    const calls = this.#calls;\n',
     replace: '    const calls = this.#calls;\n    calls.retain(isOpen);\n',
   },

@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { pause } from '../../src/core/index.js';
 import { RequestError } from '../../src/host/index.js';
 import { fetchListener } from '../../src/http/node.js';
 import { httpClient, httpHandler, type HttpHandlerOptions } from '../../src/rpc/http.js';
@@ -15,6 +14,7 @@ import {
   type Handlers,
   type ServiceClient,
 } from '../../src/rpc/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 import { VirtualTime } from '../virtual-time.js';
 
 const numbers = defineService('numbers', {
@@ -253,7 +253,7 @@ describe('a stream over HTTP', () => {
 
   it('that is quiet has an empty line every 15 seconds, which readers pass over', async () => {
     const count = async function* (): AsyncGenerator<number> {
-      await pause(time.clock, 40_000);
+      await pauseInBackground(time.clock, 40_000);
       yield 1;
     };
     const { time, post, client } = scene({ count });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { pause } from '../../src/core/index.js';
 import { RequestError } from '../../src/host/index.js';
 import { defineService, idempotencyKeys, implement, method, type } from '../../src/rpc/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 import { Scene } from './scene.js';
 
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<number>() }) });
@@ -10,7 +10,7 @@ async function scene(options = {}) {
   const time = new Scene();
   let payments = 0;
   const pay = async (amount: number): Promise<number> => {
-    await pause(time.clock, 100);
+    await pauseInBackground(time.clock, 100);
     if (amount === 0) throw new RequestError('refused', `attempt ${++payments}`);
     if (amount < 0) throw new RequestError('lost', `attempt ${++payments}`, { outcome: 'unknown' });
     return ++payments;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pause, QuorateError, seededRandom } from '../../src/core/index.js';
+import { QuorateError, seededRandom } from '../../src/core/index.js';
 import type { Policy } from '../../src/resilience/index.js';
 import {
   authentication,
@@ -16,6 +16,7 @@ import {
   type Middleware,
   type Span,
 } from '../../src/rpc/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 import { uncaughtDuring } from '../raft/node-cluster.js';
 import { Scene } from './scene.js';
 
@@ -100,7 +101,7 @@ describe('logging', () => {
     const error = new QuorateError('sold-out', 'none is left');
     const time = new Scene();
     const say = async (text: string): Promise<string> => {
-      await pause(time.clock, 5);
+      await pauseInBackground(time.clock, 5);
       if (text === 'bad') throw error;
       return text;
     };
@@ -138,7 +139,7 @@ describe('callMetrics', () => {
     const time = new Scene();
     const metrics = callMetrics({ clock: time.clock });
     const say = async (text: string): Promise<string> => {
-      await pause(time.clock, Number(text));
+      await pauseInBackground(time.clock, Number(text));
       if (text === '20') throw new QuorateError('late', 'too late');
       return text;
     };

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { RoundRobin } from '../../src/balancer/index.js';
 import { ConnectionLimits, RetryBudget } from '../../src/balancer/layers.js';
-import { pause, type Clock } from '../../src/core/index.js';
+import type { Clock } from '../../src/core/index.js';
 import { RequestError } from '../../src/host/index.js';
 import { defineService, implement, method, type, type CallContext } from '../../src/rpc/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 import { Scene } from './scene.js';
 
 const names = defineService('names', {
@@ -16,7 +17,7 @@ async function serve(time: Scene, ids: readonly string[], ms = 0, called: string
   const servers = ids.map((id) => {
     const who = async (): Promise<string> => {
       called.push(id);
-      if (ms > 0) await pause(time.clock, ms);
+      if (ms > 0) await pauseInBackground(time.clock, ms);
       return id;
     };
     return time.server(id, implement(names, { who, look: who }));

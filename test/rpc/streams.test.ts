@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../src/codec/index.js';
-import { pause } from '../../src/core/index.js';
 import { RequestError } from '../../src/host/index.js';
 import {
   callMetrics,
@@ -11,6 +10,7 @@ import {
   type CallContext,
   type Handlers,
 } from '../../src/rpc/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 import { Scene } from './scene.js';
 
 const numbers = defineService('numbers', {
@@ -123,7 +123,7 @@ describe('a stream', () => {
     const slow = defineService('slow', { tick: method({ output: type<number>(), stream: 'server' }) });
     const tick = async function* (): AsyncGenerator<number> {
       for (const i of upTo(3)) {
-        await pause(time.clock, 10_000);
+        await pauseInBackground(time.clock, 10_000);
         yield i;
       }
     };
@@ -210,7 +210,7 @@ describe('a peer that breaks the rules of streams', () => {
   /** Opens a stream by hand, and sends these messages for it. */
   async function send(messages: readonly object[]): Promise<unknown> {
     const sum: All['sum'] = async (items, context) => {
-      await pause(time.clock, 100);
+      await pauseInBackground(time.clock, 100);
       return handlers.sum(items, context);
     };
     const { time } = await scene({ sum });

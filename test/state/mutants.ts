@@ -238,8 +238,8 @@ export const stateMutants: readonly Mutant[] = [
   {
     name: 'opens a port without a secret when the option is misspelt',
     suite: 'test/state/member.test.ts',
-    file: 'core/option-names.ts',
-    find: '.filter((name) => !known.includes(name))',
-    replace: '.filter(() => false)',
+    file: 'core/option-keys.ts',
+    find: '.find((name) => !Object.hasOwn(names, name))',
+    replace: '.find(() => false)',
   },
 ];

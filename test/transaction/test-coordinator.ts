@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { isQuorateError, pause, systemClock } from '../../src/core/index.js';
+import { isQuorateError, systemClock } from '../../src/core/index.js';
 import { MemoryTransactionStore, type Branch, type BranchContext } from '../../src/transaction/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 
 /** Where a coordinator can stop. */
 export type StopAt = 'before the decision' | 'after the decision' | 'between two branches';
@@ -70,7 +71,7 @@ export class TestCoordinator {
       } catch (error) {
         if (PROBLEMS.some((code) => isQuorateError(error, code))) return void this.problems.push(error);
         if (attempt === 100) throw error;
-        await pause(systemClock, 100);
+        await pauseInBackground(systemClock, 100);
       }
     }
   }

@@ -1,5 +1,6 @@
-import { checkNumber, checkOptions, checkSignal } from '../../core/index.js';
+import { checkNumber, checkOptions } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { Balancer } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
 import { replaceValidNodes } from '../replace-nodes.js';

@@ -2,13 +2,13 @@ import {
   checkClock,
   checkNumber,
   checkOptions,
-  checkSignal,
   isQuorateError,
   OverloadedError,
   type Cancel,
   type Clock,
 } from '../../core/index.js';
 import { WaitingQueue, type WaitOptions } from '../../resilience/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { Balancer, Lease } from '../balancer.js';
 import { heardLease } from '../heard-lease.js';
 import { refuseInside } from './layer-order.js';

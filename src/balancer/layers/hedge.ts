@@ -1,13 +1,6 @@
-import {
-  checkClock,
-  checkNumber,
-  checkOptions,
-  checkSignal,
-  onAbort,
-  type Cancel,
-  type Clock,
-} from '../../core/index.js';
+import { checkClock, checkNumber, checkOptions, type Cancel, type Clock } from '../../core/index.js';
 import { isOwnFault, isSameEverywhere, type RetryBudget } from '../../resilience/index.js';
+import { checkSignal, onAbort } from '../../waiting/index.js';
 import type { Balancer, Lease } from '../balancer.js';
 import type { HttpRequest } from '../keys/http-request.js';
 import { attemptOf, AttemptNodes, isTooLate, withContext, type CookieSend, type Send } from './attempts.js';

@@ -1,5 +1,6 @@
-import { checkClock, checkNumber, checkOptions, checkSignal, type Clock } from '../../core/index.js';
+import { checkClock, checkNumber, checkOptions, type Clock } from '../../core/index.js';
 import { backOff, isOwnFault, isSafeToRepeat, type RepeatRules, type RetryBudget } from '../../resilience/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { Balancer } from '../balancer.js';
 import type { HttpRequest } from '../keys/http-request.js';
 import { attemptOf, AttemptNodes, isTooLate, withContext, type CookieSend, type Send } from './attempts.js';

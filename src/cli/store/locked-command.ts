@@ -2,7 +2,8 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, hostname } from 'node:os';
 import { Mutex, type CoordinationStore, type Grant } from '../../coordination/index.js';
-import { isQuorateError, pause, systemClock } from '../../core/index.js';
+import { isQuorateError, systemClock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { StoreCommand } from './arguments.js';
 import { untilSignal } from './signals.js';
 import { startWatchdog } from './watchdog.js';
@@ -99,6 +100,6 @@ async function endChild(
     }
   };
   send('SIGTERM');
-  await Promise.race([ended, pause(systemClock, graceMs)]);
+  await Promise.race([ended, pauseInBackground(systemClock, graceMs)]);
   send('SIGKILL'); // also what it has left behind
 }

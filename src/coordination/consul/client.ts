@@ -1,4 +1,5 @@
-import { QuorateError, withAnySignal, type Clock } from '../../core/index.js';
+import { QuorateError, type Clock } from '../../core/index.js';
+import { withAnySignal } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import { SessionLostError, unavailableError } from '../errors.js';
 import { readText } from '../requests/body.js';

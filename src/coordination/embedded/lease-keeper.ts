@@ -1,7 +1,7 @@
-import { isQuorateError, pause, type Clock } from '../../core/index.js';
+import { isQuorateError, type Clock } from '../../core/index.js';
 import { NotLeaderError } from '../../host/index.js';
-import { Deadlines } from '../../host/internal.js';
 import type { Replica, ReplicaNode } from '../../state/index.js';
+import { Deadlines, pauseInBackground } from '../../waiting/index.js';
 import type { storeState } from './state.js';
 
 /** What a {@link LeaseKeeper} needs. */
@@ -71,7 +71,7 @@ export class LeaseKeeper {
       } catch (error) {
         if (!isQuorateError(error)) throw error;
       }
-      await pause(this.#clock, RETRY_MS, this.#over.signal);
+      await pauseInBackground(this.#clock, RETRY_MS, this.#over.signal);
     }
   }
 
@@ -157,7 +157,7 @@ export class LeaseKeeper {
         for (const id of ids) this.#due.delete(id);
       } catch (error) {
         if (!isQuorateError(error)) throw error;
-        await pause(this.#clock, RETRY_MS, this.#over.signal);
+        await pauseInBackground(this.#clock, RETRY_MS, this.#over.signal);
       }
     }
     this.#isEnding = false;

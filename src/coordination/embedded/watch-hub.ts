@@ -1,6 +1,6 @@
-import { onAbort, OverloadedError, type Clock } from '../../core/index.js';
-import { Deadlines } from '../../host/internal.js';
+import { OverloadedError, type Clock } from '../../core/index.js';
 import type { LocalQueries } from '../../state/index.js';
+import { Deadlines, onAbort } from '../../waiting/index.js';
 import { isIn, type Change, type KeyRange } from './read.js';
 import { afterPrefix } from './rows.js';
 import type { storeState } from './state.js';

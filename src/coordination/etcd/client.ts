@@ -1,4 +1,5 @@
-import { isQuorateError, onAbort, type Clock } from '../../core/index.js';
+import { isQuorateError, type Clock } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import type { User } from '../check-user.js';
 import { EngineCalls } from '../engine-calls.js';
 import { unavailableError } from '../errors.js';

@@ -1,4 +1,5 @@
-import { pause, type Clock } from '../../core/index.js';
+import type { Clock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import { linkAbort } from '../link-abort.js';
 import { persist } from '../retry.js';
 import { revisionOf, type StoreChange } from '../watch-feed.js';
@@ -53,7 +54,7 @@ async function follow(watch: RangeWatch, first: Stream, over: AbortSignal): Prom
         cancel();
         stream.end();
       }
-      await pause(clock, PAUSE_MS, over);
+      await pauseInBackground(clock, PAUSE_MS, over);
     }
   } catch {
     watch.gap(); // the next subscription fails with the reason

@@ -1,4 +1,5 @@
-import { isQuorateError, onAbort } from '../../core/index.js';
+import { isQuorateError } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import { storeError } from './errors.js';
 import type { JetStreamClient, JetStreamManager, NatsConnection } from './load.js';
 

@@ -1,4 +1,5 @@
-import { pause, type Clock } from '../../core/index.js';
+import type { Clock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
@@ -229,7 +230,7 @@ export class NatsEngine implements StoreEngine {
   /** Looks regularly, since the server does not report when a session ends. */
   async #untilOneEnds(sessions: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
     for (;;) {
-      await pause(this.clock, this.#options.pollMs, signal);
+      await pauseInBackground(this.clock, this.#options.pollMs, signal);
       if (signal.aborted) return;
       const areAlive = await this.#calls.run(signal, (until) =>
         Promise.all(Array.from(sessions, (session) => this.#sessions.isAlive(until, session))),

@@ -1,4 +1,5 @@
-import { isQuorateError, onAbort } from '../../core/index.js';
+import { isQuorateError } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import { codeOf } from './errors.js';
 import type { Postgres } from './load.js';
 import type { PostgresRow, PostgresValue } from './query.js';

@@ -1,4 +1,4 @@
-import { onAbort } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 
 /** Lets functions wait until something is so. */
 export class Condition {

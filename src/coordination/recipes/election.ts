@@ -1,5 +1,6 @@
-import { ClosedError, withAnySignal } from '../../core/index.js';
+import { ClosedError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { withAnySignal } from '../../waiting/index.js';
 import { checkName } from '../checks.js';
 import type { Grant } from './grant.js';
 import { Queue, type Holder, type OwnerOptions } from './queue.js';

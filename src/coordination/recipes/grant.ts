@@ -1,4 +1,5 @@
-import { ClosedError, holdProcess, isQuorateError, pause, type Clock } from '../../core/index.js';
+import { ClosedError, isQuorateError, type Clock } from '../../core/index.js';
+import { holdProcess, pauseInBackground } from '../../waiting/index.js';
 import type { Fenced } from './fence.js';
 import { unlessAborted } from './waiting.js';
 import type { Session } from '../session.js';
@@ -112,7 +113,7 @@ export async function leave(store: CoordinationStore, session: Session, key: str
         if (!isQuorateError(error) || error.code === 'conflict') return;
         if (error.code === 'closed') return; // the session ends with the store
       }
-      await pause(store.clock, RETRY_MS, session.signal);
+      await pauseInBackground(store.clock, RETRY_MS, session.signal);
     }
   } finally {
     release();

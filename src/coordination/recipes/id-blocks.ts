@@ -1,17 +1,14 @@
 import {
   checkNumber,
   checkOptions,
-  checkSignal,
   describeValue,
-  holdProcess,
-  Interruptible,
   isQuorateError,
   MalformedError,
-  onAbort,
   OverloadedError,
   QuorateError,
 } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { checkSignal, holdProcess, Interruptible, onAbort } from '../../waiting/index.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';

@@ -1,4 +1,5 @@
-import { checkList, InvalidOptionError, isQuorateError, withAnySignal } from '../../core/index.js';
+import { checkList, InvalidOptionError, isQuorateError } from '../../core/index.js';
+import { withAnySignal } from '../../waiting/index.js';
 import type { Grant } from './grant.js';
 import type { QueueLock } from './queue-lock.js';
 import { withDeadline, type LockOptions } from '../deadline.js';

@@ -1,16 +1,9 @@
-import {
-  checkOptions,
-  checkSignal,
-  ClosedError,
-  InvalidOptionError,
-  isQuorateError,
-  onAbort,
-  QuorateError,
-} from '../../core/index.js';
+import { checkOptions, ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
 import type { CallOptions } from '../../host/index.js';
 import type { Membership } from '../../membership/index.js';
 import { CHANGES } from '../../membership/internal.js';
+import { checkSignal, onAbort } from '../../waiting/index.js';
 import { checkName } from '../checks.js';
 import { Condition } from './condition.js';
 import { skippingInvalid, toEndpoint } from './registry-endpoints.js';

@@ -1,12 +1,6 @@
-import {
-  checkNumber,
-  checkOptions,
-  holdProcess,
-  isQuorateError,
-  OverloadedError,
-  withAnySignal,
-} from '../../core/index.js';
+import { checkNumber, checkOptions, isQuorateError, OverloadedError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { holdProcess, withAnySignal } from '../../waiting/index.js';
 import { checkName, requireFencing } from '../checks.js';
 import { leave, Place, type Grant } from './grant.js';
 import { persist } from '../retry.js';

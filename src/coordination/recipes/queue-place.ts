@@ -1,4 +1,5 @@
-import { ClosedError, isQuorateError, pause } from '../../core/index.js';
+import { ClosedError, isQuorateError } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { Entry } from '../entry.js';
 import { SessionLostError } from '../errors.js';
 import { leave, Place } from './grant.js';
@@ -111,7 +112,7 @@ const LATEST_MS = 60_000;
 /** Deletes a key that a late request has put there, so that it does not keep others waiting. */
 async function deleteLater(store: CoordinationStore, session: Session, key: string): Promise<void> {
   for (let pauseMs = 200; pauseMs < LATEST_MS && !session.signal.aborted; pauseMs *= 2) {
-    await pause(store.clock, pauseMs, session.signal);
+    await pauseInBackground(store.clock, pauseMs, session.signal);
     await store.delete(key).catch(() => {}); // the next attempt is not far
   }
 }

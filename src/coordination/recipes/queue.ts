@@ -1,12 +1,6 @@
-import {
-  checkNumber,
-  checkOptions,
-  holdProcess,
-  isQuorateError,
-  QuorateError,
-  withAnySignal,
-} from '../../core/index.js';
+import { checkNumber, checkOptions, isQuorateError, QuorateError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { holdProcess, withAnySignal } from '../../waiting/index.js';
 import { requireFencing } from '../checks.js';
 import { withDeadline, type LockOptions } from '../deadline.js';
 import type { Entry } from '../entry.js';

@@ -1,5 +1,6 @@
-import { ClosedError, holdProcess, isQuorateError, onAbort, pause, withAnySignal } from '../../core/index.js';
+import { ClosedError, isQuorateError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { holdProcess, onAbort, pauseInBackground, withAnySignal } from '../../waiting/index.js';
 import { checkValue } from '../checks.js';
 import { Condition } from './condition.js';
 import { insist, persist } from '../retry.js';
@@ -125,7 +126,7 @@ export class Registration implements AsyncDisposable {
   async #check(): Promise<void> {
     const { signal } = this.#over;
     while (!signal.aborted) {
-      await pause(this.#store.clock, this.#options.ttlMs, signal);
+      await pauseInBackground(this.#store.clock, this.#options.ttlMs, signal);
       try {
         if ((await this.#store.get(this.#keyOf(this.#session!), { signal })) !== null) continue;
         this.#written = null;

@@ -1,5 +1,6 @@
-import { checkNumber, checkOptions, holdProcess, isQuorateError, QuorateError } from '../../core/index.js';
+import { checkNumber, checkOptions, isQuorateError, QuorateError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { holdProcess } from '../../waiting/index.js';
 import { toJson } from './json.js';
 import { checkName } from '../checks.js';
 import { LastSeen, type SettingsCache } from './settings-cache.js';

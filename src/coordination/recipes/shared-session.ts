@@ -1,4 +1,5 @@
-import { checkSignal, isQuorateError, onAbort, type QuorateError } from '../../core/index.js';
+import { isQuorateError, type QuorateError } from '../../core/index.js';
+import { checkSignal, onAbort } from '../../waiting/index.js';
 import { persist } from '../retry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';

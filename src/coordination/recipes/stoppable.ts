@@ -1,4 +1,5 @@
-import { checkSignal, ClosedError } from '../../core/index.js';
+import { ClosedError } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import { linkAbort } from '../link-abort.js';
 
 /** Values that end at once when their reader stops, also while the next one is awaited: a generator alone would go on until it comes. */

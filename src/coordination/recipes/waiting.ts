@@ -1,4 +1,5 @@
-import { onAbort, type Clock } from '../../core/index.js';
+import type { Clock } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 
 /** The next value of a source. What goes wrong is thrown when it is waited for, perhaps never. */
 export function ask<Value>(source: AsyncIterator<Value, void>): Promise<IteratorResult<Value, void>> {

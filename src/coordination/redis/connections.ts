@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
-import { isQuorateError, onAbort } from '../../core/index.js';
+import { isQuorateError } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import { urlError } from '../checks.js';
 import { storeError } from './errors.js';
 import type { RedisClient } from './load.js';

@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { once } from 'node:events';
-import { ClosedError, isQuorateError, onAbort, QuorateError, reasonOf, withAnySignal } from '../../core/index.js';
+import { ClosedError, isQuorateError, QuorateError, reasonOf } from '../../core/index.js';
+import { onAbort, withAnySignal } from '../../waiting/index.js';
 import type { User } from '../check-user.js';
 import { SessionLostError, unavailableError } from '../errors.js';
 import type { Client, ConnectionManager, Done, Failure, ZooKeeperPackage } from './load.js';

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
-import { isQuorateError, onAbort, pause, type Clock, type QuorateError } from '../../core/index.js';
+import { isQuorateError, type Clock, type QuorateError } from '../../core/index.js';
+import { onAbort, pauseInBackground } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
@@ -312,7 +313,7 @@ export class ZooKeeperEngine implements StoreEngine {
     const unwatch = onAbort(over, waiter.wake);
     try {
       if (await look(waiter)) return true;
-      await Promise.race([waiter.woken, pause(this.clock, LOOK_AGAIN_MS, stop.signal)]);
+      await Promise.race([waiter.woken, pauseInBackground(this.clock, LOOK_AGAIN_MS, stop.signal)]);
       over.throwIfAborted();
       return false;
     } finally {

@@ -3,12 +3,12 @@ import {
   checkNumber,
   checkOptions,
   InvalidOptionError,
-  onAbort,
   QuorateError,
   reasonOf,
   systemRandom,
 } from '../../core/index.js';
 import type { Cancel, Clock } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import type { Endpoint } from '../endpoint.js';
 import { checkHostName, mergeEndpoints, type DnsQuestion, type DnsResolver } from './dns-records.js';
 import { askRound, ownResolver, type DnsOutcome, type DnsRoundOptions } from './dns-round.js';

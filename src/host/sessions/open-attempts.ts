@@ -1,5 +1,5 @@
-import { holdProcess, type Cancel, type Clock } from '../../core/index.js';
-import { Deadlines } from '../deadlines.js';
+import type { Cancel, Clock } from '../../core/index.js';
+import { Deadlines, holdProcess } from '../../waiting/index.js';
 
 /** What {@link OpenAttempts} keep an eye on. */
 interface Timed {

@@ -1,19 +1,17 @@
 import {
   checkBytes,
-  checkSignal,
   ClosedError,
   copyBytes,
-  holdProcess,
   isQuorateError,
   LinkedMap,
   NumberMap,
-  onAbort,
   OverloadedError,
   QuorateError,
   streamOf,
   type Cancel,
   type Clock,
 } from '../../core/index.js';
+import { checkSignal, holdProcess, onAbort } from '../../waiting/index.js';
 import { checkMethods } from '../check-methods.js';
 import { openCall } from '../open-calls.js';
 import type { CallOptions } from '../replicated-log.js';

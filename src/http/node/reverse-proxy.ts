@@ -5,16 +5,10 @@ import type { ConnectionOptions } from 'node:tls';
 import { headerKey, trustedProxies, type HttpRequest } from '../../balancer/index.js';
 import { CookieSessions } from '../../balancer/layers.js';
 import { hmacSigner } from '../../balancer/node.js';
-import {
-  checkBoolean,
-  checkNumber,
-  checkOptions,
-  InvalidOptionError,
-  onAbort,
-  TimeoutError,
-} from '../../core/index.js';
+import { checkBoolean, checkNumber, checkOptions, InvalidOptionError, TimeoutError } from '../../core/index.js';
 import type { HealthCheck } from '../../health/index.js';
 import { httpCheck } from '../../health/node.js';
+import { onAbort } from '../../waiting/index.js';
 import type { HttpServer } from '../server-list.js';
 import { ServerPool } from '../server-pool.js';
 import type { ServerStatus } from '../server.js';

@@ -1,6 +1,7 @@
-import { checkNumber, checkOptions, checkSignal, ClosedError, QuorateError, withAnySignal } from '../../core/index.js';
-import { stopOnSignals } from '../../host/signals.js';
+import { checkNumber, checkOptions, ClosedError, QuorateError } from '../../core/index.js';
+import { stopOnSignals } from '../../waiting/shutdown.js';
 import type { GossipTransport, Secret } from '../../transport/gossip.js';
+import { checkSignal, withAnySignal } from '../../waiting/index.js';
 import type { QueryOptions } from '../broadcasts.js';
 import { Membership, type MembershipOptions } from '../membership.js';
 import { followKeys, noKeys, rotateKey, type KeyRotation } from './rotate-key.js';

@@ -1,14 +1,7 @@
-import {
-  checkList,
-  isQuorateError,
-  parseAddress,
-  pause,
-  systemClock,
-  systemRandom,
-  withAnySignal,
-} from '../../core/index.js';
+import { checkList, isQuorateError, parseAddress, systemClock, systemRandom } from '../../core/index.js';
 import type { Clock, NodeId, QuorateError } from '../../core/index.js';
 import type { GossipTransport } from '../../transport/gossip.js';
+import { pauseInBackground, withAnySignal } from '../../waiting/index.js';
 import { isLiving } from '../member.js';
 import type { Membership } from '../membership.js';
 
@@ -92,7 +85,7 @@ export class Seeds {
     let name: NodeId | null = null;
     while (!signal.aborted && name === null) {
       name = await this.#join(address);
-      if (name === null) await pause(this.#platform.clock, LOOK_MS, signal);
+      if (name === null) await pauseInBackground(this.#platform.clock, LOOK_MS, signal);
     }
     if (name !== null && name !== this.#transport.id) await this.#keep(address, name);
   }
@@ -125,7 +118,7 @@ export class Seeds {
     const over = new AbortController();
     const look = (): void => void (isOver() && over.abort());
     this.#membership.on('failed', look).on('left', look);
-    await withAnySignal([this.#stop.signal, over.signal], (any) => pause(this.#platform.clock, ms, any));
+    await withAnySignal([this.#stop.signal, over.signal], (any) => pauseInBackground(this.#platform.clock, ms, any));
     this.#membership.off('failed', look).off('left', look);
   }
 

@@ -5,11 +5,11 @@ import {
   checkNumber,
   checkOptions,
   checkRecord,
-  checkSignal,
   InvalidOptionError,
   tell,
   type Clock,
 } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 

@@ -1,4 +1,5 @@
-import { checkFunction, checkList, checkOptions, checkSignal, InvalidOptionError, tell } from '../../core/index.js';
+import { checkFunction, checkList, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import { CircuitBreaker } from '../breaker/circuit-breaker.js';
 import type { BreakerState, CircuitBreakerOptions } from '../breaker/options.js';
 import { isSafeToRepeat, type RepeatRules } from '../calls/repeating.js';

@@ -1,4 +1,5 @@
-import { checkClock, checkSignal, InvalidOptionError, tell, type Clock } from '../../core/index.js';
+import { checkClock, InvalidOptionError, tell, type Clock } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import type { Verdict } from '../verdict.js';

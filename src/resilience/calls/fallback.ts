@@ -1,4 +1,5 @@
-import { checkFunction, checkNumber, checkOptions, checkSignal, OverloadedError } from '../../core/index.js';
+import { checkFunction, checkNumber, checkOptions, OverloadedError } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import { isSameEverywhere } from '../verdict.js';

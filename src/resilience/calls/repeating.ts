@@ -1,12 +1,5 @@
-import {
-  checkClock,
-  checkSignal,
-  holdProcess,
-  isQuorateError,
-  pause,
-  systemRandom,
-  type Clock,
-} from '../../core/index.js';
+import { checkClock, isQuorateError, systemRandom, type Clock } from '../../core/index.js';
+import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { isSameEverywhere } from '../verdict.js';
 
 /** What decides whether a request may be sent again. */
@@ -53,7 +46,7 @@ export async function backOff(ms: number, options: BackOffOptions, leastMs = 0):
   const clock = checkClock(options.clock);
   const releaseProcess = holdProcess(clock); // nothing else may be open between two attempts
   try {
-    await pause(clock, leastMs + ms * random(), signal);
+    await pauseInBackground(clock, leastMs + ms * random(), signal);
   } finally {
     releaseProcess();
   }

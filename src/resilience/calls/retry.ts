@@ -1,12 +1,5 @@
-import {
-  checkClock,
-  checkFunction,
-  checkNumber,
-  checkOptions,
-  checkSignal,
-  systemRandom,
-  type Clock,
-} from '../../core/index.js';
+import { checkClock, checkFunction, checkNumber, checkOptions, systemRandom, type Clock } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import { RetryBudget } from '../retry-budget.js';

@@ -2,14 +2,11 @@ import {
   checkClock,
   checkNumber,
   checkOptions,
-  checkSignal,
-  holdProcess,
   InvalidOptionError,
-  onAbort,
-  onDeadline,
   TimeoutError,
   type Clock,
 } from '../../core/index.js';
+import { checkSignal, holdProcess, onAbort, onDeadline } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { shareTimer } from '../shared-timer.js';
 

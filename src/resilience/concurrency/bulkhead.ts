@@ -1,4 +1,5 @@
-import { checkNumber, checkOptions, checkSignal, OverloadedError } from '../../core/index.js';
+import { checkNumber, checkOptions, OverloadedError } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 
 /** Options of {@link Bulkhead}. */

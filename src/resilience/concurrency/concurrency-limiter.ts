@@ -3,12 +3,12 @@ import {
   checkFunction,
   checkNumber,
   checkOptions,
-  checkSignal,
   InvalidOptionError,
   isQuorateError,
   OverloadedError,
   type Clock,
 } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
 import type { ConcurrencyAlgorithm } from './algorithm.js';

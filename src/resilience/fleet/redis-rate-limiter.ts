@@ -1,12 +1,5 @@
-import {
-  checkClock,
-  checkNumber,
-  checkOptions,
-  checkSignal,
-  InvalidOptionError,
-  onDeadline,
-  type Clock,
-} from '../../core/index.js';
+import { checkClock, checkNumber, checkOptions, InvalidOptionError, type Clock } from '../../core/index.js';
+import { checkSignal, onDeadline } from '../../waiting/index.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';

@@ -2,14 +2,12 @@ import {
   checkClock,
   checkNumber,
   checkOptions,
-  checkSignal,
   ClosedError,
-  holdProcess,
   LinkedMap,
-  onAbort,
   OverloadedError,
   type Clock,
 } from '../../core/index.js';
+import { checkSignal, holdProcess, onAbort } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import { shareTimer } from '../shared-timer.js';

@@ -1,4 +1,5 @@
-import { checkClock, checkFunction, checkNumber, checkOptions, checkSignal, type Clock } from '../../core/index.js';
+import { checkClock, checkFunction, checkNumber, checkOptions, type Clock } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { CallOptions, Policy, Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import type { LimitAlgorithm, RateRule } from './algorithm.js';

@@ -5,12 +5,11 @@ import {
   checkOptions,
   ClosedError,
   InvalidOptionError,
-  onAbort,
-  onDeadline,
   TimeoutError,
   type Clock,
 } from '../../core/index.js';
 import type { Fetch } from '../../http/index.js';
+import { onAbort, onDeadline } from '../../waiting/index.js';
 import { checkCodecs, COMMON_CODECS, JSON_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { decodeOutput } from '../coded-values.js';
 import type { Methods, ServiceDefinition } from '../contract.js';

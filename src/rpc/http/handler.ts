@@ -5,7 +5,7 @@ import type { Metadata } from '../metadata.js';
 import { COMMON_CODECS, JSON_TYPE, unsupported } from '../codecs.js';
 import { streamsInput, streamsOutput, type StreamKind } from '../contract.js';
 import type { Route } from '../routes.js';
-import { readBody } from './body.js';
+import { readBody } from '../../core/body.js';
 import { toldOf, writeError } from './errors.js';
 import { LINES_TYPE } from './lines.js';
 import { HttpStreams } from './served-streams.js';
@@ -81,7 +81,7 @@ async function readInput(request: Request, codecs: Route['codecs'], maxBytes: nu
   const type = typeOf(request);
   const codec = codecs.get(type ?? JSON_TYPE)?.input;
   if (codec === undefined) throw unsupported(type!, codecs);
-  const bytes = await readBody(request.body, maxBytes);
+  const bytes = await readBody(request.body, maxBytes, 'send less, or raise maxBodyBytes of httpHandler');
   // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
   if (bytes.length > 0 && type === undefined) throw unsupported('none', codecs);
   // A message of Protobuf may take no bytes.

@@ -1,6 +1,6 @@
 import { MalformedError, QuorateError, type Clock } from '../../core/index.js';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
-import { Gathered } from './body.js';
+import { Gathered } from '../../core/body.js';
 
 /** The content type of streams: a line of JSON for each item. */
 export const LINES_TYPE = 'application/x-ndjson';

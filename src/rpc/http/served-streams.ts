@@ -1,4 +1,5 @@
-import { ClosedError, Interruptible, type Clock } from '../../core/index.js';
+import { ClosedError, type Clock } from '../../core/index.js';
+import { Interruptible } from '../../waiting/index.js';
 import type { ServedStreams } from '../call-context.js';
 import { sendEach } from '../streams/send-each.js';
 import { toldOf, writeError } from './errors.js';

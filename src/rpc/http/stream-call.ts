@@ -1,4 +1,5 @@
-import { ClosedError, Interruptible, onAbort, QuorateError, type Clock } from '../../core/index.js';
+import { ClosedError, QuorateError, type Clock } from '../../core/index.js';
+import { Interruptible, onAbort } from '../../waiting/index.js';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
 import { decodeOutput } from '../coded-values.js';
 import { streamsInput } from '../contract.js';

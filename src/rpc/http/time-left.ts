@@ -1,4 +1,5 @@
-import { MalformedError, onDeadline, TimeoutError, type Clock } from '../../core/index.js';
+import { MalformedError, TimeoutError, type Clock } from '../../core/index.js';
+import { onDeadline } from '../../waiting/index.js';
 
 /** The header field with the time that the caller gives, in milliseconds. */
 export const TIMEOUT = 'timeout-ms';

@@ -1,8 +1,6 @@
 import {
-  Interruptible,
   isBytes,
   isCount,
-  pause,
   QuorateError,
   trySend,
   type Channel,
@@ -10,6 +8,7 @@ import {
   type Codec,
   type NodeId,
 } from '../../core/index.js';
+import { Interruptible, pauseInBackground } from '../../waiting/index.js';
 import type { ServedStreams } from '../call-context.js';
 import { sendEach } from './send-each.js';
 
@@ -92,7 +91,7 @@ export class Link implements ServedStreams {
       if (reason === null) break;
       if (reason === 'too-large') throw tooLarge(item.length, channel, this.peer);
       if (reason !== 'queue-full') throw lost(this.peer);
-      await pause(clock, FULL_MS);
+      await pauseInBackground(clock, FULL_MS);
     }
     this.sent++;
     this.#credit -= ITEM_BYTES + item.length;

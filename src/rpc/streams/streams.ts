@@ -3,7 +3,6 @@ import {
   ClosedError,
   isCount,
   MalformedError,
-  onAbort,
   QuorateError,
   type Clock,
   type Codec,
@@ -11,6 +10,7 @@ import {
   type Transport,
 } from '../../core/index.js';
 import type { RequestOptions, Requests } from '../../host/index.js';
+import { onAbort } from '../../waiting/index.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import type { MethodCodecs } from '../codecs.js';
 import type { CallBody } from '../wire.js';

@@ -8,7 +8,7 @@ import {
   type NodeId,
   type QuorateError,
 } from '../../core/index.js';
-import { stopOnSignals } from '../../host/signals.js';
+import { stopOnSignals } from '../../waiting/shutdown.js';
 import { EncryptedJournal, type EncryptionOptions } from '../../storage/encrypted.js';
 import { openFileJournal, type FileJournal } from '../../storage/file.js';
 import { openTcpTransport, type TcpTransport } from '../../transport/tcp.js';

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
-import { checkBytes, Interruptible, type CheckpointOptions } from '../../core/index.js';
+import { checkBytes, type CheckpointOptions } from '../../core/index.js';
+import { Interruptible } from '../../waiting/index.js';
 import { nextAfterCheckpoint } from '../check-records.js';
 import type { BatchWriter } from './batch-writer.js';
 import { CheckpointDataWriter, CheckpointFile, checkpointPath } from './checkpoint-file.js';

@@ -1,6 +1,5 @@
 import {
   checkOptions,
-  checkSignal,
   ClosedError,
   QuorateError,
   type CheckpointOptions,
@@ -12,6 +11,7 @@ import {
   type ReplayItem,
   type ReplayOptions,
 } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay, DEFAULT_READ_BYTES } from '../check-records.js';
 import { BatchWriter } from './batch-writer.js';
 import type { BatchWriterLimits } from './batch-writer.js';

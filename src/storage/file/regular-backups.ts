@@ -1,14 +1,7 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import {
-  checkClock,
-  checkFunction,
-  checkNumber,
-  checkOptions,
-  holdProcess,
-  pause,
-  type Clock,
-} from '../../core/index.js';
+import { checkClock, checkFunction, checkNumber, checkOptions, type Clock } from '../../core/index.js';
+import { holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.js';
 import type { JournalReport } from './inspect.js';
 import { BACKUP_NAME } from './metadata.js';
@@ -65,7 +58,7 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
   const release = holdProcess(clock);
   try {
     for (;;) {
-      if (waitMs > 0) await pause(clock, waitMs, signal);
+      if (waitMs > 0) await pauseInBackground(clock, waitMs, signal);
       if (signal.aborted) return;
       const began = clock.now();
       const report = await backUpOnce({ directory, target, keep, check, wall: clock.wall() }).catch(

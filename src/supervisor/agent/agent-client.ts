@@ -1,16 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  checkSignal,
-  holdProcess,
-  InvalidOptionError,
-  pause,
-  QuorateError,
-  systemClock,
-  TimeoutError,
-} from '../../core/index.js';
+import { InvalidOptionError, QuorateError, systemClock, TimeoutError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { isAlive } from '../run/processes.js';
 import { checkDirectory } from './options.js';
 import { Mailbox, readJson } from './state-files.js';
@@ -73,7 +66,7 @@ export class AgentClient {
     const mailbox = new Mailbox(this.#directory);
     const id = randomBytes(8).toString('hex');
     const answered = mailbox.ask(id, request);
-    for (const until = systemClock.now() + DEADLINE_MS; ; await pause(systemClock, LOOK_MS, signal)) {
+    for (const until = systemClock.now() + DEADLINE_MS; ; await pauseInBackground(systemClock, LOOK_MS, signal)) {
       const answer = answered() as { readonly ok: boolean; readonly code: string; readonly message: string } | null;
       if (answer?.ok === true) return;
       if (answer !== null) throw new QuorateError(answer.code, answer.message);

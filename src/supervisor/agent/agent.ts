@@ -1,13 +1,10 @@
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  checkSignal,
   ClosedError,
   checkOptions,
-  holdProcess,
   InvalidOptionError,
   isQuorateError,
-  pause,
   QuorateError,
   reasonOf,
   systemClock,
@@ -18,6 +15,7 @@ import {
 import type { CallOptions } from '../../host/index.js';
 import type { PartCommand } from '../../inspect/index.js';
 import { lockDirectory } from '../../storage/file/lock.js';
+import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { Supervision, type Exit } from '../restarts/supervision.js';
 import type { RolloutMember } from '../rollout/rollout.js';
 import { processIdOf } from '../run/processes.js';
@@ -344,7 +342,7 @@ export class Agent implements AsyncDisposable {
       if (failed !== undefined)
         throw new QuorateError('program-failed', `${failed.name} ended too often; its output is in ${this.#directory}`);
       if (programs.every(({ state }) => state === 'ready' || state === 'exited')) return;
-      await pause(this.#clock, LOOK_MS / 4, signal);
+      await pauseInBackground(this.#clock, LOOK_MS / 4, signal);
     }
   }
 
@@ -404,7 +402,7 @@ export class Agent implements AsyncDisposable {
     if (this.#isLeaving) return;
     this.#setWanted([]);
     this.#look();
-    while (this.#supervision.names.length > 0) await pause(this.#clock, LOOK_MS / 4);
+    while (this.#supervision.names.length > 0) await pauseInBackground(this.#clock, LOOK_MS / 4);
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
     await this.leave();
   }

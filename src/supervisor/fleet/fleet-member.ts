@@ -1,6 +1,7 @@
-import { ClosedError, isQuorateError, pause, reasonOf } from '../../core/index.js';
+import { ClosedError, isQuorateError, reasonOf } from '../../core/index.js';
 import { Election, type CoordinationStore, type Entry } from '../../coordination/index.js';
 import type { PartCommand } from '../../inspect/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { Agent } from '../agent/agent.js';
 import { hasFinished } from '../agent/status.js';
 import { Upgrades, type UpgradeRules } from '../rollout/upgrades.js';
@@ -81,7 +82,7 @@ export class FleetMember implements AsyncDisposable {
       } catch (error) {
         if (signal.aborted) return;
         this.#problem = reasonOf(error);
-        await pause(this.#joined.store.clock, RETRY_MS, signal);
+        await pauseInBackground(this.#joined.store.clock, RETRY_MS, signal);
       }
     }
   }
@@ -123,7 +124,11 @@ export class FleetMember implements AsyncDisposable {
     const { signal } = this.#closed;
     return this.#repeat(async () => {
       await using session = await store.openSession({ ttlMs, signal });
-      for (let last = ''; !session.signal.aborted && !signal.aborted; await pause(store.clock, LOOK_MS, signal)) {
+      for (
+        let last = '';
+        !session.signal.aborted && !signal.aborted;
+        await pauseInBackground(store.clock, LOOK_MS, signal)
+      ) {
         const text = JSON.stringify(this.#record());
         if (text !== last) await store.put(`${prefix}hosts/${host}`, text, { session, signal });
         last = text;
@@ -151,7 +156,7 @@ export class FleetMember implements AsyncDisposable {
       await using grant = await election.campaign({ signal });
       const controller = new Controller(this.#joined);
       try {
-        for (; !grant.signal.aborted && !signal.aborted; await pause(store.clock, LOOK_MS, signal)) {
+        for (; !grant.signal.aborted && !signal.aborted; await pauseInBackground(store.clock, LOOK_MS, signal)) {
           if (this.#view !== null) this.#controls = await controller.next(this.#view, signal);
         }
       } finally {
@@ -168,7 +173,7 @@ export class FleetMember implements AsyncDisposable {
     this.#closed.abort(new ClosedError('the membership in the fleet'));
     const over = new AbortController();
     const ended = this.#work.finally(() => over.abort());
-    await Promise.race([ended, pause(this.#joined.store.clock, CLOSE_MS, over.signal)]);
+    await Promise.race([ended, pauseInBackground(this.#joined.store.clock, CLOSE_MS, over.signal)]);
   }
 
   /** Closes it: for `await using`. */

@@ -1,4 +1,5 @@
-import { pause, QuorateError, type Clock } from '../../core/index.js';
+import { QuorateError, type Clock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { Measure } from './judge.js';
 import { Rollout, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
 
@@ -127,7 +128,7 @@ export class Upgrades {
     this.#askAt = Infinity;
     const askedOf = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
     const over = new AbortController();
-    const late = pause(this.#clock, GATE_DEADLINE_MS, this.#closed.signal).then(() => 'error' as const);
+    const late = pauseInBackground(this.#clock, GATE_DEADLINE_MS, this.#closed.signal).then(() => 'error' as const);
     const answer = Promise.resolve().then(() => gate(to, over.signal));
     void Promise.race([answer, late])
       .catch(() => 'error' as const)

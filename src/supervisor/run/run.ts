@@ -1,6 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { pause, reasonOf, type Clock } from '../../core/index.js';
+import { reasonOf, type Clock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { Exit } from '../restarts/supervision.js';
 import { claimOf, launch, NOT_CLAIMED, startedAs, type Launch } from './launch.js';
 import { isAlive, remainsOf, signalAll, type ProcessId } from './processes.js';
@@ -44,7 +45,7 @@ export class Run {
   /** Takes over what an agent before has started. `ended`: nothing is left of it. `none`: it was never started, and never will be. */
   static async adopt(directory: string, clock: Clock, stopMs: number): Promise<Run | 'ended' | 'none'> {
     let id = claimOf(directory);
-    for (; id === 'undecided'; id = claimOf(directory)) await pause(clock, FIRST_LOOK_MS);
+    for (; id === 'undecided'; id = claimOf(directory)) await pauseInBackground(clock, FIRST_LOOK_MS);
     if (id === null) return 'none';
     const run = new Run(directory, clock, stopMs);
     run.#id = id;
@@ -77,7 +78,7 @@ export class Run {
   }
 
   async #untilGone(): Promise<Exit> {
-    while (isAlive(this.#id!)) await pause(this.#clock, LOOK_MS);
+    while (isAlive(this.#id!)) await pauseInBackground(this.#clock, LOOK_MS);
     return UNKNOWN;
   }
 
@@ -100,7 +101,7 @@ export class Run {
       if (remains.length === 0 && !isWaiting && !this.#isStarting) return;
       if (mustKill || !wasAsked) signalAll(remains, mustKill ? 'SIGKILL' : 'SIGTERM');
       wasAsked ||= remains.length > 0;
-      await pause(this.#clock, lookMs);
+      await pauseInBackground(this.#clock, lookMs);
     }
   }
 

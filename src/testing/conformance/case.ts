@@ -1,4 +1,5 @@
-import { holdProcess, isQuorateError, QuorateError, systemClock } from '../../core/index.js';
+import { isQuorateError, QuorateError, systemClock } from '../../core/index.js';
+import { holdProcess } from '../../waiting/index.js';
 import { findDifference, show } from '../compare.js';
 
 /**

@@ -1,6 +1,5 @@
 import {
   isQuorateError,
-  pause,
   systemClock,
   type Channel,
   type Clock,
@@ -8,6 +7,7 @@ import {
   type Transport,
 } from '../../core/index.js';
 import { openRequests, type Requests } from '../../host/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { CommitNode, CommitNodeStatus } from './node.js';
 import type { CommitDecision } from './participant.js';
 import type { WaitingTransaction } from './protocol.js';
@@ -88,7 +88,7 @@ export class CommitOperator implements AsyncDisposable {
       } catch (error) {
         if (!isQuorateError(error, 'unreachable') || this.#clock.now() >= deadline) throw error;
       }
-      await pause(this.#clock, RETRY_MS);
+      await pauseInBackground(this.#clock, RETRY_MS);
     }
   }
 

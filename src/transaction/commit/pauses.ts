@@ -1,4 +1,5 @@
-import { pause, type Clock } from '../../core/index.js';
+import type { Clock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 
 /** The first pause before a call is repeated, and the longest. */
 const FIRST_MS = 100;
@@ -20,7 +21,7 @@ export class Pauses {
 
   /** Resolves when it is time to call again after so many attempts, or at once when this is closed. */
   after(attempts: number): Promise<void> {
-    return pause(this.#clock, Math.min(FIRST_MS * 2 ** (attempts - 1), LONGEST_MS), this.#end.signal);
+    return pauseInBackground(this.#clock, Math.min(FIRST_MS * 2 ** (attempts - 1), LONGEST_MS), this.#end.signal);
   }
 
   /** Ends all pauses. */

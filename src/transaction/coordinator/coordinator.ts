@@ -1,13 +1,5 @@
-import {
-  checkSignal,
-  ClosedError,
-  holdProcess,
-  InvalidOptionError,
-  pause,
-  QuorateError,
-  reasonOf,
-  tell,
-} from '../../core/index.js';
+import { ClosedError, InvalidOptionError, QuorateError, reasonOf, tell } from '../../core/index.js';
+import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { isLocal, type LocalStore } from '../store/local.js';
 import type { NewTransaction, TransactionHistory, TransactionRecord } from '../store/store.js';
 import { Beginning } from './beginning.js';
@@ -240,7 +232,7 @@ export class Coordinator implements AsyncDisposable {
       }
       do {
         this.#sleep = new AbortController();
-        await pause(clock, Math.max(this.#nextLookAt - clock.now(), 0), this.#sleep.signal);
+        await pauseInBackground(clock, Math.max(this.#nextLookAt - clock.now(), 0), this.#sleep.signal);
       } while (!this.#isClosing && clock.now() < this.#nextLookAt); // it may have been moved
     }
     releaseProcess();

@@ -1,4 +1,5 @@
-import { pause, reasonOf } from '../../core/index.js';
+import { reasonOf } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import { preparedBranches } from '../prepared.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, isFinal } from './errors.js';
@@ -46,7 +47,7 @@ export async function finishSteps(
       } catch (error) {
         const isLast = isFinal(error) || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
         if (!isLast) {
-          await pause(clock, pauseMsAfter(attempt, options, random), signal);
+          await pauseInBackground(clock, pauseMsAfter(attempt, options, random), signal);
           continue;
         }
         hasFinal ||= isFinal(error);

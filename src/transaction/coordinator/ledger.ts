@@ -1,4 +1,5 @@
-import { pause, reasonOf, type Clock } from '../../core/index.js';
+import { reasonOf, type Clock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { Query } from '../sql/query.js';
 import { isLocal } from '../store/local.js';
 import type {
@@ -153,7 +154,7 @@ export class Ledger {
       }
       if (isDone === false) throw new ClaimLost('another process has the transaction, or it was decided otherwise');
       if (isDone === true) break;
-      await pause(clock, pauseMs);
+      await pauseInBackground(clock, pauseMs);
     }
   }
 

@@ -1,4 +1,5 @@
-import { InvalidOptionError, isQuorateError, pause, QuorateError, reasonOf, type Clock } from '../../core/index.js';
+import { InvalidOptionError, isQuorateError, QuorateError, reasonOf, type Clock } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { Branch, RecallingBranch } from '../branch.js';
 import { preparedBranches } from '../prepared.js';
 import type { Query } from '../sql/query.js';
@@ -95,7 +96,7 @@ export class Play {
     void this.run(input);
     for (let pauseMs = 0; ; pauseMs = 20) {
       await this.rest();
-      await pause(clock, pauseMs); // lets the function come to its next step
+      await pauseInBackground(clock, pauseMs); // lets the function come to its next step
       const isComplete = this.#running.size === 0 && this.#ledger.unseen.length === 0;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) return this.#interruption;
     }
@@ -113,7 +114,7 @@ export class Play {
     this.#controller.abort(new QuorateError('interrupted', 'the transaction stops here'));
     const limit = new AbortController();
     const all = this.rest().then(() => limit.abort());
-    await Promise.race([all, pause(this.#settings.clock, limitMs, limit.signal)]);
+    await Promise.race([all, pauseInBackground(this.#settings.clock, limitMs, limit.signal)]);
   }
 
   /** Resolves when no step is under way. */
@@ -208,7 +209,7 @@ export class Play {
           this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem, isFinal: isFinal(error) });
           throw new ClaimLost(problem, { cause: error });
         }
-        await pause(this.#settings.clock, this.#pauseMs(attempt));
+        await pauseInBackground(this.#settings.clock, this.#pauseMs(attempt));
       }
     }
   }
@@ -236,7 +237,7 @@ export class Play {
         const problem = (step.problem = `${step.label} fails: ${reasonOf(error)}`);
         const needsAttention = attempt >= this.#definition.options.attentionAfter;
         if (needsAttention || pauseMs > HELD_PAUSE_MS) this.interrupt({ type: 'pause', attempts: attempt, problem });
-        else await pause(clock, pauseMs, signal);
+        else await pauseInBackground(clock, pauseMs, signal);
         if (this.#interruption !== null) return STOPPED;
       }
     }

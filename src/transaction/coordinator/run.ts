@@ -1,4 +1,5 @@
-import { pause, QuorateError, reasonOf } from '../../core/index.js';
+import { QuorateError, reasonOf } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import { preparedBranches } from '../prepared.js';
 import { storableReason } from '../sql/text.js';
 import type { StepRecord, TransactionHistory } from '../store/store.js';
@@ -92,7 +93,7 @@ export class Run {
     const isLimited = ledger.state === 'open' && this.#remainingMs > 0 && this.#remainingMs < Infinity;
     const ended = isLimited ? new AbortController() : null;
     if (ended !== null) {
-      void pause(this.#settings.clock, this.#remainingMs, ended.signal).then(() => {
+      void pauseInBackground(this.#settings.clock, this.#remainingMs, ended.signal).then(() => {
         if (!play.isAtPivot) play.interrupt({ type: 'abort', error: this.#timeout() });
       });
     }

@@ -1,4 +1,5 @@
-import { onAbort, OverloadedError } from '../../core/index.js';
+import { OverloadedError } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import { hasEnded, type TransactionRecord } from '../store/store.js';
 import { restoredError, TransactionAbortedError } from './errors.js';
 import type { StoredResult } from './ledger.js';

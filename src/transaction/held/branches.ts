@@ -1,11 +1,5 @@
-import {
-  checkFunction,
-  checkNumber,
-  checkOptions,
-  InvalidOptionError,
-  pause,
-  OverloadedError,
-} from '../../core/index.js';
+import { checkFunction, checkNumber, checkOptions, InvalidOptionError, OverloadedError } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import type { Branch, BranchContext } from '../branch.js';
 import { checkStore, decisionOf, type Decision, type DecisionStore } from '../decision.js';
 import { Fence } from '../fence.js';
@@ -134,7 +128,7 @@ export class HeldBranches {
     const end = (): void => over.abort();
     held.ended.then(end, end);
     for (;;) {
-      await pause(clock, askAfterMs, over.signal);
+      await pauseInBackground(clock, askAfterMs, over.signal);
       if (over.signal.aborted) return;
       const decision = await this.#ask(transaction);
       if (decision !== 'open') void held.end(decision).catch(() => {});
@@ -145,7 +139,7 @@ export class HeldBranches {
   /** No answer counts as `abort`. */
   async #ask(transaction: string): Promise<Decision> {
     const { store, askAfterMs } = this.#options;
-    const late = pause(this.#fence.database.clock, askAfterMs).then((): Decision => 'abort');
+    const late = pauseInBackground(this.#fence.database.clock, askAfterMs).then((): Decision => 'abort');
     return Promise.race([decisionOf(store, transaction).catch((): Decision => 'abort'), late]);
   }
 }

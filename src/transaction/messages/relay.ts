@@ -2,8 +2,6 @@ import {
   checkFunction,
   checkNumber,
   checkOptions,
-  holdProcess,
-  pause,
   reasonOf,
   systemRandom,
   tell,
@@ -11,6 +9,7 @@ import {
 } from '../../core/index.js';
 import { TimeLimit } from '../../resilience/index.js';
 import { warnings } from '../../host/internal.js';
+import { holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { Batch } from './batch.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { RangeLeases } from './range-leases.js';
@@ -132,12 +131,12 @@ export class Relay implements AsyncDisposable {
       });
       if (isIdle) for (const resolve of idlers) resolve();
       else this.#idlers.push(...idlers);
-      await pause(this.#clock, this.#pollMs, this.#sleep.signal);
+      await pauseInBackground(this.#clock, this.#pollMs, this.#sleep.signal);
     }
     this.#table.listeners.delete(this.wake);
     while (this.#groups.size > 0) {
       this.#sleep = new AbortController();
-      await pause(this.#clock, this.#pollMs, this.#sleep.signal);
+      await pauseInBackground(this.#clock, this.#pollMs, this.#sleep.signal);
     }
     await this.#leases.release().catch((error: unknown) => tell(() => this.#onError(error)));
     for (const resolve of this.#idlers) resolve();
@@ -207,7 +206,7 @@ export class Relay implements AsyncDisposable {
       } catch (error) {
         tell(() => this.#onError(error));
       }
-      await pause(this.#clock, this.#pollMs, this.#closing.signal);
+      await pauseInBackground(this.#clock, this.#pollMs, this.#closing.signal);
       if (this.#closing.signal.aborted) return;
     }
   }

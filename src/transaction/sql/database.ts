@@ -5,12 +5,12 @@ import {
   checkOptions,
   InvalidOptionError,
   isQuorateError,
-  pause,
   QuorateError,
   reasonOf,
   systemRandom,
   type Clock,
 } from '../../core/index.js';
+import { pauseInBackground } from '../../waiting/index.js';
 import { announceCommit } from './after-commit.js';
 import { faultOf, isPermanent, isRefusedLogin } from './errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
@@ -123,7 +123,7 @@ export class Database {
         if (attempt >= this.#maxRetries || faultOf(error) !== 'conflict') throw error;
       }
       const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** attempt, MAX_PAUSE_MS);
-      await pause(this.clock, pauseMs * (0.5 + this.#random()));
+      await pauseInBackground(this.clock, pauseMs * (0.5 + this.#random()));
     }
   }
 

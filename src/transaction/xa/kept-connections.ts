@@ -1,4 +1,4 @@
-import { holdProcess, pause } from '../../core/index.js';
+import { holdProcess, pauseInBackground } from '../../waiting/index.js';
 import type { Database, TransactionBounds } from '../sql/database.js';
 import type { Query } from '../sql/query.js';
 
@@ -108,7 +108,7 @@ export class KeptConnections {
   #noteClosing(key: string): void {
     this.#closing.set(
       key,
-      pause(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key)),
+      pauseInBackground(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key)),
     );
   }
 

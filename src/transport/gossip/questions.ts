@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { ClosedError, onAbort, QuorateError, systemClock } from '../../core/index.js';
+import { ClosedError, QuorateError, systemClock } from '../../core/index.js';
 import type { NodeId } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import type { Endpoint, Target } from '../udp/target.js';
 
 const NONCE_BYTES = 8;

@@ -1,8 +1,9 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
 import type { Server } from 'node:net';
-import { checkNodeId, checkSignal, ClosedError, parseAddress } from '../../core/index.js';
+import { checkNodeId, ClosedError, parseAddress } from '../../core/index.js';
 import type { Channel, ChannelOptions, DropReason, HostPort, NodeId, Transport } from '../../core/index.js';
 import type { TransportStatus } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';

@@ -1,5 +1,6 @@
-import { checkNodeId, checkSignal, ClosedError } from '../../core/index.js';
+import { checkNodeId, ClosedError } from '../../core/index.js';
 import type { Channel, ChannelOptions, DropReason, NodeId, Transport, TransportStatus } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import { Channels } from '../channels.js';
 import type { Port, PortHost } from '../port.js';
 import type { StreamEdge } from './byte-stream.js';

@@ -1,5 +1,6 @@
-import { onDeadline, systemClock } from '../../core/index.js';
+import { systemClock } from '../../core/index.js';
 import type { Cancel, Clock } from '../../core/index.js';
+import { onDeadline } from '../../waiting/index.js';
 
 /** How often those that wait for something are called, in milliseconds. */
 export const BEAT_MS = 250;

@@ -1,4 +1,5 @@
-import { onAbort, type NodeId } from '../../core/index.js';
+import type { NodeId } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 
 interface Waiter {
   resolve(): void;

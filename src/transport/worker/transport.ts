@@ -1,5 +1,6 @@
-import { checkNodeId, checkSignal, ClosedError, InvalidOptionError } from '../../core/index.js';
+import { checkNodeId, ClosedError, InvalidOptionError } from '../../core/index.js';
 import type { Channel, DropReason, NodeId, Transport, TransportStatus } from '../../core/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';

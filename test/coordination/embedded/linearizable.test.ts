@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { CoordinationStore, WatchEvent } from '../../../src/coordination/index.js';
-import { pause } from '../../../src/core/index.js';
 import { checkLinearizability, HistoryRecorder, keyValueModel } from '../../../src/testing/index.js';
 import type { KeyValueInput, KeyValueOutput } from '../../../src/testing/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { budget } from '../../budget.js';
 import { withTurns } from '../../virtual-time.js';
 import { ids, StoreCluster } from './store-cluster.js';
@@ -35,7 +35,7 @@ async function work(
     } else {
       await call({ op: 'delete', key }, async () => void (await store.delete(key)));
     }
-    await pause(cluster.clock, cluster.random() * 50);
+    await pauseInBackground(cluster.clock, cluster.random() * 50);
   }
 }
 

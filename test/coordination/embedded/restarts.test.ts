@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Mutex, type CoordinationStore } from '../../../src/coordination/index.js';
-import { pause } from '../../../src/core/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { budget } from '../../budget.js';
 import { StoreCluster } from './store-cluster.js';
 
@@ -33,7 +33,7 @@ async function write(cluster: StoreCluster, store: CoordinationStore, pauses: Pa
       await store.put('count', '', { guard });
       pauses.written();
     });
-    await pause(cluster.clock, 50 + 50 * cluster.random());
+    await pauseInBackground(cluster.clock, 50 + 50 * cluster.random());
   }
 }
 

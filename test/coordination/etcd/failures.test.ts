@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../src/coordination/etcd.js';
 import { Mutex, type CoordinationStore } from '../../../src/coordination/index.js';
-import { onAbort, systemClock, type Clock } from '../../../src/core/index.js';
+import { systemClock, type Clock } from '../../../src/core/index.js';
 import { Follower } from '../../../src/testing/conformance/store-bench.js';
+import { onAbort } from '../../../src/waiting/index.js';
 import { startEtcd } from '../../engines/etcd.js';
 import { isInstalled } from '../../engines/installed.js';
 import { Network, refused } from '../network.js';

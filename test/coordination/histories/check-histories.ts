@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { Mutex, ReadWriteLock, Semaphore } from '../../../src/coordination/index.js';
-import { pause } from '../../../src/core/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { runHistory, type LockMaker } from './document-history.js';
 import { TTL_MS, World } from './world.js';
 
@@ -49,7 +49,7 @@ async function sharePermits(seed: number): Promise<{ readonly held: number; read
       const permit = await new Semaphore(store, 'permits', 2, { ttlMs: TTL_MS }).acquire();
       permits.add(permit);
       held = Math.max(held, [...permits].filter((one) => world.isHeld(one)).length);
-      await pause(clock, world.random() * 300);
+      await pauseInBackground(clock, world.random() * 300);
       await permit.release();
     });
   }

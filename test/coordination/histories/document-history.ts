@@ -1,5 +1,5 @@
 import type { CoordinationStore, Grant } from '../../../src/coordination/index.js';
-import { pause } from '../../../src/core/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { SharedDocument } from './document.js';
 import { TTL_MS, World, type Place } from './world.js';
 
@@ -77,7 +77,7 @@ class DocumentHistory {
         }
       });
     const seen = await ask(() => this.#document.read(fenced));
-    await pause(clock, this.#world.random() * 300);
+    await pauseInBackground(clock, this.#world.random() * 300);
     if (this.#isHeld(held) && token! < this.#lastOwner) this.#wrong.twoOwners.push(`${name}: ${token}`);
     if (!isReader) return ask(() => this.#document.write(seen, fenced));
     const again = await ask(() => this.#document.read(fenced));

@@ -1,6 +1,7 @@
 import type { StoreEngine } from '../../../src/coordination/index.js';
-import { onAbort, TimeoutError } from '../../../src/core/index.js';
+import { TimeoutError } from '../../../src/core/index.js';
 import type { VirtualClock } from '../../../src/testing/index.js';
+import { onAbort } from '../../../src/waiting/index.js';
 import type { SimulatedProcess } from '../simulated-process.js';
 
 /** How long a process waits for an answer. */

@@ -1,8 +1,9 @@
 import { createStore } from '../../../src/coordination/create-store.js';
 import type { CoordinationStore, Grant } from '../../../src/coordination/index.js';
 import { MemoryEngine } from '../../../src/coordination/memory-engine.js';
-import { isQuorateError, pause, seededRandom } from '../../../src/core/index.js';
+import { isQuorateError, seededRandom } from '../../../src/core/index.js';
 import { VirtualClock } from '../../../src/testing/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { SimulatedProcess } from '../simulated-process.js';
 import { Network, type Weather } from './network.js';
 
@@ -62,7 +63,7 @@ export class World {
         done++;
       } catch (error) {
         if (!isQuorateError(error)) throw error;
-        await pause(place.clock, 100);
+        await pauseInBackground(place.clock, 100);
       }
     }
     this.#working.delete(place.name);
@@ -77,11 +78,11 @@ export class World {
       [() => process.jump(this.random() * 2 * TTL_MS), () => {}],
     ] as const;
     for (;;) {
-      await pause(this.#clock, this.random() * 2000);
+      await pauseInBackground(this.#clock, this.random() * 2000);
       if (this.#clock.now() >= CALM_AFTER_MS) return;
       const [begin, end] = faults[Math.floor(this.random() * (this.hasBadClocks ? 4 : 2))]!;
       begin();
-      await pause(this.#clock, this.random() * 3 * TTL_MS);
+      await pauseInBackground(this.#clock, this.random() * 3 * TTL_MS);
       end();
     }
   }

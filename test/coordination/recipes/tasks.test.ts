@@ -8,7 +8,8 @@ import {
   type Task,
   type TasksOptions,
 } from '../../../src/coordination/index.js';
-import { pause, reasonOf, seededRandom } from '../../../src/core/index.js';
+import { reasonOf, seededRandom } from '../../../src/core/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { budget } from '../../budget.js';
 import { Owners } from '../owners.js';
 import { SimulatedProcess } from '../simulated-process.js';
@@ -138,7 +139,7 @@ describe('tasks', () => {
     await tasks.add('a', 1);
     const handler = async ({ attempt }: Task): Promise<unknown> => {
       if (attempt > 1) return forever();
-      await pause(owners.clock, 200 - owners.clock.now());
+      await pauseInBackground(owners.clock, 200 - owners.clock.now());
       return end();
     };
     work(owners.open(), handler, { retryMs: 800, keepMs: 800, random: () => 0.5 });
@@ -264,7 +265,7 @@ describe('a task whose worker is lost', () => {
     await tasks.add('a', 1);
     const { store, pause, resume } = owners.openPausing();
     const stop = work(store, async () => {
-      pause();
+      pauseInBackground();
       await new Promise<void>((resolve) => void store.clock.after(1, resolve));
       return 'late';
     });
@@ -290,7 +291,7 @@ describe('a task whose worker is lost', () => {
         if (id === 'bad') {
           deaths++;
           isDead = true;
-          pause();
+          pauseInBackground();
         }
         await new Promise<void>((resolve) => void owners.clock.after(10, resolve));
         return isDead ? forever() : id;

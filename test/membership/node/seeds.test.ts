@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { onAbort } from '../../../src/core/index.js';
 import { Membership } from '../../../src/membership/index.js';
 import { Seeds } from '../../../src/membership/node/seeds.js';
 import type { GossipTransport } from '../../../src/transport/gossip.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { onAbort } from '../../../src/waiting/index.js';
 import { VirtualTime } from '../../virtual-time.js';
 
 /** Members on a virtual clock. `web` has one seed, and its random pauses are the longest. */

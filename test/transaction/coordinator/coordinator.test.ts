@@ -1,6 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
-import { pause, QuorateError } from '../../../src/core/index.js';
+import { QuorateError } from '../../../src/core/index.js';
 import { FinalError, saga, type Step } from '../../../src/transaction/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { dyingStore, Scene } from './scene.js';
 
 let scene: Scene;
@@ -201,7 +202,7 @@ it.each([
 it('reports at once that it cannot find out whether a step was done, and why', async () => {
   let isMissing = true;
   const branch = {
-    run: () => pause(scene.clock, 60_000),
+    run: () => pauseInBackground(scene.clock, 60_000),
     recall: () =>
       isMissing ? Promise.reject(new QuorateError('missing-table', 'the table is missing')) : Promise.resolve(null),
   };
@@ -216,8 +217,8 @@ it('reports at once that it cannot find out whether a step was done, and why', a
 });
 
 it('keeps its claims while it asks a slow store for the many transactions that calls wait for', async () => {
-  const kind = saga('slow', (step: Step) => step('wait', () => pause(scene.clock, 60_000)));
-  const get = (id: string) => pause(scene.clock, 200).then(() => scene.store.get(id));
+  const kind = saga('slow', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 60_000)));
+  const get = (id: string) => pauseInBackground(scene.clock, 200).then(() => scene.store.get(id));
   const asking = scene.open([kind], { store: { ...dyingStore(scene.store, Infinity), get } });
   const other = scene.open([kind]);
   const ids = Array.from({ length: 100 }, (_, at) => `t${at}`);
@@ -228,10 +229,10 @@ it('keeps its claims while it asks a slow store for the many transactions that c
 });
 
 it('does not leave a transaction to the next poll when room has come while it was stored', async () => {
-  const kind = saga('short', (step: Step) => step('wait', () => pause(scene.clock, 10)));
+  const kind = saga('short', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 10)));
   const store = dyingStore(scene.store, Infinity);
   const create: typeof store.create = async (transaction) => {
-    if (transaction.id === 'second') await pause(scene.clock, 100);
+    if (transaction.id === 'second') await pauseInBackground(scene.clock, 100);
     return store.create(transaction);
   };
   const coordinator = scene.open([kind], {

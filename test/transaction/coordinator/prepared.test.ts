@@ -1,8 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
-import { pause } from '../../../src/core/index.js';
 import { MAX_TOGETHER } from '../../../src/transaction/coordinator/finish.js';
 import { FinalError, saga, type Branch, type Step, type TransactionStore } from '../../../src/transaction/index.js';
 import { preparedBranches } from '../../../src/transaction/prepared.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { dyingStore, Scene } from './scene.js';
 
 let scene: Scene;
@@ -15,7 +15,10 @@ const timing = { leaseMs: 400, pollMs: 50 };
 /** A branch that notes its calls. A confirmation takes 10 ms. */
 const reserved = (): Branch<unknown> => ({
   run: ({ branch }) => scene.note(`run ${branch}`)(),
-  confirm: ({ branch }) => (scene.note(`confirm ${branch} at ${scene.clock.now()}`)(), pause(scene.clock, 10)),
+  confirm: ({ branch }) => (
+    scene.note(`confirm ${branch} at ${scene.clock.now()}`)(),
+    pauseInBackground(scene.clock, 10)
+  ),
   cancel: ({ branch }) => scene.note(`cancel ${branch}`)(),
 });
 
@@ -28,7 +31,7 @@ function prepared(): Branch<unknown> {
 /** The store of the scene, which notes each change when it is made, 10 ms after the call. */
 function slowStore(): TransactionStore {
   const update: TransactionStore['update'] = async (id, token, change) => {
-    await pause(scene.clock, 10);
+    await pauseInBackground(scene.clock, 10);
     const { state = [], steps = [] } = change;
     scene.log.push(['store', state, steps.map(({ name }) => name)].flat().join(' '));
     return scene.store.update(id, token, change);
@@ -58,7 +61,7 @@ it('stores the result of a prepared branch before the next step, and that of the
 });
 
 it('stores the result of a prepared branch at once while another step is under way', async () => {
-  const slow = () => pause(scene.clock, 100).then(scene.note('slow ends'));
+  const slow = () => pauseInBackground(scene.clock, 100).then(scene.note('slow ends'));
   await run((step) => Promise.all([step('fast', prepared()), step('slow', slow)]), slowStore());
   expect(scene.log.slice(0, 3)).toEqual(['run fast', 'store fast', 'slow ends']);
 });

@@ -1,7 +1,8 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { pause, QuorateError } from '../../../src/core/index.js';
+import { QuorateError } from '../../../src/core/index.js';
 import { RequestError } from '../../../src/host/index.js';
 import { FinalError, saga, type Step } from '../../../src/transaction/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { Scene } from './scene.js';
 
 let scene: Scene;
@@ -284,7 +285,7 @@ it('a step may fail before its function waits for it, and the process lives on',
   onTestFinished(() => void process.off('unhandledRejection', unhandled));
   const kind = saga('parallel', async (step: Step) => {
     const quick = step('quick', fail(new FinalError('sold out')));
-    await step('slow', () => pause(scene.clock, 500));
+    await step('slow', () => pauseInBackground(scene.clock, 500));
     await quick;
   });
   const coordinator = scene.open([kind]);

@@ -5,7 +5,7 @@
 import Sqlite from 'libsql';
 import { createPool } from 'mysql2/promise';
 import postgres from 'postgres';
-import { isQuorateError, pause, systemClock } from '../../../src/core/index.js';
+import { isQuorateError, systemClock } from '../../../src/core/index.js';
 import {
   AtBranches,
   Fence,
@@ -22,6 +22,7 @@ import {
   type Query,
   type Step,
 } from '../../../src/transaction/index.js';
+import { pauseInBackground } from '../../../src/waiting/index.js';
 import { intercept } from '../intercept.js';
 
 export interface Transfer {
@@ -87,7 +88,7 @@ async function isDone(order: Transfer): Promise<boolean> {
       return true;
     } catch (error) {
       if (isQuorateError(error, 'transaction-aborted')) return false;
-      await pause(systemClock, 50); // the database is away
+      await pauseInBackground(systemClock, 50); // the database is away
     }
   }
 }

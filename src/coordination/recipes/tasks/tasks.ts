@@ -1,13 +1,6 @@
-import {
-  checkNumber,
-  checkOptions,
-  checkSignal,
-  holdProcess,
-  InvalidOptionError,
-  OverloadedError,
-  systemRandom,
-} from '../../../core/index.js';
+import { checkNumber, checkOptions, InvalidOptionError, OverloadedError, systemRandom } from '../../../core/index.js';
 import type { CallOptions } from '../../../host/index.js';
+import { checkSignal, holdProcess } from '../../../waiting/index.js';
 import { toJson } from '../json.js';
 import { requireFencing } from '../../checks.js';
 import type { CoordinationStore, ListOptions } from '../../store.js';

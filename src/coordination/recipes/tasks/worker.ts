@@ -1,4 +1,5 @@
-import { holdProcess, Interruptible, isQuorateError, onAbort, onDeadline, QuorateError } from '../../../core/index.js';
+import { isQuorateError, QuorateError } from '../../../core/index.js';
+import { holdProcess, Interruptible, onAbort, onDeadline } from '../../../waiting/index.js';
 import { Condition } from '../condition.js';
 import { toJson } from '../json.js';
 import { insist, persist } from '../../retry.js';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { checkSignal, onAbort } from '../../src/core/index.js';
+import { checkSignal, onAbort } from '../../src/waiting/index.js';
 
 it('hears each time that a signal is given to a call, with one listener on the signal', () => {
   const controller = new AbortController();

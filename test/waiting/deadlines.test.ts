@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Deadlines } from '../../src/host/deadlines.js';
 import { VirtualClock } from '../../src/testing/index.js';
-import { CountingClock } from './counting-clock.js';
+import { Deadlines } from '../../src/waiting/index.js';
+import { CountingClock } from '../host/counting-clock.js';
 
 /** Calls by number, each open until its deadline or until it is answered. */
 class Calls {

@@ -1,4 +1,6 @@
-import { EventQueue, onDeadline, type Cancel, type Clock } from '../core/index.js';
+import type { Cancel, Clock } from '../core/clock.js';
+import { EventQueue } from '../core/event-queue.js';
+import { onDeadline } from './timers.js';
 
 /** How many that are over may be held besides as many as are open. */
 const MANY = 64;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { onDeadline } from '../../src/core/index.js';
 import { VirtualClock } from '../../src/testing/index.js';
-import { Platform } from './platform.js';
+import { onDeadline } from '../../src/waiting/index.js';
+import { Platform } from '../core/platform.js';
 
 describe('a deadline', () => {
   it('is judged when what has arrived was read, and worked on by those who do that soon', () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Interruptible } from '../../src/core/index.js';
+import { Interruptible } from '../../src/waiting/index.js';
 
 const never = (): Promise<never> => new Promise(() => {});
 

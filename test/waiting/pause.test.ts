@@ -1,16 +1,16 @@
 import { expect, it, vi } from 'vitest';
-import { pause } from '../../src/core/index.js';
 import { VirtualClock } from '../../src/testing/index.js';
+import { pauseInBackground } from '../../src/waiting/index.js';
 
 it('puts one listener on a signal that many pauses share, and ends all of them when it aborts', async () => {
   const clock = new VirtualClock();
   const controller = new AbortController();
   const listening = vi.spyOn(controller.signal, 'addEventListener');
-  const pauses = Array.from({ length: 20 }, () => pause(clock, 1000, controller.signal));
+  const pauses = Array.from({ length: 20 }, () => pauseInBackground(clock, 1000, controller.signal));
   expect(listening).toHaveBeenCalledTimes(1);
   controller.abort();
   await Promise.all(pauses);
-  await pause(clock, 1000, controller.signal);
+  await pauseInBackground(clock, 1000, controller.signal);
   expect(clock.now()).toBe(0);
 });
 
@@ -20,7 +20,7 @@ it('lasts for longer than the longest timer of the platform', async () => {
   vi.spyOn(clock, 'after').mockImplementation((ms, callback) => after(Math.min(ms, 0x7fff_ffff), callback));
   const days = 24 * 3_600_000;
   const ended = vi.fn();
-  void pause(clock, 60 * days).then(ended);
+  void pauseInBackground(clock, 60 * days).then(ended);
   await clock.run(59 * days);
   expect(ended).not.toHaveBeenCalled();
   await clock.run(days);

@@ -1,0 +1,90 @@
+import type { Clock } from '../core/clock.js';
+import { isTemporary } from '../core/error-meaning.js';
+import { isQuorateError } from '../core/errors.js';
+import { systemRandom } from '../core/system.js';
+import { pause, pauseInBackground } from './pause.js';
+import { noteError } from './signals.js';
+
+/** The pauses between attempts, in milliseconds. */
+export interface BackOff {
+  /** The longest first pause. */
+  readonly backoffMs: number;
+  /** The longest pause of all. */
+  readonly maxBackoffMs: number;
+}
+
+/** Options of {@link retryTemporary} and {@link retryForever}. */
+export interface RetryOptions extends BackOff {
+  readonly clock: Clock;
+  readonly signal?: AbortSignal | undefined;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: (() => number) | undefined;
+}
+
+/** More doublings than any limit needs, and few enough for a finite result. */
+const MAX_DOUBLINGS = 52;
+
+/** A time that doubles up to a limit. Without jitter: for a pause between attempts, use {@link backOffMs}. */
+export function doubled(firstMs: number, times: number, maxMs = Infinity): number {
+  return Math.min(firstMs * 2 ** Math.min(times, MAX_DOUBLINGS), maxMs);
+}
+
+/**
+ * The pause before the next attempt: from half to all of a time that doubles. The random half spreads out clients that failed together;
+ * the fixed half keeps a loop from spinning.
+ *
+ * @param failures - how many attempts have failed, from 1
+ */
+export function backOffMs(backOff: BackOff, failures: number, random: () => number = systemRandom): number {
+  return (doubled(backOff.backoffMs, failures - 1, backOff.maxBackoffMs) * (1 + random())) / 2;
+}
+
+/**
+ * Repeats an awaited call while it fails with a temporary error. Keeps the process alive. A `withLimit` around it names the last error.
+ *
+ * @param mayRetry - whether to repeat after this error
+ * @throws the first other error; the reason of the signal
+ */
+export async function retryTemporary<Result>(
+  options: RetryOptions,
+  attempt: () => Promise<Result>,
+  mayRetry: (error: unknown, failures: number) => boolean = isTemporary,
+): Promise<Result> {
+  const { clock, signal, random } = options;
+  for (let failures = 1; ; failures++) {
+    try {
+      const result = await attempt();
+      noteError(signal);
+      return result;
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!mayRetry(error, failures)) throw error;
+      noteError(signal, error);
+      await pause(clock, backOffMs(options, failures, random), signal);
+    }
+  }
+}
+
+/**
+ * Repeats background work until it succeeds, and reports each error. Does not keep the process alive.
+ *
+ * @throws the reason of the signal; ClosedError
+ */
+export async function retryForever<Result>(
+  options: RetryOptions,
+  attempt: () => Promise<Result>,
+  report: (error: unknown) => void,
+): Promise<Result> {
+  const { clock, signal, random } = options;
+  for (let failures = 1; ; failures++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (isQuorateError(error, 'closed')) throw error;
+      report(error);
+      await pauseInBackground(clock, backOffMs(options, failures, random), signal);
+      signal?.throwIfAborted();
+    }
+  }
+}

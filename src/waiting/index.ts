@@ -1,0 +1,15 @@
+/**
+ * The one way to wait. A wait has three duties: it keeps the process alive, it follows its signal, and it counts an answer that came in
+ * time. Background work opts out of the first by name.
+ */
+export { backOffMs, doubled, retryForever, retryTemporary } from './back-off.js';
+export type { BackOff, RetryOptions } from './back-off.js';
+export { Deadlines } from './deadlines.js';
+export { Feed } from './feed.js';
+export { Interruptible } from './interruptible.js';
+export { deferred, unlessAborted, waitAtMost, watchLimit, withLimit } from './limit.js';
+export type { Deferred, Limit } from './limit.js';
+export { pause, pauseInBackground, WakeablePause } from './pause.js';
+export { holdProcess, whileHeld } from './process-hold.js';
+export { checkSignal, linkAbort, noteError, onAbort, withAnySignal } from './signals.js';
+export { onDeadline, soon } from './timers.js';

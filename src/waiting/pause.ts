@@ -1,0 +1,49 @@
+import type { Clock } from '../core/clock.js';
+import { whileHeld } from './process-hold.js';
+import { onAbort } from './signals.js';
+import { after } from './timers.js';
+
+/** Waits for `ms` milliseconds, and keeps the process alive. @throws the reason of the signal */
+export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  await whileHeld(clock, pauseInBackground(clock, ms, signal));
+  signal?.throwIfAborted();
+}
+
+/** Resolves after `ms` milliseconds, or as soon as the signal aborts. Does not keep the process alive. */
+export function pauseInBackground(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  return new WakeablePause(clock).wait(ms, signal);
+}
+
+/** The pause of a loop in the background, which new work can end early. For one loop; it does not keep the process alive. */
+export class WakeablePause {
+  readonly #clock: Clock;
+  #end: (() => void) | null = null;
+  #isWoken = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves after `ms` milliseconds, on {@link wake}, or when the signal aborts. */
+  wait(ms: number, signal?: AbortSignal): Promise<void> {
+    const isOver = this.#isWoken || signal?.aborted === true;
+    this.#isWoken = false;
+    if (isOver) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = (this.#end = (): void => {
+        this.#end = null;
+        cancel();
+        unwatch?.();
+        resolve();
+      });
+      const cancel = after(this.#clock, ms, end);
+      const unwatch = signal && onAbort(signal, end);
+    });
+  }
+
+  /** Ends the pause. If the loop is working now, its next pause is skipped. */
+  wake(): void {
+    if (this.#end === null) this.#isWoken = true;
+    else this.#end();
+  }
+}

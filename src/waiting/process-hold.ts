@@ -1,0 +1,40 @@
+import type { Cancel, Clock } from '../core/clock.js';
+import { systemClock } from '../core/system.js';
+
+/** A timer of Node.js. That of a browser is a number, and has neither method. */
+interface Timer {
+  ref?(): void;
+  unref?(): void;
+}
+
+/** The longest interval that platforms accept. */
+const RARELY_MS = 0x7fff_ffff;
+
+/** Only keeps the process alive. Made once, since a new timer costs as much as half a command. */
+let timer: Timer | null = null;
+let holds = 0;
+
+/**
+ * Keeps the process alive until the returned function is called. Timers of the system clock do not, so a program that awaits a call
+ * could end in the middle of it. Does nothing for other clocks, such as a virtual one.
+ */
+export function holdProcess(clock: Clock): Cancel {
+  if (clock.after !== systemClock.after) return () => {};
+  timer ??= setInterval(() => {}, RARELY_MS) as Timer;
+  if (holds++ === 0) timer.ref?.();
+  let held = true;
+  return () => {
+    if (held && --holds === 0) timer?.unref?.();
+    held = false;
+  };
+}
+
+/** Keeps the process alive until the promise settles: for a call that awaits background work. */
+export function whileHeld<Result>(clock: Clock, promise: Promise<Result>): Promise<Result> {
+  return promise.finally(holdProcess(clock));
+}
+
+/** How many waits keep the process alive now. */
+export function processHolds(): number {
+  return holds;
+}

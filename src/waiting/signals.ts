@@ -1,0 +1,91 @@
+import type { Cancel } from '../core/clock.js';
+import { InvalidOptionError } from '../core/errors.js';
+
+/** The last error of the attempts within a time limit. */
+export interface LastError {
+  error?: unknown;
+  /** That of the limit around this one. */
+  readonly outer: LastError | undefined;
+}
+
+const listeners = new WeakMap<AbortSignal, Set<() => void>>();
+/** By the signal of a wait, which reaches all its attempts. */
+const lastErrors = new WeakMap<AbortSignal, LastError>();
+
+/**
+ * Returns the signal of a call that may begin. `null` is no signal, as for `fetch`.
+ *
+ * @throws the reason of a signal that has aborted; InvalidOptionError for a value that is not a signal, such as its controller
+ */
+export function checkSignal(signal: AbortSignal | null | undefined): AbortSignal | undefined {
+  if (signal === undefined || signal === null) return undefined;
+  if (typeof signal.throwIfAborted !== 'function')
+    throw new InvalidOptionError('signal', signal, 'an AbortSignal, such as controller.signal');
+  signal.throwIfAborted();
+  return signal;
+}
+
+/**
+ * Calls `listener` when the signal aborts, until the returned function is called. All listeners share one event listener: thousands of
+ * calls may have the same signal, and Node.js warns of more than ten. The last one removes it, so that the signal can be collected.
+ */
+export function onAbort(signal: AbortSignal, listener: () => void): () => void {
+  const all = listeners.get(signal) ?? new Set();
+  listeners.set(signal, all);
+  if (all.size === 0) signal.addEventListener('abort', abort, { once: true });
+  all.add(listener);
+  return () => {
+    all.delete(listener);
+    if (all.size === 0) signal.removeEventListener('abort', abort);
+  };
+}
+
+function abort(this: AbortSignal): void {
+  const all = listeners.get(this)!;
+  for (const listener of all) listener();
+  all.clear();
+}
+
+/**
+ * Aborts a controller with the first of some signals, until the returned function is called. `AbortSignal.any` leaks memory on
+ * long-lived signals.
+ */
+export function linkAbort(controller: AbortController, signals: readonly (AbortSignal | undefined)[]): Cancel {
+  const given = signals.filter((signal) => signal !== undefined);
+  const unwatch = given.map((signal) => onAbort(signal, () => controller.abort(signal.reason)));
+  for (const signal of given) {
+    if (signal.aborted) controller.abort(signal.reason);
+    if (lastErrors.has(signal)) lastErrors.set(controller.signal, lastErrors.get(signal)!);
+  }
+  return () => {
+    for (const end of unwatch) end();
+  };
+}
+
+/** Runs an action with a signal that aborts with the first of several. */
+export async function withAnySignal<Result>(
+  signals: readonly (AbortSignal | undefined)[],
+  action: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const given = signals.filter((signal) => signal !== undefined);
+  if (given.length === 1) return action(given[0]!);
+  const any = new AbortController();
+  const unlink = linkAbort(any, given);
+  try {
+    return await action(any.signal);
+  } finally {
+    unlink();
+  }
+}
+
+/** From now on {@link noteError} with this signal writes to the result, and to the limits around it. */
+export function keepLastError(signal: AbortSignal, outer: AbortSignal | undefined): LastError {
+  const last = { outer: outer && lastErrors.get(outer) };
+  lastErrors.set(signal, last);
+  return last;
+}
+
+/** Notes how an attempt ended, so that a timeout of the wait can name the error. After a success, call it without one. */
+export function noteError(signal: AbortSignal | undefined, error?: unknown): void {
+  for (let last = signal && lastErrors.get(signal); last !== undefined; last = last.outer) last.error = error;
+}

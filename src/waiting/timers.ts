@@ -1,0 +1,41 @@
+import type { Cancel, Clock } from '../core/clock.js';
+
+/** The longest delay of the platform's timers: `systemClock` shortens others to it. */
+const LONGEST_TIMER_MS = 0x7fff_ffff;
+
+/** As `clock.after`, also for delays that are too long for one timer, and for `Infinity`. */
+export function after(clock: Clock, ms: number, callback: () => void): Cancel {
+  if (ms === Infinity) return () => {};
+  if (!(ms > LONGEST_TIMER_MS)) return clock.after(ms, callback);
+  const until = clock.now() + ms;
+  let cancel = clock.after(LONGEST_TIMER_MS, () => (cancel = after(clock, until - clock.now(), callback)));
+  return () => cancel();
+}
+
+/** Calls `callback` after all input that has arrived was handled; in a microtask if the clock has no `soon`. */
+export function soon(clock: Clock, callback: () => void): void {
+  if (clock.soon === undefined) queueMicrotask(callback);
+  else clock.soon(callback);
+}
+
+/**
+ * Calls `expire` once, `ms` milliseconds from now or later, after all input that had arrived by then was handled. So an answer that
+ * came in time counts, even if the process was too busy to read it.
+ *
+ * @param expire - gets the time at which the timer fired
+ */
+export function onDeadline(clock: Clock, ms: number, expire: (now: number) => void): Cancel {
+  let cancelled = false;
+  const cancel = after(clock, ms, () => {
+    const now = clock.now();
+    const judge = (): void => {
+      if (!cancelled) expire(now);
+    };
+    if (clock.soon === undefined) return judge();
+    clock.soon(() => clock.soon!(judge)); // one turn to read the input, and one for the work that waits for the end of that turn
+  });
+  return () => {
+    cancelled = true;
+    cancel();
+  };
+}

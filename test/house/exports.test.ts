@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { readExports, type Export } from './duties.js';
+import type { Row } from './table.js';
+import { loadTables } from './tables.js';
+
+const tables = await loadTables();
+const isPartial = process.env['HOUSE'] !== undefined;
+const exported = readExports().filter(({ subpaths }) => !isPartial || subpaths.every((subpath) => subpath in tables));
+const namesOf = (plain: string): string[] => plain.split(/\s+/).filter((name) => name !== '');
+
+function rowOf({ name, subpaths }: Export): Row | undefined {
+  const found = subpaths.flatMap((subpath) => tables[subpath] ?? []);
+  const isPlain = found.some(({ plain }) => namesOf(plain).includes(name));
+  return found.find(({ rows }) => name in rows)?.rows[name] ?? (isPlain ? {} : undefined);
+}
+
+function dutiesOf({ make, fails, protects = [], waits = {} }: Row): string[] {
+  return [
+    ...(make === undefined ? [] : ['make']),
+    ...(fails === undefined ? [] : ['fails']),
+    ...protects.map((name) => `protects.${name}`),
+    ...Object.keys(waits).map((name) => `waits.${name}`),
+  ];
+}
+
+it('the tables have every export', () => {
+  const missing = exported.filter((one) => rowOf(one) === undefined);
+  expect(missing.map(({ name, subpaths }) => `${name} of ${subpaths[0]!}`)).toEqual([]);
+});
+
+it('each export is tried by every rule that applies to its type', () => {
+  const untried = exported.flatMap((one) => {
+    const row = rowOf(one) ?? {};
+    const isExcused = (duty: string): boolean => duty.startsWith('protects.') && typeof row.make === 'string';
+    return one.duties
+      .filter((duty) => !dutiesOf(row).includes(duty) && !isExcused(duty))
+      .map((duty) => `${one.name} of ${one.subpaths[0]!}: ${duty}`);
+  });
+  expect(untried).toEqual([]);
+});

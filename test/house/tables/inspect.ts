@@ -1,0 +1,12 @@
+import type { Tables } from '../table.js';
+
+export default {
+  'quorate/inspect': {
+    plain: `balancerPart coordinationPart`,
+    rows: {},
+  },
+  'quorate/inspect/node': {
+    plain: `disksPart inspectionListener processPart`,
+    rows: {},
+  },
+} satisfies Tables;
