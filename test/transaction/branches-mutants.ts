@@ -1,10 +1,8 @@
 import type { Mutant } from '../mutants.js';
 
-const [at, held, xa] = ['at', 'held', 'xa'].map((folder) => `test/transaction/${folder}/branches.test.ts`) as [
-  string,
-  string,
-  string,
-];
+const at = 'test/transaction/at/branches.test.ts';
+const held = 'test/transaction/held/branches.system.test.ts';
+const xa = 'test/transaction/xa/branches.system.test.ts';
 
 /** Bugs that branches over databases have had: by XA, by undo images (AT), and by transactions that are held open (LCN). */
 export const branchesMutants: readonly Mutant[] = [
@@ -45,7 +43,7 @@ export const branchesMutants: readonly Mutant[] = [
   },
   {
     name: 'XA: a yes of MariaDB to XA COMMIT from another connection is trusted',
-    suite: 'test/transaction/xa/kept-connections.test.ts',
+    suite: 'test/transaction/xa/kept-connections.system.test.ts',
     file: 'transaction/xa/mysql.ts',
     find: "return isOwn || decision === 'abort' ||",
     replace: 'return true ||',
