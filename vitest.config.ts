@@ -2,6 +2,9 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
+import { filesOf, suiteOf } from './test/suites.js';
+
+const suite = suiteOf(process.env['TEST_SUITE']);
 
 export default defineConfig({
   resolve: {
@@ -12,8 +15,10 @@ export default defineConfig({
     })),
   },
   test: {
-    include: ['test/**/*.test.ts'],
-    globalSetup: ['test/engines/report.ts'],
+    include: filesOf(suite),
+    ...(suite === 'quick' ? { env: { TEST_SERVERS: 'hidden' } } : { globalSetup: ['test/engines/report.ts'] }),
+    // A file may have one test for each server that is installed, and so none.
+    passWithNoTests: true,
     setupFiles: ['test/setup.ts'],
     // Tests let many things fail to which nobody listens. Those that are about warnings catch them before Node.js prints them.
     execArgv: ['--disable-warning=QuorateWarning'],

@@ -34,7 +34,7 @@ function passes(folder: string, suites: readonly string[]): Promise<boolean> {
   const args = [vitest, 'run', '--bail=1', '--root', folder, ...suites];
   const child = spawn(process.execPath, args, {
     cwd: root,
-    env: { ...process.env, TEST_BUDGET: 'thorough' },
+    env: { ...process.env, TEST_SUITE: 'all', TEST_BUDGET: 'thorough' },
     stdio: 'ignore',
     detached: true,
     timeout: TIMEOUT_MS,

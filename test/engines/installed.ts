@@ -19,13 +19,18 @@ export type EngineName = keyof typeof engines;
 /** Where Debian puts servers that are not for all users. */
 const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/usr/lib/postgresql/15/bin'];
 
+/** In `npm test` no server counts as installed. */
+const areHidden = process.env['TEST_SERVERS'] === 'hidden';
+
 /** The path of a program; `null` when it is not installed. */
 export function findProgram(name: string): string | null {
+  if (areHidden) return null;
   return folders.map((folder) => join(folder, name)).find(existsSync) ?? null;
 }
 
 /** Whether the tests of an engine can run here. */
 export function isInstalled(name: EngineName): boolean {
+  if (areHidden) return false;
   return engines[name].files.every((file) => (file.startsWith('/') ? existsSync(file) : findProgram(file) !== null));
 }
 

@@ -1,0 +1,37 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { sep } from 'node:path';
+
+/**
+ * Which tests run. `quick` is `npm test`: it sees no server, so it does the same on every machine. `system` is the rest: real
+ * servers, examples, guides and packaging. `all` is both, each file once.
+ */
+export type Suite = 'quick' | 'system' | 'all';
+
+const SYSTEM_FILE = /\.system\.test\.ts$|^(examples|tooling|released|attacks)\//;
+/** These only read files, and tell at once of a passage or a name that has moved. */
+const QUICK_TOOLING = /^tooling\/(lockfiles|missing-options|mutants|reference|suites)\.test\.ts$/;
+/** A quick file with such an import has more cases where servers are installed. */
+const ASKS_FOR_SERVERS = /\/(installed|databases)\.js';/;
+
+const folder = new URL('./', import.meta.url);
+
+/** The suite that `TEST_SUITE` names. */
+export function suiteOf(name = 'quick'): Suite {
+  if (name === 'quick' || name === 'system' || name === 'all') return name;
+  throw new Error(`TEST_SUITE is "${name}"; choose one of: quick, system, all`);
+}
+
+/** The test files of a suite, relative to the project. */
+export function filesOf(suite: Suite): string[] {
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .map((file) => file.replaceAll(sep, '/'))
+    .filter((file) => file.endsWith('.test.ts') && isIn(suite, file))
+    .map((file) => `test/${file}`);
+}
+
+function isIn(suite: Suite, file: string): boolean {
+  if (suite === 'all') return true;
+  const isQuick = !SYSTEM_FILE.test(file) || QUICK_TOOLING.test(file);
+  if (suite === 'quick') return isQuick;
+  return !isQuick || ASKS_FOR_SERVERS.test(readFileSync(new URL(file, folder), 'utf8'));
+}
