@@ -1,17 +1,117 @@
-import { isQuorateError } from './errors.js';
+import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.js';
+import { isQuorateError, type QuorateError } from './errors.js';
+import { causesOf, isShortage } from './reason.js';
 
-const TEMPORARY = [
-  'unavailable',
-  'timeout',
-  'overloaded',
-  'not-leader',
-  'unreachable',
-  'connection-lost',
-  'not-served',
-  'node-failed',
-];
+/** What Node.js, `undici` and database drivers add to their errors. */
+interface PlatformError extends Error {
+  readonly code?: unknown;
+  readonly syscall?: unknown;
+  readonly errors?: unknown;
+  readonly hostname?: unknown;
+  readonly address?: unknown;
+  readonly port?: unknown;
+}
 
-/** Whether the same call may succeed later. */
+/** There was no connection. A read or write on an open one can fail with some of these codes too. */
+const NOT_CONNECTED =
+  /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_\w+|E(HOST|NET)(UNREACH|DOWN)|(UND_ERR_)?CONNECT_TIMEOUT)$/;
+
+/** This side refused the certificate. OpenSSL's names have no common prefix. */
+const BAD_CERTIFICATE =
+  /^((ERROR_IN_|ERR_TLS_)?(CERT|CRL)_|UNABLE_TO_(GET|DECRYPT|DECODE|VERIFY)_|(DEPTH_ZERO_)?SELF_SIGNED_CERT|(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$)/;
+
+/** What only a TLS handshake fails with, as a code or in words. A bad record can also come after the request. */
+const BAD_HANDSHAKE =
+  /handshake|certificate|unknown.ca|version|(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|unrecognized.name|insufficient.security|packet.length/i;
+
+/** A connection broke or fell silent. */
+const LOST = /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
+
+/** Deeper than errors are nested, and an end for those that contain themselves. */
+const MAX_DEPTH = 4;
+
+/**
+ * Says what an error means. The first `QuorateError` among the error and its causes decides, with its own `outcome`.
+ * Network errors of the platform are known too. Any other error, and any code of your own, has the kind `other`: it is
+ * neither temporary nor final.
+ */
+export function meaningOf(error: unknown): ErrorMeaning {
+  const causes: PlatformError[] = causesOf(error);
+  const own = causes.find((cause) => isQuorateError(cause));
+  if (own !== undefined) return meaningOfOwn(own);
+  if (isShortage(error)) return { ...ERRORS.overloaded, outcome: 'unknown', fault: 'caller' };
+  if (wasNotSent(error)) return ERRORS.unreachable;
+  if (causes.some(({ name }) => name === 'TimeoutError')) return ERRORS.timeout;
+  if (causes.some(({ name }) => name === 'AbortError')) return ERRORS.cancelled;
+  return causes.some(({ code }) => LOST.test(String(code))) ? ERRORS['connection-lost'] : ERRORS.failed;
+}
+
+function meaningOfOwn({ name, code, outcome }: QuorateError): ErrorMeaning {
+  const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
+  // These two classes come from limits of this process. The same codes from a server come as a `RequestError`.
+  const isOwnLimit = name === 'OverloadedError' || name === 'RefusedError';
+  return { ...row, outcome, ...(isOwnLimit && { fault: 'caller' }) };
+}
+
+/**
+ * Whether the same call is known to have a chance later. It says nothing of whether repeating is safe: for that, the
+ * call must be idempotent or its outcome `failed`. False for errors that nobody has sorted, such as a `TypeError`.
+ */
 export function isTemporary(error: unknown): boolean {
-  return !isQuorateError(error) || TEMPORARY.includes(error.code);
+  return meaningOf(error).duration === 'temporary';
+}
+
+/** Whether the same call is known to fail again. False for errors that nobody has sorted, such as a `TypeError`. */
+export function isFinal(error: unknown): boolean {
+  return meaningOf(error).duration === 'final';
+}
+
+/**
+ * The HTTP status with which an RPC server answers an error. A code without a status of its own gets 422 if the call
+ * had no effect, and 500 otherwise. Errors from elsewhere get 500.
+ */
+export function httpStatusOf(error: unknown): number {
+  if (!isQuorateError(error)) return 500;
+  return meaningOf(error).http ?? (error.outcome === 'failed' ? 422 : 500);
+}
+
+/**
+ * Whether an error proves that the server saw nothing of a request: there was no address, no connection or no TLS
+ * handshake.
+ *
+ * @param url - where the request went. An error that names another host or port came after a redirect, so it proves
+ * nothing.
+ */
+export function wasNotSent(error: unknown, url?: string): boolean {
+  return provesNotSent(error, url, MAX_DEPTH);
+}
+
+function provesNotSent(error: unknown, url: string | undefined, depth: number): boolean {
+  for (const cause of causesOf(error) as PlatformError[]) {
+    const { errors } = cause;
+    if (isQuorateError(cause)) {
+      if (cause.outcome === 'unknown') return false; // its cause is only the last of several attempts
+      if (meaningOfOwn(cause).kind === 'not-taken') return true;
+    } else if (Array.isArray(errors) && errors.length > 0) {
+      return depth > 0 && errors.every((one) => provesNotSent(one, url, depth - 1));
+    } else if (isBeforeRequest(cause)) return url === undefined || !isElsewhere(cause, url);
+  }
+  return false;
+}
+
+function isBeforeRequest({ code: given, syscall, message }: PlatformError): boolean {
+  const code = String(given);
+  if (syscall === 'connect' || syscall === 'getaddrinfo' || BAD_CERTIFICATE.test(code)) return true;
+  if (/^ERR_(SSL|TLS)_/.test(code)) return BAD_HANDSHAKE.test(code);
+  if (code === 'EPROTO') return BAD_HANDSHAKE.test(message);
+  if (code === 'ECONNRESET') return message.includes('before secure TLS connection');
+  return syscall === undefined && NOT_CONNECTED.test(code);
+}
+
+function isElsewhere(named: PlatformError, server: string): boolean {
+  const url = new URL(server);
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
+  const isIp = /^[\d.]+$|:/.test(host);
+  return Number(named.port ?? port) !== port || ((isIp ? named.address : undefined) ?? named.hostname ?? host) !== host;
 }

@@ -1,3 +1,5 @@
+import type { ErrorCode } from './error-table.js';
+
 const BRAND = Symbol.for('quorate.error');
 
 /**
@@ -26,12 +28,12 @@ export class QuorateError extends Error {
     return 'QuorateError';
   }
 
-  /** A stable, kebab-case name of what went wrong. */
-  readonly code: string;
+  /** A stable, kebab-case name of what went wrong: one of {@link ErrorCode}, or a code of your own. */
+  readonly code: ErrorCode | (string & {});
   /** What is known of the effect of the request that failed. */
   readonly outcome: Outcome;
 
-  constructor(code: string, message: string, options: QuorateErrorOptions = {}) {
+  constructor(code: ErrorCode | (string & {}), message: string, options: QuorateErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = new.target.name;
     this.code = code;
@@ -45,7 +47,7 @@ export class QuorateError extends Error {
  *
  * @param code - when given, the error must have this code too
  */
-export function isQuorateError(error: unknown, code?: string): error is QuorateError {
+export function isQuorateError(error: unknown, code?: ErrorCode | (string & {})): error is QuorateError {
   if (!(error instanceof Error) || !(BRAND in error)) return false;
   return code === undefined || ('code' in error && error.code === code);
 }

@@ -10,17 +10,17 @@ export function reasonOf(error: unknown): string {
   return parts.join(': ') || (typeof code === 'string' ? code : error.name);
 }
 
-/** What this machine, or this process, has none left of: files, buffers or memory. */
-const SHORTAGES: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM'];
 /** More causes than errors have, and an end for those that lead in a circle. */
-const MOST_CAUSES = 10;
+const MAX_CAUSES = 10;
 
-/** Whether something failed, by its code or that of a cause, for want of what this machine should have: it says nothing of others. */
+/** An error and its causes, the outermost first; ten at most. The list ends before a cause that is no `Error`. */
+export function causesOf(error: unknown): Error[] {
+  const causes: Error[] = [];
+  for (let cause = error; cause instanceof Error && causes.length < MAX_CAUSES; { cause } = cause) causes.push(cause);
+  return causes;
+}
+
+/** Whether this machine or process ran out of files, buffers or memory. Such an error says nothing about a server. */
 export function isShortage(error: unknown): boolean {
-  let cause = error;
-  for (let i = 0; i < MOST_CAUSES && cause instanceof Error; i++) {
-    if (SHORTAGES.includes((cause as { readonly code?: unknown }).code)) return true;
-    ({ cause } = cause);
-  }
-  return false;
+  return causesOf(error).some((cause) => 'code' in cause && /^E([MN]FILE|NOBUFS|NOMEM)$/.test(String(cause.code)));
 }

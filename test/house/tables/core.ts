@@ -10,7 +10,12 @@ export default {
       inMicrotask isBytes isCount isIdentity isNodeId isPlain isQuorateError isSealed isShortage isTemporary
       joinBytes loadOptional nextRandom nextUint32 onAbort onDeadline parseAddress pause pickOptions piecesOf
       readBody readCount readText reasonOf seedRandom seededRandom streamOf systemClock systemNow systemRandom
-      systemSeed tell toLog trySend wellFormed withAnySignal writeCount`,
-    rows: {},
+      systemSeed tell toLog trySend wellFormed withAnySignal writeCount
+      causesOf httpStatusOf isFinal meaningOf wasNotSent`,
+    rows: {
+      checkOptionKeys: { make: 'it is the check of options itself' },
+      reporter: { make: 'it reads the options of its caller', fails: 'it is the way to report itself' },
+      warn: { make: 'it reads the options of its caller' },
+    },
   },
 } satisfies Tables;
