@@ -1,15 +1,4 @@
-import type { Clock } from '../src/core/index.js';
 import { VirtualClock } from '../src/testing/index.js';
-
-/** The same clock with `soon`, so that nodes let things wait as they do in real time. */
-export function withTurns(clock: Clock): Clock {
-  return {
-    now: () => clock.now(),
-    wall: () => clock.wall(),
-    after: (ms, callback) => clock.after(ms, callback),
-    soon: (callback) => void clock.after(0, callback),
-  };
-}
 
 /** Processes of a test that share a clock, which stands still unless the test moves it. */
 export class VirtualTime {

@@ -1,5 +1,5 @@
 import { checkBytes, compactBytes, type Clock, type QuorateError } from '../core/index.js';
-import { ApplyDelay } from './apply-delay.js';
+import { soon } from '../waiting/index.js';
 import { applyError, tooLargeError } from './log-errors.js';
 import { PendingReads } from './pending-reads.js';
 import { PendingRequests, type ChangeCommand } from './pending-requests.js';
@@ -45,7 +45,7 @@ export interface AppliedLogOptions<Command, Entry, Result> {
   readonly callTimeoutMs: number;
   /** What the state machine has applied already. */
   readonly appliedIndex: number;
-  /** The last index that is committed. Default: unknown, so that `maxApplyDelayMs` of the state machine has no effect. */
+  /** @deprecated has no effect */
   readonly committedIndex?: () => number;
   readonly maxPendingReads: number;
   /** What the proposals of one turn of the event loop may count for. */
@@ -81,7 +81,6 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly requests: PendingRequests<Command>;
   readonly #options: AppliedLogOptions<Command, Entry, Result>;
   readonly #stateMachine: Serial;
-  readonly #delay: ApplyDelay;
   readonly #maxCommandBytes: number;
   #index: number;
   #hasCommands: boolean;
@@ -98,7 +97,6 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     const asking = { ...options, timeoutMs, nextId };
     this.#maxCommandBytes = Math.min(options.maxCommandBytes, maxProposedBytes);
     this.#stateMachine = new Serial(options.failed);
-    this.#delay = new ApplyDelay(options.clock);
     this.proposals = new Proposals({
       ...asking,
       maxBytes: maxProposedBytes,
@@ -141,7 +139,6 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   /** Proposes a command, which is checked first; resolves with what the state machine returned for it. */
   propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
     this.checkCommand(command);
-    this.#delay.end();
     if (traced.proposal?.hasSubscribers !== true) return this.proposals.propose(command, options);
     return trace(traced.proposal, { bytes: command.length }, () => this.proposals.propose(command, options));
   }
@@ -161,20 +158,16 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
 
   /** A read is linearizable once the state machine has applied everything up to `index`. */
   readable(id: number, index: number): void {
-    this.#delay.end();
     this.reads.readable(id, index, this.#index);
   }
 
   /** Resolves when the state machine has applied everything up to `index`. */
   reached(index: number, options?: CallOptions): Promise<void> {
-    this.#delay.end();
     return this.reads.reached(index, this.#index, options);
   }
 
   /** Applies entries, after all that came before. Other work has its turn in between, or a leader that replays its log loses its office. */
   apply(entries: readonly Entry[]): void {
-    if (typeof this.#options.stateMachine.maxApplyDelayMs === 'function')
-      this.run(() => this.#delay.wait(this.#delayMs(entries)));
     for (let at = 0, end = 0; at < entries.length; at = end) {
       end = endOfStep(entries, at);
       const step = at === 0 && end === entries.length ? entries : entries.slice(at, end);
@@ -183,19 +176,11 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     }
   }
 
-  /** How long entries may wait: not at all when a call here waits for them, or more are committed behind them. */
-  #delayMs(entries: readonly Entry[]): number {
-    const { stateMachine, committedIndex } = this.#options;
-    const isNeeded = this.proposals.open + this.reads.size > 0 || entries.at(-1)?.index !== committedIndex?.();
-    return isNeeded ? 0 : stateMachine.maxApplyDelayMs!();
-  }
-
   /** Waits for a turn of the event loop when the state machine was busy for long. */
   #rest(): void | Promise<void> {
-    const { clock } = this.#options;
-    if (this.#busyMs < REST_AFTER_MS || clock.soon === undefined) return;
+    if (this.#busyMs < REST_AFTER_MS) return;
     this.#busyMs = 0;
-    return new Promise((resolve) => clock.soon!(resolve));
+    return new Promise((resolve) => soon(this.#options.clock, resolve));
   }
 
   /** Runs a job after those that the state machine is busy with. */
@@ -256,7 +241,6 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   /** The node is over: rejects what is open. */
   close(reason: Error): void {
     this.#stateMachine.close();
-    this.#delay.end();
     this.proposals.close(reason);
     this.reads.close(reason);
     this.requests.close(reason);

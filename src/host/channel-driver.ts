@@ -1,4 +1,5 @@
 import { ClosedError, trySend, type Channel, type DropReason, type NodeId } from '../core/index.js';
+import { soon } from '../waiting/index.js';
 import { Driver, type DriverOptions } from './driver.js';
 import { nodeFailedError } from './node-events.js';
 
@@ -106,8 +107,7 @@ export class ChannelDriver<Message, Command, Output, Write, State> {
 
   /** Resolves when all that was asked for so far was taken in, and messages that wait for no disk have left. */
   taken(): Promise<void> {
-    const { clock } = this.#options;
-    return new Promise((resolve) => (clock.soon === undefined ? queueMicrotask(resolve) : clock.soon(resolve)));
+    return new Promise((resolve) => soon(this.#options.clock, resolve));
   }
 
   /** @throws ClosedError once the node is over, which says why if it failed */

@@ -1,4 +1,5 @@
 import type { Clock, NodeId } from '../core/index.js';
+import { soon } from '../waiting/index.js';
 
 /** How long a notice waits at most, in milliseconds. */
 const HOLD_MS = 2;
@@ -32,7 +33,7 @@ export interface CommitNoticesOptions<Message> {
  * Lets notices of a new commit index wait while a leader is busy, and drops those that an append overtakes. Without that they are a third of the
  * messages to each follower, and leave before the answers to clients. Networks delay and lose messages too, so no protocol notices a difference.
  *
- * Nothing waits on a clock without `soon`: its time stands still while programs wait for a follower.
+ * While the clock stands still, as a virtual one does, notices wait for one turn only: a program may await a follower.
  */
 export class CommitNotices<Message> {
   readonly #options: CommitNoticesOptions<Message>;
@@ -67,11 +68,14 @@ export class CommitNotices<Message> {
     const now = clock.now();
     this.#forgetIfCalm(now);
     this.#noticeAt ??= now;
-    if (this.#needless < BUSY_AFTER || clock.soon === undefined) {
+    if (this.#needless < BUSY_AFTER) {
       this.#held.delete(to);
       return false;
     }
-    if (this.#held.size === 0) this.#heldSince = now;
+    if (this.#held.size === 0) {
+      this.#heldSince = now;
+      soon(clock, this.#flushIfTimeStands);
+    }
     this.#held.set(to, message);
     if (!this.#isTimed) clock.after(HOLD_MS, this.#onTime);
     return (this.#isTimed = true);
@@ -95,6 +99,10 @@ export class CommitNotices<Message> {
     this.#held.delete(to);
     this.#options.send(to, notice);
   }
+
+  readonly #flushIfTimeStands = (): void => {
+    if (this.#options.clock.now() === this.#heldSince) this.flush();
+  };
 
   /** The timer may be that of notices that were overtaken since: those that wait now have their own time. */
   readonly #onTime = (): void => {

@@ -1,5 +1,4 @@
 import {
-  inMicrotask,
   NOTHING,
   type Cancel,
   type Clock,
@@ -10,12 +9,10 @@ import {
   type NodeId,
   type Outgoing,
 } from '../core/index.js';
+import { soon } from '../waiting/index.js';
 
 /** How many messages may wait for the disk: what a machine answers in a second under heavy load. */
 const MAX_HELD_MESSAGES = 65_536;
-
-/** After so many eager turns in a row the event loop has one: transports and journals in memory answer in microtasks, and would starve timers. */
-const MAX_EAGER_TURNS = 16;
 
 /** What a {@link Driver} needs to run a machine. */
 export interface DriverOptions<Message, Command, Output, Write, State> {
@@ -32,19 +29,14 @@ export interface DriverOptions<Message, Command, Output, Write, State> {
   readonly deliver: (output: Output) => void;
   /** The machine is over: a write failed, or something threw that must not. Called at most once. */
   readonly failed: (error: unknown) => void;
-  /**
-   * Whether a message or a finished write begins a turn in a microtask, without waiting for other sockets. That saves time when there
-   * are few peers, whose messages are batches already. Commands still gather.
-   *
-   * @defaultValue `false`
-   */
+  /** @deprecated has no effect */
   readonly eager?: boolean;
 }
 
 /**
  * Runs any {@link Machine} on a network, a journal and a clock: steps inputs, takes effects, and holds back what waits for
  * the disk. All inputs of one turn of the event loop (see `Clock.soon`) are stepped before effects are taken, which is where
- * batches come from, unless it is `eager`. Writes are handed to the journal at once and not awaited; messages that need not
+ * batches come from. Writes are handed to the journal at once and not awaited; messages that need not
  * wait leave meanwhile.
  *
  * Never re-entrant: what arrives while a turn runs, a disk's immediate answer for instance, waits for its end.
@@ -53,8 +45,6 @@ export class Driver<Message, Command, Output, Write, State> {
   readonly #options: DriverOptions<Message, Command, Output, Write, State>;
   #inbox: Input<Message, Command>[] = [];
   #scheduled = false;
-  /** How many turns in a row did not wait for the event loop. */
-  #eagerTurns = 0;
   #over = false;
   #written = 0;
   #stored = 0;
@@ -94,12 +84,7 @@ export class Driver<Message, Command, Output, Write, State> {
     this.#inbox.push(input);
     if (this.#scheduled) return;
     this.#scheduled = true;
-    const { clock, eager = false } = this.#options;
-    if (clock.soon === undefined) return queueMicrotask(this.#turn);
-    const isNews = input.type === 'message' || input.type === 'stored';
-    if (eager && isNews && this.#eagerTurns++ < MAX_EAGER_TURNS) return inMicrotask(this.#turn);
-    this.#eagerTurns = 0;
-    clock.soon(this.#turn);
+    soon(this.#options.clock, this.#turn);
   }
 
   /** Stops for good: nothing more leaves. Harmless when called twice. */
@@ -118,7 +103,7 @@ export class Driver<Message, Command, Output, Write, State> {
         this.#stepInbox();
         const effects = this.#options.machine.take();
         if (effects === NOTHING && this.#inbox.length === 0) break;
-        if (effects !== NOTHING && !this.#carryOut(effects)) return inMicrotask(this.#resume);
+        if (effects !== NOTHING && !this.#carryOut(effects)) return queueMicrotask(this.#resume);
       }
       this.#armTimer();
     } catch (error) {

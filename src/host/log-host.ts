@@ -134,7 +134,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
     >,
     Pick<
       AppliedLogOptions<Command, Entry, Result>,
-      'committedIndex' | 'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
+      'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
     >,
     Pick<SnapshotTakingOptions, 'maxTrailingEntries' | 'isSending'> {
   readonly electionTimeoutMs: number;
@@ -216,7 +216,6 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
     this.driver = new ChannelDriver({
       ...options,
-      eager: true,
       holds: (to, message) => this.#notices.holds(to, message),
       sent: (to, message) => roundTrips.sent(to, message),
       received: (from, message) => roundTrips.received(from, message),

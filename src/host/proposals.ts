@@ -1,12 +1,4 @@
-import {
-  copyBytes,
-  doubling,
-  Histogram,
-  inMicrotask,
-  OverloadedError,
-  type Clock,
-  type QuorateError,
-} from '../core/index.js';
+import { copyBytes, doubling, Histogram, OverloadedError, type Clock, type QuorateError } from '../core/index.js';
 import { lostError, replacedError } from './log-errors.js';
 import { openCall, OpenCalls, type OpenCall } from './open-calls.js';
 import type { CallOptions } from './replicated-log.js';
@@ -96,7 +88,7 @@ export class Proposals<Result> {
   #startGathering(): Gathering<Result> {
     const gathering: Gathering<Result> = { payloads: [], proposals: [], bytes: 0 };
     this.#gathering = gathering;
-    inMicrotask(() => {
+    queueMicrotask(() => {
       if (this.#gathering !== gathering) return;
       this.#gathering = null;
       const id = this.#options.nextId();

@@ -118,9 +118,6 @@ export interface StateMachine<Result = unknown> {
    * before anything else happens. May be left out.
    */
   checkCommand?(command: Uint8Array): void;
-  /**
-   * How long the commands of a busy log may wait before they are applied, in milliseconds: fewer and larger batches take less processor
-   * time. They never wait while a proposal or a read on this node needs them. May be left out, which is as 0.
-   */
+  /** @deprecated is not called: commands are applied at once */
   maxApplyDelayMs?(): number;
 }

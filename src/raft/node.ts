@@ -124,7 +124,6 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
       commitRoleOf: (message) => (message.type === 'appendEntries' ? commitRoleOf(message) : null),
       currentMembers: () => membersIn(currentConfiguration(state)),
       standing: (silentMs) => standing(raft.id, state, clock.now() - silentMs),
-      committedIndex: () => state.commitIndex,
       isNew: () => isNew(state.log),
       isSending: () => isSendingSnapshot(state, clock.now() - raft.electionTimeoutMs),
       events: this,

@@ -1,7 +1,8 @@
-import { checkClock, checkFunction, isQuorateError, QuorateError, type Clock } from '../core/index.js';
+import { checkClock, isQuorateError, QuorateError, type Clock } from '../core/index.js';
 import type { CommittedCommand, StateMachine } from '../host/index.js';
 import { isSmall, withSessionsOf } from '../host/session-machine.js';
 import type { SessionAnswer, SessionMachine, SessionMachineStatus } from '../host/sessions.js';
+import { soon } from '../waiting/index.js';
 import { refusalOf, type CallResult, type Refusal } from './call-result.js';
 import { commandsIn, isBatch } from './batch.js';
 import { decodeCall, nameOfCall, type StateCall } from './command.js';
@@ -26,7 +27,7 @@ export interface StateMachineOptions {
   readonly onWarning?: Warn;
   /** Told each time that commands were applied, or a snapshot was restored. It must not throw. @defaultValue none */
   readonly onApplied?: () => void;
-  /** See `maxApplyDelayMs` of `StateMachine`. @defaultValue none: commands are applied at once */
+  /** @deprecated has no effect: commands are applied at once */
   readonly maxApplyDelayMs?: () => number;
 }
 
@@ -52,15 +53,12 @@ export function createStateMachine(definition: AnyState, options: StateMachineOp
 
 /** Hands the stamps of the commands to the state, and what is behind them to the sessions. */
 class StampedMachine implements CollectionMachine {
-  readonly maxApplyDelayMs?: () => number;
   readonly #stamps = new Stamps();
   readonly #calls: CallMachine;
   readonly #sessions: SessionMachine<CallResult>;
   readonly #onApplied: () => void;
 
-  constructor(definition: AnyState, { clock, onWarning, onApplied = () => {}, maxApplyDelayMs }: StateMachineOptions) {
-    if (maxApplyDelayMs !== undefined)
-      this.maxApplyDelayMs = checkFunction('maxApplyDelayMs', maxApplyDelayMs, 'a function, such as () => 20');
+  constructor(definition: AnyState, { clock, onWarning, onApplied = () => {} }: StateMachineOptions) {
     this.#onApplied = onApplied;
     this.#calls = new CallMachine(definition, this.#stamps, checkClock(clock), onWarning ?? null);
     this.#sessions = withSessionsOf(this.#calls, {
@@ -211,8 +209,7 @@ class CallMachine implements StateMachine<CallResult> {
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const store = new Store(this.#definition, this.#warn, this.effects);
-    const clock = this.#clock;
-    const rest = (): Promise<void> => new Promise((resolve) => (clock.soon ? clock.soon(resolve) : resolve()));
+    const rest = (): Promise<void> => new Promise((resolve) => soon(this.#clock, resolve));
     const { time, programs, batches, number = 0 } = await readSnapshot(chunks, store.collections, rest);
     this.#store = store;
     this.#number = number;

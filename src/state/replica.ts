@@ -40,12 +40,7 @@ export interface ReplicaOptions<State extends AnyState = AnyState>
    * @defaultValue none: they are refused
    */
   readonly onRequest?: OnRequest;
-  /**
-   * Returns how long a busy member may wait before it applies commands, in milliseconds, which saves processor time. Calls never wait for it,
-   * but `local` and `onApplied` lag by so much more.
-   *
-   * @defaultValue none: commands are applied at once
-   */
+  /** @deprecated has no effect: commands are applied at once */
   readonly maxApplyDelayMs?: () => number;
 }
 
@@ -160,7 +155,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   closeOthers: () => Promise<void>,
 ): Promise<Replica<State, Node>> {
   const settings = checkClientSettings(options);
-  const { transport, journal, onWarning, maxApplyDelayMs } = options;
+  const { transport, journal, onWarning } = options;
   const { clock, group } = settings;
   const listeners = new Set<() => void>();
   const onApplied = (): void => {
@@ -170,7 +165,6 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
     clock,
     onApplied,
     ...(onWarning && { onWarning }),
-    ...(maxApplyDelayMs && { maxApplyDelayMs }),
   });
   // Before the node is open clients are told to ask another member.
   const requests = openStateRequests(transport, group, { clock });

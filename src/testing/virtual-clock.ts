@@ -15,6 +15,7 @@ const DURATION = { min: 0, integer: false };
 export class VirtualClock implements Clock {
   #now: number;
   readonly #timers = new EventQueue<Timer>();
+  readonly #soon = new EventQueue<Timer>();
   readonly #wallOffset: number;
 
   /**
@@ -44,13 +45,21 @@ export class VirtualClock implements Clock {
     };
   }
 
+  /** Calls `callback` in a microtask, or sooner if the time is moved: always before any time has passed. */
+  soon(callback: () => void): void {
+    const call: Timer = { callback };
+    this.#soon.add(0, call);
+    queueMicrotask(() => call.callback !== null && this.#callSoon());
+  }
+
   /**
-   * Moves time forward by `ms` and fires every timer that comes due on the way.
+   * Moves time forward by `ms` and fires every timer that comes due on the way, each with what it gives to `soon`.
    *
    * @throws InvalidOptionError
    */
   advance(ms: number): void {
     const end = this.#now + checkNumber('ms', ms, DURATION);
+    this.#endTurn();
     while (this.#timers.nextAt <= end) this.#fireNext();
     this.#now = Math.max(this.#now, end); // a callback may have moved it further
   }
@@ -63,10 +72,11 @@ export class VirtualClock implements Clock {
    */
   async run(ms: number): Promise<void> {
     const end = this.#now + checkNumber('ms', ms, DURATION);
-    await settle();
-    while (this.#timers.nextAt <= end) {
-      this.#fireNext();
+    for (;;) {
       await settle();
+      this.#endTurn();
+      if (this.#timers.nextAt > end) break;
+      this.#fireNext();
     }
     this.#now = Math.max(this.#now, end);
   }
@@ -74,6 +84,18 @@ export class VirtualClock implements Clock {
   #fireNext(): void {
     this.#now = Math.max(this.#now, this.#timers.nextAt);
     this.#timers.take()!.callback?.();
+    this.#endTurn();
+  }
+
+  #endTurn(): void {
+    while (this.#soon.size > 0) this.#callSoon();
+  }
+
+  #callSoon(): void {
+    const call = this.#soon.take()!;
+    const callback = call.callback!;
+    call.callback = null;
+    callback();
   }
 }
 

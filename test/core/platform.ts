@@ -5,7 +5,7 @@ import { VirtualClock } from '../../src/testing/index.js';
 export class Platform extends VirtualClock implements Clock {
   readonly #soon: (() => void)[] = [];
 
-  soon(callback: () => void): void {
+  override soon(callback: () => void): void {
     this.#soon.push(callback);
   }
 

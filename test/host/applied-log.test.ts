@@ -12,7 +12,7 @@ const entries = (count: number, bytes = 1): Command[] =>
   Array.from({ length: count }, (_, i) => ({ type: 'command', index: i + 1, data: new Uint8Array(bytes) }));
 
 /** A log whose state machine takes 6 ms for whatever it gets. */
-function openLog(delayMs = 0): {
+function openLog(): {
   readonly log: AppliedLog<never, Command, unknown>;
   /** How many commands the state machine got each time. */
   readonly batches: readonly number[];
@@ -38,10 +38,9 @@ function openLog(delayMs = 0): {
     now += 6;
     return commands.map(() => null);
   };
-  const stateMachine: StateMachine = { apply, snapshot: () => [], restore() {}, maxApplyDelayMs: () => delayMs };
+  const stateMachine: StateMachine = { apply, snapshot: () => [], restore() {} };
   const log = new AppliedLog<never, Command, unknown>({
     ...{ stateMachine, clock, appliedIndex: 0, callTimeoutMs: 1000, maxPendingReads: 1, maxCommandBytes: 9 },
-    committedIndex: () => 1,
     ...{ maxProposedBytes: 9, bytesOf: () => 1, termOf: () => 1, submit, applied() {}, failed() {} },
   });
   return { log, batches, turns, asked };
@@ -88,29 +87,5 @@ describe('a log that is applied', () => {
     log.requests.resolve(await asked, 1);
     await change;
     expect(getEventListeners(signal, 'abort')).toEqual([]);
-  });
-});
-
-describe('entries of a busy log that may wait', () => {
-  type Log = ReturnType<typeof openLog>['log'];
-  const calls = [
-    ['a proposal', (log: Log) => log.propose(Uint8Array.of(1))],
-    ['a wait for an index', (log: Log) => log.reached(2)],
-  ] as const;
-
-  it.each(calls)('are applied when %s comes', async (_, call) => {
-    const { log, batches } = openLog(20);
-    for (let i = 0; i < 2; i++) log.apply(entries(1));
-    expect(batches).toEqual([1]);
-    void call(log);
-    await Promise.resolve();
-    expect(batches).toEqual([1, 1]);
-  });
-
-  it.each(calls)('are applied at once while %s is open', (_, call) => {
-    const { log, batches } = openLog(20);
-    void call(log);
-    for (let i = 0; i < 2; i++) log.apply(entries(1));
-    expect(batches).toEqual([1, 1]);
   });
 });

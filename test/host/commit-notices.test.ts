@@ -15,10 +15,11 @@ class Leader {
   readonly sent: string[] = [];
   readonly notices: CommitNotices<string>;
 
-  constructor(extras: Pick<Clock, 'soon'> = { soon: (callback) => callback() }) {
+  /** Its turns never end, so it does not notice that time stands still. */
+  constructor() {
     const { time } = this;
     this.notices = new CommitNotices<string>({
-      clock: { now: () => time.now(), wall: () => 0, after: (ms, callback) => time.after(ms, callback), ...extras },
+      clock: { now: () => time.now(), wall: () => 0, after: (ms, callback) => time.after(ms, callback), soon() {} },
       roleOf: (message) => (['notice', 'append'] as const).find((role) => message.startsWith(role)) ?? null,
       send: (to, message) => this.sent.push(`${to}: ${message}`),
     });
@@ -46,7 +47,6 @@ describe('a notice of the commit index', () => {
     ['the leader has just become busy', () => new Leader().work(15)],
     ['appends follow after 2 ms', () => new Leader().work(50, 2)],
     ['the last one was needed', () => new Leader().work(50).work(1, 2)],
-    ['time is virtual', () => new Leader({}).work(50)],
   ])('leaves at once when %s', (_, begin) => {
     const leader = begin();
     leader.send('notice 1');
@@ -118,7 +118,7 @@ describe.each([
       now: () => time.clock.now(),
       wall: () => 0,
       after: (ms, callback) => time.clock.after(ms, callback),
-      soon: (callback) => void time.clock.after(0, callback),
+      soon: (callback) => void time.clock.after(0.001, callback), // a turn takes time
     };
     const network = new MemoryNetwork({ clock, latencyMs: 0.1 });
     const members = { a: null, b: null };
@@ -141,6 +141,27 @@ describe.each([
     const lag = (): number => leader.node.status().appliedIndex - follower.node.status().appliedIndex;
     return { time, leader, lag, sent: leader.transport.status().peers[0]!.sent - sentBefore };
   }
+
+  it.each([
+    ['a VirtualClock', (clock: Clock): Clock => clock],
+    ['a clock without soon', (c: Clock): Clock => ({ now: () => c.now(), wall: () => 0, after: c.after.bind(c) })],
+  ])('tells each commit while %s stands still', async (_, clockOf) => {
+    const time = new VirtualTime();
+    const network = new MemoryNetwork();
+    const parts = { clock: clockOf(time.clock), members: { a: null, b: null } };
+    const open = (id: NodeId) =>
+      Node.open({
+        ...parts,
+        transport: network.transport(id),
+        journal: new MemoryJournal(),
+        stateMachine: new Notebook(),
+      });
+    const nodes = [await open('a'), await open('b')];
+    await time.until(() => nodes.every((node) => node.status().leader !== null));
+    const leader = nodes.find((node) => node.status().role === 'leader')!;
+    for (let i = 0; i < 50; i++) await leader.propose(line('x'));
+    await expect.poll(() => new Set(nodes.map((node) => node.status().appliedIndex)).size).toBe(1);
+  });
 
   it('sends a follower little more than one message for each proposal', async () => {
     expect((await work()).sent).toBeLessThan(250);

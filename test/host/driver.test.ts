@@ -53,9 +53,8 @@ class Stage {
     new Promise((resolve, reject) => this.disk.push({ writes, done: resolve, fail: reject }));
   readonly driver: Driver<string, Partial<TestEffects>, string, string, null>;
 
-  constructor(clock?: Clock, options?: { readonly eager: boolean }) {
+  constructor(clock?: Clock) {
     this.driver = new Driver({
-      ...options,
       machine: this.puppet,
       clock: clock ?? this.counting,
       send: (to, message) => {
@@ -558,10 +557,10 @@ describe('a clock that has soon', () => {
   const hello = { type: 'message', from: 'b', message: 'hello' } as const;
 
   /** A stage whose event loop turns when it is told to. */
-  function withLoop(options?: { readonly eager: boolean }): { stage: Stage; turnLoop: () => void } {
+  function withLoop(): { stage: Stage; turnLoop: () => void } {
     const waiting: (() => void)[] = [];
     const clock = Object.assign(new VirtualClock(), { soon: (callback: () => void) => void waiting.push(callback) });
-    return { stage: new Stage(clock, options), turnLoop: () => waiting.splice(0).forEach((callback) => callback()) };
+    return { stage: new Stage(clock), turnLoop: () => waiting.splice(0).forEach((callback) => callback()) };
   }
 
   it('has what came from several sockets stepped together', async () => {
@@ -573,52 +572,6 @@ describe('a clock that has soon', () => {
     expect(stage.puppet.steps).toEqual([]);
     turnLoop();
     expect([stage.puppet.steps.length, stage.puppet.takes]).toEqual([2, 1]);
-  });
-
-  it('does not delay a message to an eager driver', async () => {
-    const { stage } = withLoop({ eager: true });
-    stage.driver.input(hello);
-    expect(stage.puppet.steps).toEqual([]); // others of the same read may follow
-    await stage.rest();
-    expect(stage.puppet.steps).toMatchObject([{ type: 'message' }]);
-  });
-
-  it('does not delay a finished write of an eager driver', async () => {
-    const { stage, turnLoop } = withLoop({ eager: true });
-    stage.command({ writes: ['record'] });
-    turnLoop();
-    stage.disk[0]!.done();
-    await stage.rest();
-    expect(stage.puppet.steps.at(-1)).toMatchObject({ type: 'stored' });
-  });
-
-  it.each([{ type: 'command', command: {} }, { type: 'wake' }, { type: 'peer', id: 'b', up: false }] as const)(
-    'lets an eager driver read its sockets before a $type',
-    async (input) => {
-      const { stage, turnLoop } = withLoop({ eager: true });
-      stage.driver.input(input);
-      await stage.rest();
-      stage.driver.input(hello);
-      await stage.rest();
-      expect(stage.puppet.steps).toEqual([]);
-      turnLoop();
-      expect(stage.puppet.steps).toMatchObject([{ type: input.type }, { type: 'message' }]);
-    },
-  );
-
-  it('gives the event loop a turn after each 16 of an eager driver', async () => {
-    const { stage, turnLoop } = withLoop({ eager: true });
-    const stepsOfTwenty = async (): Promise<number> => {
-      const before = stage.puppet.steps.length;
-      for (let i = 0; i < 20; i++) {
-        stage.driver.input(hello);
-        await stage.rest();
-      }
-      return stage.puppet.steps.length - before;
-    };
-    expect(await stepsOfTwenty()).toBe(16);
-    turnLoop();
-    expect(await stepsOfTwenty()).toBe(16);
   });
 });
 

@@ -2,7 +2,6 @@ import type { Mutant } from '../mutants.js';
 
 const driver = 'test/host/driver.test.ts';
 const channelDriver = 'test/host/channel-driver.test.ts';
-const applyDelay = 'test/host/apply-delay.test.ts';
 const raftCalls = 'test/raft/node-calls.test.ts';
 const paxosNode = 'test/paxos/multi-paxos/node.test.ts';
 
@@ -14,34 +13,6 @@ export const hostMutants: readonly Mutant[] = [
     file: 'host/driver.ts',
     find: 'if (outgoing.after <= this.#stored) this.#send(outgoing);',
     replace: 'if (outgoing.after <= Infinity) this.#send(outgoing);',
-  },
-  {
-    name: 'commands wait though their proposer waits for them',
-    suite: applyDelay,
-    file: 'host/applied-log.ts',
-    find: 'this.proposals.open + this.reads.size > 0',
-    replace: 'this.reads.size > 0',
-  },
-  {
-    name: 'commands wait though more are committed, so that a follower falls behind for good',
-    suite: applyDelay,
-    file: 'host/applied-log.ts',
-    find: 'entries.at(-1)?.index !== committedIndex?.()',
-    replace: 'committedIndex === undefined',
-  },
-  {
-    name: 'a read waits until the delay of commands is over',
-    suite: applyDelay,
-    file: 'host/applied-log.ts',
-    find: 'this.#delay.end();\n    this.reads.readable(',
-    replace: 'this.reads.readable(',
-  },
-  {
-    name: 'commands that were committed during a delay have a delay of their own',
-    suite: applyDelay,
-    file: 'host/apply-delay.ts',
-    find: 'isBusy ? -Infinity : now',
-    replace: 'isBusy ? now + delayMs : now',
   },
   {
     name: 'an output leaves before what it relies on is durable',
@@ -56,20 +27,6 @@ export const hostMutants: readonly Mutant[] = [
     file: 'host/driver.ts',
     find: 'else if (this.#heldMessages.length < MAX_HELD_MESSAGES)',
     replace: 'else if (this.#heldMessages.length < Infinity)',
-  },
-  {
-    name: 'an eager driver starves the event loop',
-    suite: driver,
-    file: 'host/driver.ts',
-    find: 'this.#eagerTurns++ < MAX_EAGER_TURNS',
-    replace: 'true',
-  },
-  {
-    name: 'an eager driver judges its timers before it has read its sockets',
-    suite: driver,
-    file: 'host/driver.ts',
-    find: "input.type === 'message' || input.type === 'stored'",
-    replace: "input.type !== 'command'",
   },
   {
     name: 'nobody hears that a slow disk works on what one turn brought',

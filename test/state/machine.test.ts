@@ -287,8 +287,3 @@ describe('bytes that are no call', () => {
     expect(log.machine.apply([{ index: ++log.index, data: bare }])).toEqual([{ type: 'refused', code: 'malformed' }]);
   });
 });
-
-it('refuses a number as maxApplyDelayMs, and says what to give', () => {
-  const state = defineState({}, {}, {});
-  expect(() => createStateMachine(state, { maxApplyDelayMs: 20 as never })).toThrow('a function, such as () => 20');
-});

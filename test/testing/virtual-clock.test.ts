@@ -45,3 +45,26 @@ it('never goes back when a timer moves the time further than it is being moved',
   await clock.run(10);
   expect(clock.now()).toBe(202);
 });
+
+describe('soon of a virtual clock', () => {
+  it('calls back by itself, in order and once, while time stands still', async () => {
+    const [clock, called] = [new VirtualClock(), [] as number[]];
+    clock.soon(() => (called.push(1), clock.soon(() => called.push(3))));
+    clock.soon(() => called.push(2));
+    expect(called).toEqual([]);
+    await expect.poll(() => called).toEqual([1, 2, 3]);
+  });
+
+  it.each(['advance', 'run'] as const)('calls back within %s, before more time passes', async (move) => {
+    const [clock, times] = [new VirtualClock(), [] as number[]];
+    const note = (): void => clock.soon(() => clock.soon(() => times.push(clock.now())));
+    note();
+    clock.after(3, note);
+    clock.after(5, note);
+    const moved = clock[move](5);
+    if (move === 'run') await moved;
+    expect(times).toEqual([0, 3, 5]);
+    await clock.run(1);
+    expect(times).toHaveLength(3);
+  });
+});

@@ -1,4 +1,4 @@
-import { inMicrotask, isQuorateError } from '../../core/index.js';
+import { isQuorateError } from '../../core/index.js';
 import type { CallOptions } from '../replicated-log.js';
 
 /** Larger commands get an entry of their own: what an entry costs is little beside them. */
@@ -41,7 +41,7 @@ export class Batcher<Answer> {
       return this.#options.propose(command, options);
     }
     return new Promise((resolve) => {
-      if (this.#calls.length === 0) inMicrotask(this.#flush);
+      if (this.#calls.length === 0) queueMicrotask(this.#flush);
       this.#calls.push({ command, resolve });
       this.#bytes += command.length;
       if (this.#bytes >= FULL_BYTES) this.#flush();

@@ -8,7 +8,7 @@ import { Batcher, type BatcherOptions } from './batcher.js';
 /** How long commands go one by one after a batch did not work, in milliseconds. */
 const SINGLY_MS = 10_000;
 
-/** Sends commands as one request. Rejects with {@link noBatches} where the member takes none. */
+/** Sends commands as one request. Rejects with code `no-batches` where the member takes none. */
 type ProposeBatch<Result> = BatcherOptions<SessionAnswer<Result>>['proposeBatch'];
 
 /** Sends commands that a program makes together as one request, since a request costs more than a command. */
@@ -37,9 +37,4 @@ export class CommandRequests<Result> implements Proposer<Result> {
     // Without the reason: answers that were too large together are worth asking for again.
     throw new QuorateError(error.code, error.message, { outcome: error.outcome });
   }
-}
-
-/** A member cannot take several commands in one request. Code `no-batches`, which no caller sees. */
-export function noBatches(): QuorateError {
-  return new QuorateError('no-batches', 'this member takes one command in each request');
 }

@@ -5,6 +5,7 @@ import {
   isBytes,
   isQuorateError,
   QuorateError,
+  type Clock,
   type NodeId,
   type Transport,
 } from '../../core/index.js';
@@ -13,7 +14,6 @@ import type { CallOptions, ReplicatedLog } from '../replicated-log.js';
 import { RequestError, type RequestOptions, type Requests } from '../request.js';
 import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './attempts.js';
-import { proposeEach } from './in-batches.js';
 
 /**
  * How long a member may take to say who the members are, in milliseconds: others can say it, too. This is also how long calls wait for a
@@ -23,6 +23,9 @@ const MEMBERS_TIMEOUT_MS = 1000;
 
 /** How many members are remembered, former ones too: far more than a cluster has. */
 const MOST_MEMBERS = 256;
+
+/** More commands than a client of version 0.1 sends in one request. */
+const MOST_COMMANDS = 2048;
 
 /** What a {@link LeaderRoute} needs. */
 export interface LeaderRouteOptions {
@@ -49,6 +52,36 @@ export function serveClients(requests: Requests, log: ReplicatedLog): void {
     if (body === 'members') return log.status().addresses;
     return Array.isArray(body) ? proposeEach(log, body) : log.propose(body as Uint8Array);
   });
+}
+
+/** Answers a client of version 0.1 that uses `inBatches`. It sends a command again alone when the answer says so. */
+function proposeEach(log: ReplicatedLog, commands: readonly unknown[]): Promise<unknown[]> {
+  if (commands.length > MOST_COMMANDS) throw noBatches();
+  const answerTo = async (command: unknown): Promise<unknown> => {
+    try {
+      return await log.propose(command as Uint8Array);
+    } catch (error) {
+      if (isQuorateError(error) && error.outcome === 'failed') return 'send-alone';
+      throw error;
+    }
+  };
+  return Promise.all(commands.map(answerTo));
+}
+
+/** A member cannot take several commands in one request. Code `no-batches`, which no caller sees. */
+export function noBatches(): QuorateError {
+  return new QuorateError('no-batches', 'this member takes one command in each request');
+}
+
+/** Options of {@link inBatches}. @deprecated they have no effect */
+export interface InBatchesOptions {
+  /** Has no effect. */
+  readonly clock?: Clock;
+}
+
+/** Returns the route. @deprecated open the session on the route itself */
+export function inBatches<Result>(route: LeaderRoute<Result>, _options: InBatchesOptions = {}): Proposer<Result> {
+  return route;
 }
 
 /**

@@ -125,7 +125,6 @@ class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #codec: Codec;
   readonly #startOf: (data: Uint8Array) => number;
   readonly #isSmall: (result: Result) => boolean;
-  readonly maxApplyDelayMs?: () => number;
   #table = new SessionTable();
 
   constructor(machine: StateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
@@ -133,7 +132,6 @@ class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#codec = codec;
     this.#startOf = traits.startOf ?? (() => 0);
     this.#isSmall = traits.isSmall;
-    if (typeof machine.maxApplyDelayMs === 'function') this.maxApplyDelayMs = () => machine.maxApplyDelayMs!();
   }
 
   apply(

@@ -100,7 +100,6 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
       currentMembers: () => membersOf(currentMembership(state).data),
       standing: (silentMs) => standing(paxos, state, options.clock.now() - silentMs),
-      committedIndex: () => state.chosenIndex,
       isNew: () => state.hasCommands === false,
       isSending: () => this.#transfers.isSending(),
       events: this,

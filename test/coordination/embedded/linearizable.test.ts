@@ -4,7 +4,6 @@ import { checkLinearizability, HistoryRecorder, keyValueModel } from '../../../s
 import type { KeyValueInput, KeyValueOutput } from '../../../src/testing/index.js';
 import { pauseInBackground } from '../../../src/waiting/index.js';
 import { budget } from '../../budget.js';
-import { withTurns } from '../../virtual-time.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 const keys = ['a', 'b', 'c'];
@@ -64,7 +63,7 @@ describe('the embedded store, with members and clients that are cut off and cras
   it.each(Array.from({ length: budget(6, 60) }, (_, seed) => seed))(
     'is linearizable, and watches tell the same in order (seed %i)',
     async (seed) => {
-      const cluster = await StoreCluster.start(seed, seed % 2 === 0 ? undefined : withTurns);
+      const cluster = await StoreCluster.start(seed);
       const recorder: Recorder = new HistoryRecorder({ clock: cluster.clock });
       const clients = Array.from({ length: 4 }, () => cluster.client());
       let isOver = false;

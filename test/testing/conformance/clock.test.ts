@@ -13,7 +13,7 @@ describe('the clock of the platform', () => {
 });
 
 describe('a virtual clock', () => {
-  runCases(clockCases(virtual, { orderedTies: true, earlyMs: 0 }));
+  runCases(clockCases(virtual, { orderedTies: true, earlyMs: 0, soon: true }));
 });
 
 /** Each fault with the name of the case that must find it. */
