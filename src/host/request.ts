@@ -12,8 +12,8 @@ import {
   TimeoutError,
   trySend,
 } from '../core/index.js';
-import type { Channel, Clock, DropReason, NodeId, QuorateErrorOptions } from '../core/index.js';
-import { checkSignal, Deadlines, onAbort } from '../waiting/index.js';
+import type { Cancel, Channel, Clock, DropReason, NodeId, QuorateErrorOptions } from '../core/index.js';
+import { checkSignal, Deadlines, holdProcess, onAbort } from '../waiting/index.js';
 import { parseEnvelope } from './request-envelope.js';
 import type { Envelope, ErrorEnvelope } from './request-envelope.js';
 import { Server } from './serve.js';
@@ -167,6 +167,8 @@ export class ChannelRequests implements Requests {
   /** By id. */
   readonly #pending = new NumberMap<Pending>();
   readonly #deadlines: Deadlines<Pending>;
+  /** The process stays alive while a request is pending. */
+  #releaseProcess: Cancel = () => {};
   #lastId = 0;
   #lateReplies = 0;
   #malformed = 0;
@@ -225,6 +227,11 @@ export class ChannelRequests implements Requests {
     if (reason !== null) throw notSent(this.#channel, to, reason);
     const pending: Pending = { to, id, timeoutMs, deadline: this.#clock.now() + timeoutMs, waiter };
     this.#add(signal === undefined ? pending : this.#watch(pending, signal));
+  }
+
+  /** See {@link Server.tryReply}. */
+  tryReply(context: RequestContext, value: unknown): DropReason | 'cancelled' | null {
+    return this.#server.tryReply(context, value);
   }
 
   serve(handler: RequestHandler): void {
@@ -286,6 +293,7 @@ export class ChannelRequests implements Requests {
   }
 
   #add(pending: Pending): void {
+    if (this.#pending.size === 0) this.#releaseProcess = holdProcess(this.#clock);
     this.#pending.set(pending.id, pending);
     this.#deadlines.add(pending, pending.deadline);
   }
@@ -301,6 +309,7 @@ export class ChannelRequests implements Requests {
     const pending = this.#pending.get(id);
     if (pending?.to !== to) return undefined;
     this.#pending.delete(id);
+    if (this.#pending.size === 0) this.#releaseProcess();
     return pending;
   }
 

@@ -102,6 +102,21 @@ export class Server {
     this.#requests.get(this.#requests.requester(from), run, id)?.abort();
   }
 
+  /**
+   * Sends the answer before the handler returns, whose result is then ignored. Otherwise says why not, and the request
+   * stays open.
+   *
+   * @throws what the codec throws
+   */
+  tryReply(context: RequestContext, value: unknown): DropReason | 'cancelled' | null {
+    const served = context as Served;
+    const { from, run, id } = served;
+    if (served.aborted) return 'cancelled';
+    const reason = this.#options.send(from, { type: 'reply', run, id, body: value ?? null });
+    if (reason === null) this.#requests.delete(served);
+    return reason;
+  }
+
   /** A peer is gone, and does not wait for its answers. */
   gone(peer: NodeId): void {
     for (const served of this.#requests.all(peer)) served.abort();
@@ -220,7 +235,7 @@ class Served implements RequestContext {
 }
 
 /** Tells the requester that there was an answer. Clients know by `reason` whether it makes sense to ask again. */
-function unsent(reason: DropReason, run: number, id: number): ErrorEnvelope {
+export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelope {
   const why =
     reason === 'too-large' ? 'it is too large for a message' : 'too much waits to be sent, or it is too large';
   const message = `the request was served, but its answer was not sent: ${why}`;

@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from '../../src/core/index.js';
+import { soon } from '../../src/waiting/index.js';
 
 /** A clock that knows how many of its timers are armed. */
 export class CountingClock implements Clock {
@@ -18,6 +19,10 @@ export class CountingClock implements Clock {
 
   wall(): number {
     return this.#clock.wall();
+  }
+
+  soon(callback: () => void): void {
+    soon(this.#clock, callback);
   }
 
   after(ms: number, callback: () => void): Cancel {

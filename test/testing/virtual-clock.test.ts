@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from '../../src/core/index.js';
 import { VirtualClock } from '../../src/testing/index.js';
 
