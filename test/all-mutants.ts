@@ -42,9 +42,11 @@ import { messagesMutants } from './transaction/messages/mutants.js';
 import { commitMutants } from './transaction/commit/mutants.js';
 import { paxosCommitMutants } from './transaction/paxos-commit/mutants.js';
 import { transportMutants } from './transport/mutants.js';
+import { waitingMutants } from './waiting/mutants.js';
 
 /** The bugs that are known of each primitive. */
 export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
+  waiting: waitingMutants,
   raft: [...raftMutants, ...foundMutants, ...tooLargeMutants, ...nodeMutants, ...lineMutants],
   paxos: paxosMutants,
   registers: registerMutants,

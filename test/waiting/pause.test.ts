@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../src/testing/index.js';
-import { pauseInBackground } from '../../src/waiting/index.js';
+import { pauseInBackground, WakeablePause } from '../../src/waiting/index.js';
 
 it('puts one listener on a signal that many pauses share, and ends all of them when it aborts', async () => {
   const clock = new VirtualClock();
@@ -25,4 +25,26 @@ it('lasts for longer than the longest timer of the platform', async () => {
   expect(ended).not.toHaveBeenCalled();
   await clock.run(days);
   expect(ended).toHaveBeenCalledTimes(1);
+});
+
+it('a wake ends the pause that is under way, and not the next one', async () => {
+  const clock = new VirtualClock();
+  const [pause, ended] = [new WakeablePause(clock), vi.fn()];
+  const first = pause.wait(Infinity);
+  pause.wake();
+  await first;
+  void pause.wait(100).then(ended);
+  await clock.run(99);
+  expect(ended).not.toHaveBeenCalled();
+});
+
+it('wakes that come while the loop works skip one pause', async () => {
+  const clock = new VirtualClock();
+  const [pause, ended] = [new WakeablePause(clock), vi.fn()];
+  pause.wake();
+  pause.wake();
+  await pause.wait(Infinity);
+  void pause.wait(100).then(ended);
+  await clock.run(99);
+  expect(ended).not.toHaveBeenCalled();
 });
