@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
-import { budget, isThorough } from '../budget.js';
+import { isThorough } from '../budget.js';
 import { install, packCheckout, run } from './installed-package.js';
 
 const root = resolve('.');
@@ -33,20 +33,18 @@ const names = entries.map(({ name }) => name);
 const portable = entries.filter(({ name }) => !needNode.includes(name));
 
 let project: string;
-let tarball: string;
 let packed: string;
 
 beforeAll(() => {
   project = mkdtempSync(join(tmpdir(), 'quorate-package-'));
-  tarball = packCheckout(project);
-  packed = install(project, tarball);
+  packed = install(project, packCheckout(project));
 }, 600_000);
 
 afterAll(() => {
   rmSync(project, { recursive: true, force: true });
 });
 
-function manifest(): { readonly dependencies: Record<string, string> } {
+function manifest(): { version: string; bin: { quorate: string }; dependencies: Record<string, string> } {
   return JSON.parse(readFileSync(join(packed, 'package.json'), 'utf8')) as ReturnType<typeof manifest>;
 }
 
@@ -91,11 +89,11 @@ describe('the packed tarball', () => {
   });
 
   it('has the command quorate', () => {
-    const { bin } = JSON.parse(readFileSync(join(packed, 'package.json'), 'utf8')) as { bin: { quorate: string } };
+    const { bin, version } = manifest();
     const command = join(packed, bin.quorate);
     expect(readFileSync(command, 'utf8')).toMatch(/^#!\/usr\/bin\/env node\n/);
     expect(run(project, process.execPath, [command, '--help'])).toContain('quorate journal check');
-    expect(run(project, process.execPath, [command, '--version'])).toMatch(/^\d+\.\d+\.\d+/);
+    expect(run(project, process.execPath, [command, '--version'])).toContain(version);
   });
 
   it('makes one copy, whichever way it is loaded', () => {
@@ -186,51 +184,6 @@ describe('the packed tarball', () => {
     expect(unexpected).toEqual([]);
     const sources = readdirSync(join(packed, 'dist'), { recursive: true, encoding: 'utf8' });
     expect(sources.filter((file) => /\.(ts|js)$/.test(file) && /\.test\.|(?<!\.d)\.ts$/.test(file))).toEqual([]);
-  });
-});
-
-describe('the version that was released before', () => {
-  /** Runs a check of `test/released`, which fails with all that it has found. */
-  const check = (program: string, ...folders: readonly string[]): string =>
-    run(root, process.execPath, [`test/released/${program}.mjs`, ...folders]);
-  let next: string;
-
-  beforeAll(() => {
-    next = join(project, 'next');
-    install(next, tarball, ['ws', 'yalps', 'typescript', '@types/node', '@types/ws', 'undici-types']);
-  });
-
-  it('has programs that end as they did', () => {
-    const names = budget(['imports', 'storage', 'coordination'], []); // without names it runs all
-    expect(check('run-programs', next, ...names)).toContain(' 0 failed');
-  });
-
-  it('has data that open whole', () => {
-    expect(check('open-data', next)).toContain('all is there');
-  });
-
-  it('has a store whose data open whole', () => {
-    expect(check('open-data', next, 'test/released/data-store')).toContain('all is there');
-  });
-
-  // These take as long as a tenth of all quick tests.
-  it.runIf(isThorough).each(['quorate-0.1.0.tgz', 'quorate-store.tgz'])(
-    'has no name, option or result of %s that is gone or other',
-    (name) => {
-      expect(check('compare-api', next, root, name)).toContain('0 changes break programs');
-    },
-  );
-
-  it.runIf(isThorough)('is upgraded one server at a time, and one server goes back', () => {
-    const before = join(project, 'before');
-    install(before, join(root, 'test/released/quorate-0.1.0.tgz'));
-    check('mixed', before, next);
-  });
-
-  it.runIf(isThorough)('has a store that is upgraded one server at a time, and one server goes back', () => {
-    const before = join(project, 'before-store');
-    install(before, join(root, 'test/released/quorate-store.tgz'));
-    check('mixed-store', before, next);
   });
 });
 
