@@ -24,13 +24,6 @@ export const coordinationMutants: readonly Mutant[] = [
     replace: 'grant(ttlMs)',
   },
   {
-    name: 'lets writes wait on a follower that has a watch',
-    suite: 'test/coordination/embedded/busy-followers.test.ts',
-    file: 'coordination/embedded/watch-hub.ts',
-    find: '< 2 * WATCH_MS',
-    replace: '< 1000',
-  },
-  {
     name: 'waits for the engine to say that a lock is lost',
     suite: mutex,
     file: 'coordination/session.ts',

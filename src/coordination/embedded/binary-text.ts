@@ -1,5 +1,3 @@
-import { EncodedText } from '../../state/internal.js';
-
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -20,11 +18,6 @@ export function toBinary(value: string | Uint8Array): string {
   let text = '';
   for (let at = 0; at < bytes.length; at += CHUNK) text += textOf(bytes.subarray(at, at + CHUNK));
   return text;
-}
-
-/** As {@link toBinary}, for the argument of a call alone: bytes that are ASCII are sent as they are, and become a text on the members. */
-export function toBinaryArgument(value: string | Uint8Array): string {
-  return typeof value !== 'string' && isAscii(value) ? (new EncodedText(value) as unknown as string) : toBinary(value);
 }
 
 function isAscii(bytes: Uint8Array): boolean {

@@ -8,7 +8,7 @@ import type { StoreChange } from '../watch-feed.js';
 import type { ChangesAfter } from '../watch-replay.js';
 import type { StoreAccess } from './access.js';
 import { answerTo, errorOf } from './answer-to.js';
-import { fromBinary, keyText, toBinary, toBinaryArgument } from './binary-text.js';
+import { fromBinary, keyText, toBinary } from './binary-text.js';
 import type { Change, KeyRow } from './read.js';
 import { rangeOf } from './rows.js';
 import type { storeState } from './state.js';
@@ -68,8 +68,7 @@ export class EmbeddedEngine implements StoreEngine {
   }
 
   put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
-    const binary = toBinaryArgument(value);
-    const written = this.#with(signal).put(toBinary(key), binary, conditions.session, plain(conditions));
+    const written = this.#with(signal).put(toBinary(key), toBinary(value), conditions.session, plain(conditions));
     return written.then(this.#toRevision, (error: unknown) => {
       throw explained('put', error, key, conditions);
     });

@@ -15,7 +15,7 @@ export interface HistoryReader {
 
 /** The changes of the last revisions. */
 export interface History extends HistoryReader {
-  /** Adds a revision, whose rows never change. Returns how many bytes it takes. */
+  /** Adds a revision, whose rows are frozen. Returns how many bytes it takes. */
   add(revision: number, changes: Changes): number;
   /** Forgets a revision that it has. Returns how many bytes it took. */
   forget(revision: number): number;
@@ -136,7 +136,7 @@ function restored(parts: StoredChanges): Changes {
   const changes: (string | Row | null)[] = [];
   for (let at = 0; at < parts.length; at += 1 + ROW_PARTS) {
     const row = parts.slice(at + 1, at + 1 + ROW_PARTS);
-    changes.push(parts[at] as string, row[0] === null ? null : (row as unknown as Row));
+    changes.push(parts[at] as string, row[0] === null ? null : (Object.freeze(row) as unknown as Row));
   }
   return changes;
 }

@@ -19,11 +19,15 @@ import { storeState } from './state.js';
 /** A replica of a store, whose functions are for this package alone. */
 type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof storeState, Node>;
 
+/**
+ * The options of a replica, without those that are for its state.
+ *
+ * @inline
+ */
+export type WithoutState<Options> = Omit<Options, 'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'>;
+
 /** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
-export type StoreReplicaOptions = Omit<
-  ReplicaOptions<typeof storeState>,
-  'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'
->;
+export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>>;
 
 /** A member of a cluster that keeps a store: the store as its process sees it, and the member. */
 export interface StoreMember<Node extends ReplicaNode = Replica['node']>
@@ -58,7 +62,7 @@ export function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMem
  * @param openNode - opens the node with the parts that it gets
  */
 export function openStoreReplicaOn<Node extends ReplicaNode>(
-  options: Omit<LogReplicaOptions<typeof storeState>, 'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'>,
+  options: WithoutState<LogReplicaOptions<typeof storeState>>,
   openNode: (parts: NodeParts) => Promise<Node>,
 ): Promise<StoreMember<Node>> {
   return openMemberBy(options, (settings) => openReplicaOn({ ...options, ...settings }, openNode));
@@ -69,7 +73,6 @@ export interface StoreSettings {
   readonly state: typeof storeState;
   readonly group: string;
   readonly onRequest: (body: unknown, signal?: AbortSignal) => unknown;
-  readonly maxApplyDelayMs: () => number;
 }
 
 /** Opens a member whose replica is opened by a function. */
@@ -83,12 +86,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     if (service === null) throw new NotLeaderError(null); // it is being opened
     return service.answer(body, signal);
   };
-  const replica = await open({
-    state: storeState,
-    group,
-    onRequest,
-    maxApplyDelayMs: () => service?.maxApplyDelayMs ?? 0,
-  });
+  const replica = await open({ state: storeState, group, onRequest });
   const opened = (service = new StoreService(replica, clock));
   const store = createEmbeddedStore({
     clock,

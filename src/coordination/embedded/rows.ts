@@ -1,7 +1,5 @@
-import { wellFormed } from '../../core/index.js';
 import type { CommandState, QueryState } from '../../state/index.js';
 import { counter, map, orderedMap } from '../../state/index.js';
-import { orderedMapOf, seal } from '../../state/internal.js';
 import { history } from './history.js';
 
 /*
@@ -41,7 +39,7 @@ export const collections = {
   grants: /* @__PURE__ */ counter(),
   /** See {@link Head.keeper}. */
   keeper: /* @__PURE__ */ counter(),
-  rows: /* @__PURE__ */ orderedMapOf<string, Row>(keptRow),
+  rows: /* @__PURE__ */ orderedMap<string, Row>(),
   /** By revision, without gaps: the changes of the last revisions. */
   history: /* @__PURE__ */ history(),
   /** In the order in which they were granted. */
@@ -51,13 +49,6 @@ export const collections = {
   /** The keys of each lease, as `LEASE KEY`. */
   leased: /* @__PURE__ */ orderedMap<string, true>(),
 };
-
-/** The same as `seal`, but rows of texts, which all clients send, are not frozen: frozen arrays are slower to make and to read. */
-function keptRow(row: Row): Row {
-  const [value, lease] = [row[0], row[4]];
-  if (typeof value !== 'string' || typeof lease !== 'string') return seal(row);
-  return [wellFormed(value), row[1], row[2], row[3], wellFormed(lease)];
-}
 
 /** The collections as commands see them. */
 export type WritableStore = CommandState<typeof collections>;

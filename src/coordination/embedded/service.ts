@@ -50,9 +50,6 @@ export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | '
 /** What the leader of some logs knows of another member. */
 type Lag = Pick<MemberStatus, 'id' | 'lag' | 'silentMs'>;
 
-/** How long a busy follower without watches lets commands wait, in milliseconds. */
-const APPLY_DELAY_MS = 50;
-
 /** What a member does for a store besides its state: watches and leases. */
 export class StoreService {
   readonly #replica: Replica<typeof storeState, ReplicaNode>;
@@ -96,11 +93,6 @@ export class StoreService {
     });
     const texts = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
     return { leader: id, ...this.#replica.local.size(), members, problems: texts };
-  }
-
-  /** How long commands may wait before this member applies them. */
-  get maxApplyDelayMs(): number {
-    return this.#hub.isWatched ? 0 : APPLY_DELAY_MS;
   }
 
   /** What this member has now. */

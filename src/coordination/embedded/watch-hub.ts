@@ -49,8 +49,6 @@ export class WatchHub {
   #count = 0;
   /** All that wait know what has changed up to this revision. */
   #revision = 0;
-  /** When a watch last asked. */
-  #askedAt = -Infinity;
 
   constructor(local: LocalQueries<typeof storeState>, clock: Clock) {
     this.#local = local;
@@ -68,14 +66,8 @@ export class WatchHub {
     return this.#count;
   }
 
-  /** Whether a watch waits, or was just answered and will probably ask again. */
-  get isWatched(): boolean {
-    return this.#clock.now() - this.#askedAt < 2 * WATCH_MS;
-  }
-
   /** Resolves with the changes of a range after a revision, as soon as there are some. */
   async changes({ after, ...range }: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
-    this.#askedAt = this.#clock.now();
     const { revision } = this.#local.head();
     const changes = after > revision ? null : this.#local.changesAfter(after, range);
     if (changes === null || changes.length > 0 || revision - after > PROGRESS_REVISIONS) return { changes, revision };

@@ -1,12 +1,9 @@
 import { openMember, stopOnSignals, type MemberOptions } from '../../state/node.js';
-import { openMemberBy, type StoreMember } from '../embedded/replica.js';
+import { openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
 import type { storeState } from '../embedded/state.js';
 
 /** Options of {@link openStore}: those of `openMember`, without a state. */
-export type OpenStoreOptions = Omit<
-  MemberOptions<typeof storeState>,
-  'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'
->;
+export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>>;
 
 /**
  * Opens a member that keeps a replicated store: listens on TCP, keeps its journal in files, and serves clients. With itself as the only

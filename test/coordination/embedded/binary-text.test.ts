@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { toBinary, toBinaryArgument } from '../../../src/coordination/embedded/binary-text.js';
-import { encodeCall } from '../../../src/state/command.js';
+import { toBinary } from '../../../src/coordination/embedded/binary-text.js';
 
 describe.each([1, 64, 65, 8192, 8193])('a binary text of %i bytes', (length) => {
   const endingWith = (last: number) => Uint8Array.from({ length }, (_, at) => (at === length - 1 ? last : at % 0x80));
@@ -8,10 +7,5 @@ describe.each([1, 64, 65, 8192, 8193])('a binary text of %i bytes', (length) => 
   it.each([0, 0x7f, 0x80, 0xff])('has a character for each, also when the last one is %i', (last) => {
     const bytes = endingWith(last);
     expect(toBinary(bytes)).toBe(Buffer.from(bytes).toString('latin1'));
-  });
-
-  it.each([0x7f, 0x80])('makes the same call as its argument, when the last one is %i', (last) => {
-    const callWith = (argument: string) => encodeCall({ name: 'put', args: [argument] });
-    expect(callWith(toBinaryArgument(endingWith(last)))).toEqual(callWith(toBinary(endingWith(last))));
   });
 });

@@ -1,7 +1,7 @@
 import { type CoordinationStore } from '../../../src/coordination/index.js';
 import { openStoreClient, openStoreReplica, type StoreMember } from '../../../src/coordination/embedded.js';
 import { accessOf } from '../../../src/coordination/embedded/access.js';
-import type { Clock, NodeId, Transport } from '../../../src/core/index.js';
+import type { NodeId, Transport } from '../../../src/core/index.js';
 import { seededRandom } from '../../../src/core/index.js';
 import { MemoryJournal } from '../../../src/storage/memory.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
@@ -16,19 +16,16 @@ export class StoreCluster extends VirtualTime {
   readonly random: () => number;
   readonly #journals = new Map<NodeId, MemoryJournal>();
   readonly #transports = new Map<NodeId, Transport>();
-  readonly #membersClock: Clock;
   #clients = 0;
 
-  /** @param clockOf - makes the clock of the members */
-  constructor(seed = 1, clockOf = (clock: Clock) => clock) {
+  constructor(seed = 1) {
     super();
-    this.#membersClock = clockOf(this.clock);
     this.random = seededRandom(seed);
   }
 
   /** Starts three members. */
-  static async start(seed?: number, clockOf?: (clock: Clock) => Clock): Promise<StoreCluster> {
-    const cluster = new StoreCluster(seed, clockOf);
+  static async start(seed?: number): Promise<StoreCluster> {
+    const cluster = new StoreCluster(seed);
     for (const id of ids) await cluster.open(id);
     await cluster.until(() => cluster.leader !== undefined);
     return cluster;
@@ -48,7 +45,7 @@ export class StoreCluster extends VirtualTime {
     const transport = this.network.transport(id);
     this.#transports.set(id, transport);
     if (openingMs > 0) await clock.run(openingMs);
-    const given = { transport, journal, clock: this.#membersClock, random, seed, members };
+    const given = { transport, journal, clock, random, seed, members };
     this.members.set(id, await this.settled(openStoreReplica(given)));
   }
 
