@@ -1,4 +1,4 @@
-import { checkBytes, checkNumber, checkOptions, copyBytes, type Codec } from '../core/index.js';
+import { checkBytes, checkNumber, checkOptionKeys, checkOptions, copyBytes, type Codec } from '../core/index.js';
 import { Decoder } from './decoder.js';
 import { explainFailure, NotEncodableError } from './encode-error.js';
 import { Encoder } from './encoder.js';
@@ -33,6 +33,7 @@ export interface MessagePackOptions {
  * @throws InvalidOptionError
  */
 export function messagePackCodec(options: MessagePackOptions = {}): Codec {
+  checkOptionKeys('messagePackCodec', options, 'maxDepth maxValues');
   return new MessagePackCodec(options);
 }
 

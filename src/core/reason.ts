@@ -3,11 +3,20 @@
  * a message of its own, when none of a name's addresses could be reached.
  */
 export function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
+  if (!(error instanceof Error)) return textOf(error);
   const { errors, code } = error as { readonly errors?: unknown; readonly code?: unknown };
   const reasons = Array.isArray(errors) ? [...new Set(errors.map(reasonOf))].join('; ') : '';
   const parts = [error.message, reasons].filter((part) => part !== '');
   return parts.join(': ') || (typeof code === 'string' ? code : error.name);
+}
+
+/** `String` throws for an object without a prototype. */
+function textOf(value: unknown): string {
+  try {
+    return String(value);
+  } catch {
+    return 'an object';
+  }
 }
 
 /** More causes than errors have, and an end for those that lead in a circle. */

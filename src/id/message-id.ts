@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, MalformedError, QuorateError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, MalformedError, QuorateError } from '../core/index.js';
 import { compareGpids, formatGpid, parseGpid, type Gpid } from './gpid.js';
 
 /** A message id, taken apart. */
@@ -33,6 +33,7 @@ export interface MessageIdsOptions {
  * @throws InvalidOptionError when a field of the gpid or an option is wrong
  */
 export function messageIds(gpid: Gpid, options: MessageIdsOptions = {}): MessageIds {
+  checkOptionKeys('messageIds', options, 'first');
   const prefix = `${formatGpid(gpid)}/`;
   let next = checkNumber('first', checkOptions('options', options).first ?? 1, { min: 1 });
   return {

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
-import { checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import { formatGpid, parseGpid, type Gpid } from './gpid.js';
 
 /** Options of {@link localGpid}. */
@@ -38,6 +38,7 @@ let drawn: number | undefined;
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
 export function localGpid(options: LocalGpidOptions): Gpid {
+  checkOptionKeys('localGpid', options, 'ip port nonce');
   const {
     ip,
     port = 0,

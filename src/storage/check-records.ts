@@ -2,17 +2,20 @@ import {
   checkBytes,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
-  type CheckpointOptions,
   InvalidOptionError,
+  type CheckpointOptions,
   type JournalRecord,
+  type ReadOptions,
   type ReplayOptions,
 } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 
 const GROUP_NAME = /^[\x20-\x7e]{1,64}$/;
 
 /** How much `read` of a journal returns when the caller does not say. */
-export const DEFAULT_READ_BYTES = 1024 * 1024;
+const DEFAULT_READ_BYTES = 1024 * 1024;
 
 /** What must be known of a group to tell whether an append leaves a gap. */
 export interface AppendState {
@@ -46,7 +49,7 @@ export function checkRecords(records: readonly JournalRecord[], stateOf: (group:
 
 /** Checks the arguments of a checkpoint. @throws InvalidOptionError naming what is wrong */
 export function checkCheckpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): void {
-  const { keepFrom, carry } = Object(options) as CheckpointOptions;
+  const { keepFrom, carry } = checkOptionKeys('checkpoint', Object(options) as CheckpointOptions, 'keepFrom carry');
   checkGroup(group);
   const source = Object(chunks) as object;
   if (!(Symbol.asyncIterator in source || Symbol.iterator in source)) {
@@ -62,12 +65,20 @@ export function checkCheckpoint(group: string, chunks: AsyncIterable<Uint8Array>
   }
 }
 
-/** Checks the arguments of a read of entries. @throws InvalidOptionError naming what is wrong */
-export function checkRead(group: string, from: number, to: number, maxBytes: number): void {
+/** Checks the arguments of a read of entries. @throws InvalidOptionError; the reason of a signal that has aborted */
+export function checkRead(
+  group: string,
+  from: number,
+  to: number,
+  options: ReadOptions,
+): { maxBytes: number; signal: AbortSignal | undefined } {
+  checkOptionKeys('read', checkOptions('options', options), 'maxBytes signal');
+  const { maxBytes = DEFAULT_READ_BYTES } = options;
   checkGroup(group);
   checkNumber('from', from, { min: 0 });
   checkNumber('to', to, { min: 0, max: Infinity, integer: false });
   checkNumber('maxBytes', maxBytes, { min: 0, max: Infinity, integer: false });
+  return { maxBytes, signal: checkSignal(options.signal) };
 }
 
 /** Checks the arguments of a read of a checkpoint. @throws InvalidOptionError naming what is wrong */
@@ -80,7 +91,7 @@ export function checkCheckpointRead(group: string, offset: number, maxBytes: num
 /** Checks the options of a replay. @throws InvalidOptionError naming what is wrong */
 export function checkReplay(options: ReplayOptions): ReplayOptions {
   if (checkOptions('options', options).group !== undefined) checkGroup(options.group);
-  return options;
+  return checkOptionKeys('replay', options, 'group signal');
 }
 
 /**

@@ -5,6 +5,7 @@
  */
 import {
   checkBytes,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
   copyBytes,
@@ -26,7 +27,6 @@ import {
   checkRecords,
   checkReplay,
   nextAfterCheckpoint,
-  DEFAULT_READ_BYTES,
 } from './check-records.js';
 
 interface MemoryCheckpoint {
@@ -95,6 +95,7 @@ export class MemoryJournal implements Journal {
   #closed = false;
 
   constructor(options: MemoryJournalOptions = {}) {
+    checkOptionKeys('MemoryJournal', options, 'store');
     this.#store = checkOptions('options', options).store ?? new MemoryStore();
     if (!(this.#store instanceof MemoryStore)) throw new InvalidOptionError('store', this.#store, 'a MemoryStore');
     for (const group of this.#store.groups.values()) group.checkpointing = false;
@@ -108,9 +109,7 @@ export class MemoryJournal implements Journal {
 
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
     this.#refuse();
-    const { maxBytes = DEFAULT_READ_BYTES, signal } = checkOptions('options', options);
-    checkRead(group, from, to, maxBytes);
-    checkSignal(signal);
+    const { maxBytes } = checkRead(group, from, to, options);
     const entries = this.#store.groups.get(group)?.entries ?? [];
     const first = entries[0]?.record.index ?? 1;
     const found: JournalRecord[] = [];

@@ -1,4 +1,4 @@
-import { InvalidOptionError, LinkedMap, QuorateError } from '../core/index.js';
+import { checkOptionKeys, InvalidOptionError, LinkedMap, QuorateError, type ChannelOptions } from '../core/index.js';
 import type { NodeId } from '../core/index.js';
 import type { Counters } from './counters.js';
 import { isChannelName, MAX_CHANNEL_NAME_LENGTH, type Port } from './port.js';
@@ -30,7 +30,8 @@ export class Channels<Channel extends Port> {
    *
    * @throws InvalidOptionError
    */
-  open(name: string): Channel {
+  open(name: string, options?: ChannelOptions): Channel {
+    checkOptionKeys('channel', options, 'codec stream');
     const known = this.#listening.get(name) ?? this.#idle.get(name);
     if (known !== undefined) return known;
     if (!isChannelName(name)) {

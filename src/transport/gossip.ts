@@ -10,7 +10,7 @@ import { isQuorateError } from '../core/index.js';
 import type { HostPort } from '../core/index.js';
 import { checkGossipOptions, type GossipTransportOptions } from './gossip/options.js';
 import { GossipNode, type GossipTransport } from './gossip/transport.js';
-import { listen } from './tcp/listen.js';
+import { listen } from './tcp/address.js';
 import { bindSocket } from './udp/socket.js';
 
 export type { HostPort } from '../core/index.js';

@@ -5,10 +5,16 @@
  * @module transport/memory
  */
 import type { Codec } from '../codec/index.js';
-import { checkNodeId, checkNumber, FEATURES, InvalidOptionError, QuorateError } from '../core/index.js';
+import {
+  checkNodeId,
+  checkNumber,
+  checkOptionKeys,
+  FEATURES,
+  InvalidOptionError,
+  QuorateError,
+} from '../core/index.js';
 import type { Clock, NodeId, Transport } from '../core/index.js';
-import type { MemoryNetworkCore } from './memory/core.js';
-import { MemoryNode } from './memory/node.js';
+import { MemoryNode, type MemoryNetworkCore } from './memory/node.js';
 
 /** What {@link MemoryNetwork} takes. */
 export interface MemoryNetworkOptions {
@@ -66,6 +72,7 @@ export class MemoryNetwork {
 
   /** @throws InvalidOptionError */
   constructor(options: MemoryNetworkOptions = {}) {
+    checkOptionKeys('MemoryNetwork', options, 'latencyMs clock codec maxQueuedMessages');
     const latencyMs = checkNumber('latencyMs', options.latencyMs ?? 0, { min: 0, integer: false });
     if (latencyMs > 0 && options.clock === undefined) {
       throw new InvalidOptionError('clock', undefined, 'a Clock when latencyMs is above 0');
@@ -88,7 +95,7 @@ export class MemoryNetwork {
    */
   transport(id: NodeId, options: MemoryTransportOptions = {}): Transport {
     checkNodeId('id', id);
-    const { maxMessageBytes, features = FEATURES } = options;
+    const { maxMessageBytes, features = FEATURES } = checkOptionKeys('transport', options, 'maxMessageBytes features');
     if (maxMessageBytes !== undefined) checkNumber('maxMessageBytes', maxMessageBytes, { min: 1 });
     if (maxMessageBytes !== undefined && this.#core.codec === null) {
       throw new InvalidOptionError('codec', undefined, 'a Codec of the network when a node has maxMessageBytes');

@@ -1,5 +1,6 @@
 import { messagePackCodec, type Codec } from '../codec/index.js';
-import { checkNodeId, checkRecord, InvalidOptionError, type NodeId } from '../core/index.js';
+import { checkNodeId, checkRecord, InvalidOptionError, reasonOf, reporter, tell, toLog } from '../core/index.js';
+import type { NodeId, QuorateError, Report, ReportOptions } from '../core/index.js';
 import type { Codecs } from './codec-port.js';
 
 /**
@@ -38,28 +39,46 @@ function checkCodec(option: string, codec: Codec): Codec {
   throw new InvalidOptionError(option, codec, 'an object with the functions encode and decode');
 }
 
-/** Who is told of problems with connections, under the present name of the option or the former one. */
-export function connectionListener<Event>({
-  onConnectionProblem,
-  onRefused,
-}: {
-  readonly onConnectionProblem?: (event: Event) => void;
-  readonly onRefused?: (event: Event) => void;
-}): (event: Event) => void {
-  if (onConnectionProblem === undefined) return checkListener('onRefused', onRefused);
-  return checkListener('onConnectionProblem', onConnectionProblem);
+/**
+ * Reports a problem with a peer.
+ *
+ * @param isExpected - true for what a healthy program meets too, such as a peer that is down or a stranger's bytes
+ */
+export type ReportProblem<Problem = QuorateError> = (error: Problem, isExpected: boolean) => void;
+
+/** How a transport reports what no caller awaits. */
+export interface Reports<Problem = QuorateError> {
+  /** For failures of this side, such as a socket that cannot accept. */
+  readonly report: Report;
+  readonly reportProblem: ReportProblem<Problem>;
 }
 
 /**
- * Who is told of something, for logs; nobody when it is left out.
+ * A listener gets all problems with peers. Without one, expected problems go to `log` at the level `debug`, and the
+ * others are reported as failures.
  *
+ * @param name - the option that has the listener
  * @throws InvalidOptionError
  */
-export function checkListener<Event>(
-  option: string,
-  listener: ((event: Event) => void) | undefined,
-): (event: Event) => void {
-  const given: unknown = listener ?? (() => {});
-  if (typeof given === 'function') return given as (event: Event) => void;
-  throw new InvalidOptionError(option, given, 'a function, or left out');
+export function checkReports<Problem>(
+  options: ReportOptions,
+  name = '',
+  listener?: (error: Problem) => void,
+): Reports<Problem> {
+  const report = reporter(options, 'a transport has a problem');
+  if (listener !== undefined && listener !== null) {
+    if (typeof listener !== 'function') throw new InvalidOptionError(name, listener, 'a function, or left out');
+    return { report, reportProblem: (error) => tell(() => listener(error)) };
+  }
+  const log = options.log === undefined ? undefined : toLog(options.log);
+  const note = (error: Problem): void => tell(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
+  return { report, reportProblem: (error, isExpected) => (isExpected ? note(error) : report(error)) };
+}
+
+/** {@link checkReports} for the option `onConnectionProblem`, or its former name. */
+export function checkConnectionReports(
+  options: ReportOptions & Partial<Record<'onConnectionProblem' | 'onRefused', (error: QuorateError) => void>>,
+): Reports {
+  const name = options.onConnectionProblem === undefined ? 'onRefused' : 'onConnectionProblem';
+  return checkReports(options, name, options[name]);
 }

@@ -1,4 +1,5 @@
 import type { Channel, ChannelListener, ChannelSupport, DropReason, NodeId } from '../core/index.js';
+import { tell } from '../core/index.js';
 
 /** What a {@link Port} needs from the transport that it belongs to. */
 export interface PortHost {
@@ -74,35 +75,21 @@ export class Port implements Channel {
   deliver(from: NodeId, message: unknown): boolean {
     const listener = this.#listener;
     if (listener === null) return false;
-    guard(() => listener.message(from, message));
+    tell(() => listener.message(from, message));
     return true;
   }
 
   /** Tells the listener that a peer came or went. */
   notify(id: NodeId, up: boolean): void {
     const listener = this.#listener;
-    if (this.#introduced && listener?.peer !== undefined) guard(() => listener.peer!(id, up));
+    if (this.#introduced && listener?.peer !== undefined) tell(() => listener.peer!(id, up));
   }
 
   #introduce(listener: ChannelListener): void {
     if (this.#listener !== listener) return;
     this.#introduced = true;
     for (const id of this.#host.connectedPeers()) {
-      if (this.#listener === listener) guard(() => listener.peer?.(id, true));
+      if (this.#listener === listener) tell(() => listener.peer?.(id, true));
     }
-  }
-}
-
-/**
- * Runs a listener. What it throws is a mistake of its own: it surfaces as an uncaught error, but must not keep the
- * transport from handling the messages that follow.
- */
-function guard(call: () => void): void {
-  try {
-    call();
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    });
   }
 }

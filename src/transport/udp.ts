@@ -5,7 +5,8 @@
  *
  * @module transport/udp
  */
-import { checkUdpOptions, type UdpTransportOptions } from './udp/options.js';
+import { checkOptionKeys } from '../core/index.js';
+import { checkUdpOptions, DATAGRAM_KEYS, type UdpTransportOptions } from './udp/options.js';
 import { bindSocket } from './udp/socket.js';
 import { UdpNode, type UdpTransport } from './udp/transport.js';
 
@@ -31,6 +32,6 @@ export type { DatagramRefusal, UdpTransport } from './udp/transport.js';
  * machine cannot receive there
  */
 export async function openUdpTransport(options: UdpTransportOptions): Promise<UdpTransport> {
-  const checked = checkUdpOptions(options);
+  const checked = checkUdpOptions(checkOptionKeys('openUdpTransport', options, `${DATAGRAM_KEYS} maxQueuedBytes`));
   return new UdpNode(checked, await bindSocket(checked));
 }

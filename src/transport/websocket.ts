@@ -4,9 +4,10 @@
  *
  * @module transport/websocket
  */
+import { checkOptionKeys } from '../core/index.js';
 import { StreamNode } from './stream/node.js';
 import type { StreamTransport } from './stream/node.js';
-import { checkStreamOptions } from './stream/options.js';
+import { checkStreamOptions, STREAM_KEYS } from './stream/options.js';
 import type { StreamTransportOptions } from './stream/options.js';
 import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
 import { checkWebSocket, PlatformEdge } from './websocket/platform-edge.js';
@@ -37,6 +38,7 @@ export interface WebSocketTransportOptions extends StreamTransportOptions {
  * @throws InvalidOptionError
  */
 export async function openWebSocketTransport(options: WebSocketTransportOptions): Promise<StreamTransport> {
+  checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket`);
   const checked = checkStreamOptions(options, checkUrl, PING_INTERVAL_MS);
   return new StreamNode(checked, new PlatformEdge(checkWebSocket(options.WebSocket)));
 }

@@ -227,13 +227,6 @@ export const storageMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'a closed journal leaves a timer behind',
-    suite: 'test/storage/file-journal-files.test.ts',
-    file: 'storage/file/file-journal.ts',
-    find: 'released.finally(cancel).then(resolve, reject);',
-    replace: 'released.then(resolve, reject);',
-  },
-  {
     name: 'an append of which the first records may be stored is said to have failed',
     suite: 'test/storage/file-journal-limits.test.ts',
     file: 'storage/file/batch-writer.ts',

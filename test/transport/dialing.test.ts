@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { StreamEdge } from '../../src/transport/stream/byte-stream.js';
 import { StreamNode } from '../../src/transport/stream/node.js';
 import { checkStreamOptions } from '../../src/transport/stream/options.js';
-import { FailedStream } from '../../src/transport/websocket/failed-stream.js';
+import { dialPlatform } from '../../src/transport/websocket/platform-stream.js';
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -16,12 +16,15 @@ afterEach(() => {
 /** A node that dials b, which fails at once, with what it says of that and how often it dialed. */
 function dialsInVain(error: Error): { readonly node: StreamNode; readonly told: string[]; dials: number } {
   const scene = { told: [] as string[], dials: 0 };
+  function Refusing(): never {
+    throw error;
+  }
   const edge: StreamEdge = {
     address: null,
     checkAddress: (_option, address) => String(address),
     dial(address) {
       scene.dials++;
-      return new FailedStream(address, error);
+      return dialPlatform(Refusing as never, address);
     },
     listen() {},
     async close() {},

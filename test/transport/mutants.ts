@@ -61,7 +61,7 @@ export const transportMutants: readonly Mutant[] = [
   {
     name: 'shares a port with other workers of node:cluster',
     suite: 'test/transport/tcp.test.ts',
-    file: 'transport/tcp/listen.ts',
+    file: 'transport/tcp/address.ts',
     find: ', exclusive: true }',
     replace: ' }',
   },
@@ -83,7 +83,7 @@ export const transportMutants: readonly Mutant[] = [
     name: 'leaves a listener at the signal with each dial',
     suite: 'test/transport/dialing.test.ts',
     file: 'transport/stream/links.ts',
-    find: "signal.removeEventListener('abort', abort);",
+    find: '      unwatch();\n',
     replace: '',
   },
   {
@@ -99,13 +99,6 @@ export const transportMutants: readonly Mutant[] = [
     file: 'transport/stream/links.ts',
     find: 'else peer.connection.reached();',
     replace: 'else connection.sendControl(connection.handshake.start(dialed));',
-  },
-  {
-    name: 'whoever waited for a peer leaves a listener at the signal',
-    suite: 'test/transport/waiters.test.ts',
-    file: 'transport/stream/waiters.ts',
-    find: '      unwatch?.();\n',
-    replace: '',
   },
   {
     name: 'tells a new listener twice of a peer that comes at that moment',
@@ -164,24 +157,10 @@ export const transportMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'lets bytes of a socket overtake those that wait',
-    suite: 'test/transport/socket-stream.test.ts',
-    file: 'transport/tcp/socket-stream.ts',
-    find: ' || socket.readableLength > 0',
-    replace: '',
-  },
-  {
     name: 'uses the memory of an answer again before the system has it',
     suite: 'test/transport/socket-stream.test.ts',
     file: 'transport/tcp/socket-stream.ts',
-    find: 'socket.writableLength === 0',
-    replace: 'socket.writableLength >= 0',
-  },
-  {
-    name: 'takes each write to a socket for an answer',
-    suite: 'test/transport/socket-stream.test.ts',
-    file: 'transport/tcp/socket-stream.ts',
-    find: '    this.#hasRead = false;\n',
-    replace: '',
+    find: 'this.#socket.write(bytes, written);',
+    replace: 'this.#socket.write(bytes), queueMicrotask(written);',
   },
 ];

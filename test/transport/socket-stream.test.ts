@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { SocketStream } from '../../src/transport/tcp/socket-stream.js';
 
 /** An accepted socket as a stream, and the socket at its other end. */
@@ -12,7 +11,6 @@ async function pair() {
   const [socket] = (await once(server, 'connection')) as [Socket];
   server.close();
   onTestFinished(() => {
-    vi.restoreAllMocks();
     other.destroy();
     socket.destroy();
   });
@@ -28,8 +26,6 @@ async function asked() {
   await new Promise(ends.begin);
   return ends;
 }
-
-const write = (stream: SocketStream, bytes: Uint8Array) => new Promise<void>((done) => stream.write(bytes, done));
 
 describe('a socket as a stream', () => {
   it('tells bytes that waited before newer ones', async () => {
@@ -53,37 +49,5 @@ describe('a socket as a stream', () => {
       stream.end();
     });
     expect([...Buffer.concat(await other.toArray())]).toEqual([7, 7]);
-  });
-
-  it('reads and answers without a tick', async () => {
-    const { stream, begin, socket } = await pair();
-    begin((chunk) => stream.write(chunk, () => {}));
-    await once(socket, 'resume');
-    const nextTick = vi.spyOn(process, 'nextTick');
-    socket.push(Uint8Array.of(1));
-    expect({ ticks: nextTick.mock.calls.length, answered: socket.bytesWritten }).toEqual({ ticks: 0, answered: 1 });
-  });
-
-  it.each([
-    ['a long answer', (plain: Socket) => plain, 1 << 20],
-    ['an answer with TLS', (plain: Socket) => new TLSSocket(plain, { isServer: true }), 1],
-  ])('hands %s to the socket in one write', async (_, wrap, length) => {
-    const socket = wrap((await pair()).socket);
-    const stream = new SocketStream(socket, 0, false);
-    stream.begin({ connected() {}, data: () => stream.write(new Uint8Array(length), () => {}), closed() {} });
-    const writes = vi.spyOn(socket, 'write');
-    socket.cork();
-    socket.push(Uint8Array.of(1));
-    stream.destroy();
-    expect(writes).toHaveBeenCalledOnce();
-  });
-
-  it('lets microtasks go on before it calls back a write that follows an answer', async () => {
-    const { stream } = await asked();
-    await write(stream, Uint8Array.of(1));
-    let steps = 0;
-    const stepsBefore = write(stream, Uint8Array.of(2)).then(() => steps);
-    for (; steps < 100; steps++) await Promise.resolve();
-    expect(await stepsBefore).toBe(100);
   });
 });

@@ -1,4 +1,4 @@
-import type { Journal, ReplayItem, ReplayOptions } from '../../core/index.js';
+import { checkOptionKeys, type Journal, type ReplayItem, type ReplayOptions } from '../../core/index.js';
 import { CheckpointCipher } from './checkpoint-cipher.js';
 import { type EncryptionOptions, Keyring } from './keyring.js';
 import { RecordCipher } from './record-cipher.js';
@@ -8,8 +8,9 @@ export class Ciphers {
   readonly records: RecordCipher;
   readonly checkpoints: CheckpointCipher;
 
-  constructor(options: EncryptionOptions) {
-    const keys = new Keyring(options);
+  /** @param call - the public call that got the options */
+  constructor(call: string, options: EncryptionOptions) {
+    const keys = new Keyring(checkOptionKeys(call, options, 'keys acceptPlain'));
     this.records = new RecordCipher(keys);
     this.checkpoints = new CheckpointCipher(keys);
   }
@@ -29,6 +30,6 @@ export class Ciphers {
  * @throws InvalidOptionError; when it is read, the errors of an `EncryptedJournal`
  */
 export function decryptReplay(source: Pick<Journal, 'replay'>, options: EncryptionOptions): Pick<Journal, 'replay'> {
-  const ciphers = new Ciphers(options);
+  const ciphers = new Ciphers('decryptReplay', options);
   return { replay: (replayOptions?: ReplayOptions) => ciphers.open(source.replay(replayOptions)) };
 }

@@ -1,6 +1,5 @@
 import {
   checkList,
-  checkOptions,
   type CheckpointOptions,
   type CheckpointPiece,
   type Journal,
@@ -9,7 +8,7 @@ import {
   type ReplayItem,
   type ReplayOptions,
 } from '../../core/index.js';
-import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecord, DEFAULT_READ_BYTES } from '../check-records.js';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecord } from '../check-records.js';
 import type { FileJournal, FileJournalStatus } from '../file.js';
 import { headOf } from './checkpoint-cipher.js';
 import { Ciphers } from './decrypt.js';
@@ -33,7 +32,7 @@ export class EncryptedJournal implements Journal {
   /** @throws InvalidOptionError */
   constructor(journal: Journal, options: EncryptionOptions) {
     this.#journal = journal;
-    this.#ciphers = new Ciphers(options);
+    this.#ciphers = new Ciphers('EncryptedJournal', options);
   }
 
   /** The directory of the journal below; `undefined` when that is not in files. */
@@ -53,7 +52,7 @@ export class EncryptedJournal implements Journal {
    * @throws InvalidOptionError
    */
   useKeys(options: EncryptionOptions): void {
-    this.#ciphers = new Ciphers(options);
+    this.#ciphers = new Ciphers('useKeys', options);
   }
 
   /** The names of the keys, as of `keyId`, that the journal needs, and `plain` for what is not encrypted. Reads all of it. */
@@ -77,8 +76,7 @@ export class EncryptedJournal implements Journal {
   }
 
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
-    const { maxBytes = DEFAULT_READ_BYTES, signal } = checkOptions('options', options);
-    checkRead(group, from, to, maxBytes);
+    const { maxBytes, signal } = checkRead(group, from, to, options);
     const found: JournalRecord[] = [];
     // What is stored is longer than what it says, so one read gives fewer records than fit.
     for (let next = from, left = maxBytes; left >= 0 && (next <= to || found.length === 0);) {

@@ -1,4 +1,4 @@
-import { readFile } from 'node:fs/promises';
+import { readTextFile } from '../../config/node/text-file.js';
 import { InvalidOptionError } from '../../core/index.js';
 import { KEY_BYTES } from './keyring.js';
 
@@ -9,12 +9,9 @@ import { KEY_BYTES } from './keyring.js';
  * @throws (as rejections) InvalidOptionError naming the file and the line, never the key; what the file system throws
  */
 export async function readKeyFile(path: string): Promise<Uint8Array[]> {
-  const text = await readFile(path, 'utf8');
+  const lines = (await readTextFile(path)).split(/\r\n|\r|\n/);
   const keys: Uint8Array[] = [];
-  for (const [i, line] of text
-    .replace(/^\uFEFF/, '')
-    .split(/\r\n|\r|\n/)
-    .entries()) {
+  for (const [i, line] of lines.entries()) {
     const trimmed = line.trim();
     if (trimmed === '' || trimmed.startsWith('#')) continue;
     const key = parseKey(trimmed);

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
-import type { CheckpointPiece, JournalRecord } from '../../core/index.js';
+import { systemClock, type CheckpointPiece, type JournalRecord } from '../../core/index.js';
+import { soon } from '../../waiting/index.js';
 import { crc32 } from './crc32.js';
 import { corruption } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
@@ -16,6 +16,8 @@ const BATCH_BYTES = 4 * BLOCK_BYTES;
 const MAGIC = 0x50434a51;
 const TRAILER_BYTES = 12;
 const NAME = /^checkpoint-(\d{10})-([a-z0-9_%-]+)$/;
+
+const nextTurn = (): Promise<void> => new Promise((resolve) => soon(systemClock, resolve));
 
 /** What a checkpoint file says besides its data. */
 export interface CheckpointFacts {
@@ -93,7 +95,7 @@ export class CheckpointFile {
         for (let at = 0; at < data.length; at += BLOCK_BYTES) {
           signal?.throwIfAborted();
           yield data.subarray(at, at + BLOCK_BYTES);
-          await setImmediate();
+          await nextTurn();
         }
       }
     } finally {
@@ -126,7 +128,7 @@ export class CheckpointDataWriter {
       at += part.length;
       if (this.#filled % BLOCK_BYTES > 0) continue;
       this.#blocks.push(crc32(this.#batch.subarray(this.#filled - BLOCK_BYTES, this.#filled)));
-      await (this.#filled === BATCH_BYTES ? this.#flush() : setImmediate());
+      await (this.#filled === BATCH_BYTES ? this.#flush() : nextTurn());
     }
   }
 

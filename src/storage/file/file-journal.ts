@@ -1,5 +1,4 @@
 import {
-  checkOptions,
   ClosedError,
   QuorateError,
   type CheckpointOptions,
@@ -11,8 +10,8 @@ import {
   type ReplayItem,
   type ReplayOptions,
 } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay, DEFAULT_READ_BYTES } from '../check-records.js';
+import { waitAtMost } from '../../waiting/index.js';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.js';
 import { BatchWriter } from './batch-writer.js';
 import type { BatchWriterLimits } from './batch-writer.js';
 import { CheckpointWriter } from './checkpoint-writer.js';
@@ -97,9 +96,7 @@ export class FileJournal implements Journal {
   /** Reads durable entries. The data of the records of one call may share memory. O(bytes read). */
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
     this.#refuse();
-    const { maxBytes = DEFAULT_READ_BYTES, signal } = checkOptions('options', options);
-    checkRead(group, from, to, maxBytes);
-    checkSignal(signal);
+    const { maxBytes, signal } = checkRead(group, from, to, options);
     const state = this.#store.groups.get(group);
     if (state === undefined) return [];
     return readEntries(this.#store, state, { from, to, maxBytes, signal });
@@ -172,15 +169,11 @@ export class FileJournal implements Journal {
 
   async #close(): Promise<void> {
     const { clock, closeTimeoutMs } = this.#limits;
-    const released = this.#release();
-    await new Promise<void>((resolve, reject) => {
-      const cancel = clock.after(closeTimeoutMs, () => {
-        const failure = this.#store.fail(stalled(this.#store.directory, closeTimeoutMs));
-        this.#batches.abandon();
-        reject(failure);
-      });
-      released.finally(cancel).then(resolve, reject);
-    });
+    const released = this.#release().then(() => true);
+    if (await waitAtMost({ clock, timeoutMs: closeTimeoutMs }, released)) return;
+    const failure = this.#store.fail(stalled(this.#store.directory, closeTimeoutMs));
+    this.#batches.abandon();
+    throw failure;
   }
 
   async #release(): Promise<void> {

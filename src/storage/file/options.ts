@@ -1,5 +1,13 @@
 import { resolve } from 'node:path';
-import { checkClock, checkNodeId, checkNumber, InvalidOptionError, type Clock, type NodeId } from '../../core/index.js';
+import {
+  checkClock,
+  checkNodeId,
+  checkNumber,
+  checkOptionKeys,
+  InvalidOptionError,
+  type Clock,
+  type NodeId,
+} from '../../core/index.js';
 import { unusableDirectory } from './errors.js';
 import type { FileLayer } from './file-layer.js';
 import { nodeFileLayer } from './node-file-layer.js';
@@ -40,6 +48,8 @@ export interface FileJournalOptions {
   readonly fileLayer?: FileLayer;
 }
 
+const KEYS = 'directory cluster node segmentBytes maxQueuedBytes closeTimeoutMs clock fileLayer';
+
 /** Options with all defaults filled in. */
 export type CheckedFileJournalOptions = Required<FileJournalOptions>;
 
@@ -61,6 +71,7 @@ export function checkDirectory(name: string, value: unknown): string {
 
 /** Checks the options and fills in the defaults. @throws InvalidOptionError */
 export function checkFileJournalOptions(options: FileJournalOptions): CheckedFileJournalOptions {
+  checkOptionKeys('openFileJournal', options, KEYS);
   const { segmentBytes = 16 * 1024 * 1024, maxQueuedBytes = 32 * 1024 * 1024 } = options;
   return {
     directory: checkDirectory('directory', options.directory),

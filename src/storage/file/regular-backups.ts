@@ -1,6 +1,15 @@
 import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { checkClock, checkFunction, checkNumber, checkOptions, type Clock } from '../../core/index.js';
+import {
+  checkClock,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  reporter,
+  type Clock,
+  type ReportOptions,
+} from '../../core/index.js';
 import { holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.js';
 import type { JournalReport } from './inspect.js';
@@ -9,7 +18,7 @@ import { checkDirectory } from './options.js';
 import { openFailure } from './system-failure.js';
 
 /** Options of {@link backUpRegularly}. */
-export interface RegularBackupsOptions {
+export interface RegularBackupsOptions extends ReportOptions {
   /** Of the journal, which may be in use. */
   readonly directory: string;
   /** Gets a directory for each backup, named by its time. Created when missing; its parent must exist. For this journal alone. */
@@ -31,27 +40,30 @@ export interface RegularBackupsOptions {
   readonly check?: (backup: JournalBackup) => Promise<unknown>;
   /** Told of each backup that is complete and checked. */
   readonly onBackup?: (report: JournalReport) => void;
-  /** Told why a backup failed. The next try is after a tenth of `everyMs`, and no complete backup is removed meanwhile. */
-  readonly onFailure: (error: unknown) => void;
+  /** Gets the error of each backup that failed. If it throws, the backups end. @defaultValue `onError` or `log` gets it */
+  readonly onFailure?: (error: unknown) => void;
   /** Ends it; a backup under way is completed. */
   readonly signal: AbortSignal;
   /** @defaultValue that of the system */
   readonly clock?: Clock;
 }
 
+const KEYS = 'directory target everyMs keep check onBackup onFailure signal clock onError log';
+
 /**
- * Backs a journal up, again and again, until the signal aborts.
+ * Backs a journal up, again and again, and resolves when the signal aborts. After a failure it tries again in a tenth of
+ * `everyMs`, and removes no complete backup meanwhile.
  *
  * @throws (as rejections) InvalidOptionError; JournalError when the target cannot be used at the start
  */
 export async function backUpRegularly(options: RegularBackupsOptions): Promise<void> {
-  const { signal, check, onBackup, onFailure } = checkOptions('options', options);
+  const { signal, check, onBackup } = checkOptionKeys('backUpRegularly', checkOptions('options', options), KEYS);
   const directory = checkDirectory('directory', options.directory);
   const target = checkDirectory('target', options.target);
   const everyMs = checkNumber('everyMs', options.everyMs, { min: 1 });
   const keep = checkNumber('keep', options.keep ?? 7, { min: 1 });
   const clock = checkClock(options.clock);
-  checkFunction('onFailure', onFailure);
+  const onFailure = checkFunction('onFailure', options.onFailure ?? reporter(options, 'a backup failed'));
   const last = timeOf((await backupsIn(target)).at(-1) ?? '');
   const age = clock.wall() - last;
   let waitMs = age >= 0 && age < everyMs ? everyMs - age : 0;

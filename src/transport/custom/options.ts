@@ -3,12 +3,14 @@ import {
   checkFunction,
   checkNodeId,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   type NodeId,
+  type ReportOptions,
 } from '../../core/index.js';
 import type { Codecs } from '../codec-port.js';
-import { checkAddresses, checkCodecs } from '../options.js';
+import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
 
 /** Where a packet goes. */
 export interface Destination {
@@ -18,12 +20,13 @@ export interface Destination {
 }
 
 /** Options of {@link createTransport}. */
-export interface CustomTransportOptions {
+export interface CustomTransportOptions extends ReportOptions {
   /** The node at this end. */
   readonly id: NodeId;
   /**
    * Takes a packet to the `receive` of another node. It may lose, repeat or reorder packets, but not change them. A packet counts as queued until
-   * the promise that it returns is settled, so give that a time limit. What it throws shows in `status()`.
+   * the promise that it returns is settled, so give that a time limit. What it throws shows in `status()`. The first
+   * failure of a series also goes to `onError` or `log`, unless it is a temporary error of the network.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
@@ -38,10 +41,18 @@ export interface CustomTransportOptions {
   readonly maxQueuedBytes?: number;
   /** Turns messages into bytes. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
+  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  readonly codecs?: Readonly<Record<string, Codec>>;
 }
 
+const KEYS = 'id send address addresses close maxMessageBytes maxQueuedBytes codec codecs onError log';
+
 /** {@link CustomTransportOptions}, checked and complete. */
-export interface CheckedOptions extends Codecs, Required<Omit<CustomTransportOptions, 'address' | 'addresses'>> {
+export interface CheckedOptions
+  extends
+    Codecs,
+    Reports<unknown>,
+    Required<Pick<CustomTransportOptions, 'id' | 'send' | 'close' | 'maxMessageBytes' | 'maxQueuedBytes'>> {
   readonly address: string | null;
   readonly addresses: ReadonlyMap<NodeId, string>;
 }
@@ -49,9 +60,11 @@ export interface CheckedOptions extends Codecs, Required<Omit<CustomTransportOpt
 /** @throws InvalidOptionError */
 export function checkCustomOptions(options: CustomTransportOptions): CheckedOptions {
   const { send, address, close = () => {} } = checkOptions('options', options);
+  checkOptionKeys('createTransport', options, KEYS);
   const id = checkNodeId('id', options.id);
   return {
     ...checkCodecs(options),
+    ...checkReports(options),
     id,
     send: checkFunction('send', send),
     close: checkFunction('close', close),

@@ -1,4 +1,4 @@
-import { checkBytes, checkNodeId, copyBytes, isNodeId, LinkedMap, reasonOf } from '../../core/index.js';
+import { checkBytes, checkNodeId, copyBytes, isNodeId, isTemporary, LinkedMap, reasonOf } from '../../core/index.js';
 import type {
   Channel,
   ChannelOptions,
@@ -66,7 +66,7 @@ export class CustomNode implements CustomTransport, PortHost {
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
-    const port = this.channels.open(name);
+    const port = this.channels.open(name, options);
     port.suggest(options?.codec);
     return port;
   }
@@ -161,6 +161,7 @@ export class CustomNode implements CustomTransport, PortHost {
       await this.#options.send(packet, { id: peer.id, address });
       peer.failure = null;
     } catch (error) {
+      if (peer.failure === null && this.#closing === null) this.#options.reportProblem(error, isTemporary(error));
       peer.failure = reasonOf(error);
     }
     peer.counts.queuedBytes -= bytes;

@@ -1,8 +1,9 @@
-import { checkNumber, checkOptions, MAX_NODE_ID_LENGTH } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, MAX_NODE_ID_LENGTH } from '../../core/index.js';
 import type { NodeId } from '../../core/index.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
+import { milliseconds } from '../stream/options.js';
 import type { Secret } from '../stream/prover.js';
-import { checkUdpOptions, type CheckedOptions, type UdpTransportOptions } from '../udp/options.js';
+import { checkUdpOptions, DATAGRAM_KEYS, type CheckedOptions, type UdpTransportOptions } from '../udp/options.js';
 import { Keys } from './keyring.js';
 import { packetOverhead } from './packet.js';
 import { SEAL_BYTES } from './seal.js';
@@ -44,6 +45,9 @@ export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secre
   readonly handshakeTimeoutMs?: number;
 }
 
+/** The keys of {@link GossipTransportOptions}. */
+export const GOSSIP_KEYS = `${DATAGRAM_KEYS} maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs` as const;
+
 /** {@link GossipTransportOptions}, checked and complete. */
 export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
   readonly keyring: Keys | null;
@@ -53,19 +57,17 @@ export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
   readonly handshakeTimeoutMs: number;
 }
 
-const LONGEST_TIMER_MS = 0x7fff_ffff;
-
 /** What must be left for the message in the smallest datagram allowed. */
 const LEAST_MESSAGE_BYTES = 64;
 
 /** @throws InvalidOptionError */
 export function checkGossipOptions(options: GossipTransportOptions): CheckedGossipOptions {
+  checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
   const { secret, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
   const { secrets: _, ...udp } = checkUdpOptions(others);
   const keyring = secret === undefined ? null : new Keys(Array.isArray(secret) ? secret : [secret as Secret]);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
   const least = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + LEAST_MESSAGE_BYTES;
-  const timer = (name: string, value: number): number => checkNumber(name, value, { min: 1, max: LONGEST_TIMER_MS });
   return {
     ...udp,
     keyring,
@@ -75,8 +77,8 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
       max: 1 << 30,
     }),
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 256, { min: 1 }),
-    idleTimeoutMs: timer('idleTimeoutMs', options.idleTimeoutMs ?? 5000),
-    handshakeTimeoutMs: timer('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 5000),
+    idleTimeoutMs: milliseconds('idleTimeoutMs', options.idleTimeoutMs ?? 5000, 1),
+    handshakeTimeoutMs: milliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 5000, 1),
   };
 }
 

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { NodeId } from '../../core/index.js';
+import { systemClock, type NodeId } from '../../core/index.js';
 import { FrameParser, LENGTH_BYTES } from '../stream/frame.js';
 
 /** Who uses a {@link PacketSocket}. */
@@ -91,9 +91,9 @@ export class PacketSocket {
   async close(graceMs: number): Promise<void> {
     if (this.#socket.closed) return;
     this.end();
-    const insist = setTimeout(() => this.destroy(), graceMs);
+    const cancel = systemClock.after(graceMs, () => this.destroy());
     await new Promise((resolve) => this.#socket.once('close', resolve));
-    clearTimeout(insist);
+    cancel();
   }
 
   #stop(): void {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { ClosedError, QuorateError, systemClock } from '../../core/index.js';
 import type { NodeId } from '../../core/index.js';
-import { onAbort } from '../../waiting/index.js';
+import { backOffMs, deferred, waitAtMost, type Deferred } from '../../waiting/index.js';
 import type { Endpoint, Target } from '../udp/target.js';
 
 const NONCE_BYTES = 8;
@@ -9,20 +9,14 @@ const NONCE_BYTES = 8;
 /** What fills up a question, so that no answer is longer: a forged sender would receive more than was sent otherwise. */
 const FILL_BYTES = 128;
 
-/** The wait before a question is asked again, in milliseconds: it doubles up to the second one. */
-const FIRST_WAIT_MS = 100;
-const LONGEST_WAIT_MS = 1000;
-
-interface Asked {
-  resolve(id: NodeId): void;
-  reject(reason: unknown): void;
-}
+/** The waits before a question is asked again. */
+const BACK_OFF = { backoffMs: 100, maxBackoffMs: 1000 };
 
 /** Questions to addresses: who is there? */
 export class Questions {
   readonly #own: NodeId;
   readonly #ask: (to: Endpoint, body: Uint8Array) => void;
-  readonly #open = new Map<string, Asked>();
+  readonly #open = new Map<string, Deferred<NodeId>>();
 
   /** @param ask - sends a question with that body */
   constructor(own: NodeId, ask: (to: Endpoint, body: Uint8Array) => void) {
@@ -36,20 +30,17 @@ export class Questions {
     const key = nonce.toString('hex');
     const body = Buffer.concat([nonce, Buffer.alloc(FILL_BYTES)]);
     let cancel = (): void => {};
-    const askAgain = (waitMs: number): void => {
+    const askAgain = (times: number): void => {
       const to = target.endpoint();
       if (to !== null) this.#ask(to, body);
-      cancel = systemClock.after(waitMs, () => askAgain(Math.min(2 * waitMs, LONGEST_WAIT_MS)));
+      cancel = systemClock.after(backOffMs(BACK_OFF, times), () => askAgain(times + 1));
     };
-    let stopWatching: (() => void) | undefined;
+    const asked = deferred<NodeId>();
+    this.#open.set(key, asked);
     try {
-      return await new Promise<NodeId>((resolve, reject) => {
-        this.#open.set(key, { resolve, reject });
-        stopWatching = signal && onAbort(signal, () => reject(signal.reason));
-        askAgain(FIRST_WAIT_MS);
-      });
+      askAgain(1);
+      return (await waitAtMost({ clock: systemClock, signal }, asked.promise))!;
     } finally {
-      stopWatching?.();
       cancel();
       this.#open.delete(key);
     }

@@ -1,6 +1,6 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
 import type { Server } from 'node:net';
-import { checkNodeId, ClosedError, parseAddress } from '../../core/index.js';
+import { checkNodeId, checkOptionKeys, ClosedError, parseAddress } from '../../core/index.js';
 import type { Channel, ChannelOptions, DropReason, HostPort, NodeId, Transport } from '../../core/index.js';
 import type { TransportStatus } from '../../core/index.js';
 import { checkSignal } from '../../waiting/index.js';
@@ -74,14 +74,18 @@ export class GossipNode implements GossipTransport, PortHost, StreamsUser {
     this.#outbox = new Outbox(socket, maxQueuedBytes);
     const maxFrameBytes = maxMessageBytes + largestOverhead(options.cluster, id, 'x'.repeat(64), true);
     this.#streams = new Streams(server, { ...options, maxFrameBytes }, this.#refused, this);
+    server.on('error', options.report);
     this.#questions = new Questions(id, (to, body) => this.#post(to, this.#pack('question', '', '', body)));
     socket.on('message', (bytes, from) => this.#receive(bytes, from));
-    socket.on('error', () => this.#refused.add('receive-failed')); // of one datagram; the socket goes on
+    socket.on('error', (error) => {
+      this.#refused.add('receive-failed'); // of one datagram; the socket goes on
+      options.report(error);
+    });
     for (const [peer, told] of options.addresses) this.#tell(peer, told);
   }
 
   channel(name: string, options: ChannelOptions = {}): Channel {
-    const port = this.channels.open(name);
+    const port = this.channels.open(name, options);
     port.suggest(options.codec);
     port.stream ||= options.stream === true;
     return port;
@@ -94,7 +98,7 @@ export class GossipNode implements GossipTransport, PortHost, StreamsUser {
   }
 
   async identify(address: string, options: { readonly signal?: AbortSignal } = {}): Promise<NodeId> {
-    checkSignal(options.signal);
+    checkSignal(checkOptionKeys('identify', options, 'signal').signal);
     const target = new Target(parseAddress('address', address), this.#resolving);
     if (this.#closing !== null) throw new ClosedError('the transport');
     return this.#questions.who(target, options.signal);

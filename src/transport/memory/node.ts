@@ -2,6 +2,7 @@ import { checkNodeId } from '../../core/index.js';
 import type {
   Channel,
   ChannelOptions,
+  Clock,
   Codec,
   DropReason,
   NodeId,
@@ -10,12 +11,22 @@ import type {
   TransportStatus,
 } from '../../core/index.js';
 import { Counters } from '../counters.js';
-import type { MemoryNetworkCore } from './core.js';
 import { Channels } from '../channels.js';
 import { Port } from '../port.js';
 import type { PortHost } from '../port.js';
 import { Outbox } from './outbox.js';
 import type { Parcel } from './outbox.js';
+
+/** What nodes of a `MemoryNetwork` share. */
+export interface MemoryNetworkCore {
+  readonly latencyMs: number;
+  readonly clock: Clock | null;
+  readonly codec: Codec | null;
+  readonly maxQueuedMessages: number;
+  readonly nodes: Map<NodeId, MemoryNode>;
+  /** Whether messages flow between two nodes now. */
+  linked(a: NodeId, b: NodeId): boolean;
+}
 
 /** What a node knows of another one that it was linked with. */
 interface MemoryPeer {
@@ -53,7 +64,7 @@ export class MemoryNode implements Transport, PortHost {
   }
 
   channel(name: string, options: ChannelOptions = {}): Channel {
-    const port = this.channels.open(name);
+    const port = this.channels.open(name, options);
     port.codec ??= this.#network.codec === null ? null : (options.codec ?? null);
     return port;
   }

@@ -1,5 +1,5 @@
 import { isBytes } from '../../core/index.js';
-import type { MemoryNetworkCore } from './core.js';
+import type { MemoryNetworkCore } from './node.js';
 
 /** A message on its way: as it is, or encoded when the network has a codec. */
 export interface Parcel {

@@ -75,7 +75,7 @@ export interface StreamEdge {
   /** Begins to dial. A failure is told by the stream. */
   dial(address: string, id: NodeId): ByteStream;
   /** Hands over each stream that another node dialed; `failed` for each that could not be accepted. Called once. */
-  listen(accept: (stream: ByteStream) => void, failed: () => void): void;
+  listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void;
   /** Stops listening at once. Resolves when the port is free, which waits for the accepted streams to close. */
   close(): Promise<void>;
 }

@@ -1,4 +1,5 @@
-import { inMicrotask, type DropReason, type NodeId } from '../../core/index.js';
+import { systemClock, type Cancel, type DropReason, type NodeId } from '../../core/index.js';
+import { onDeadline } from '../../waiting/index.js';
 import { isChannelName } from '../port.js';
 import type { ByteStream, PeerCertificate } from './byte-stream.js';
 import { FrameParser, LENGTH_BYTES } from './frame.js';
@@ -82,7 +83,7 @@ export class Connection<InboundChannel> {
   #ended = false;
   #error: Error | null = null;
   #streamClosed = false;
-  #timer: ReturnType<typeof setTimeout> | null;
+  readonly #stopAwaitingHello: Cancel;
   #filling = new SendBuffer();
   #resting = new SendBuffer();
   #writing = false;
@@ -111,9 +112,8 @@ export class Connection<InboundChannel> {
       frame: (bytes) => this.#frame(bytes),
       badLength: (length) => this.#badLength(length),
     });
-    this.#timer = setTimeout(
-      () => this.refuse('handshake-timeout', `no hello within ${self.handshakeTimeoutMs} ms`),
-      self.handshakeTimeoutMs,
+    this.#stopAwaitingHello = onDeadline(systemClock, self.handshakeTimeoutMs, () =>
+      this.refuse('handshake-timeout', `no hello within ${self.handshakeTimeoutMs} ms`),
     );
     this.closed = new Promise((resolve) => {
       stream.begin({
@@ -198,7 +198,7 @@ export class Connection<InboundChannel> {
     this.openedAt = now;
     this.#remote = `${hello.id} at ${this.#remote}`;
     this.#parser.maxFrameBytes = this.#limits.maxFrameBytes;
-    this.#clearTimer();
+    this.#stopAwaitingHello();
     const { silenceTimeoutMs } = this.#limits;
     this.#liveness = new Liveness(this.#owner.pulse, this.knowsPing, silenceTimeoutMs, {
       sayAlive: (isPing) => this.#sayAlive(isPing),
@@ -293,7 +293,7 @@ export class Connection<InboundChannel> {
   #scheduleFlush(): void {
     if (this.#flushScheduled || this.#writing) return;
     this.#flushScheduled = true;
-    inMicrotask(this.#flush);
+    queueMicrotask(this.#flush);
   }
 
   readonly #flush = (): void => {
@@ -359,7 +359,7 @@ export class Connection<InboundChannel> {
   #settle(refusal: ConnectionRefusedError | null): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#clearTimer();
+    this.#stopAwaitingHello();
     this.#liveness?.end();
     this.#owner.ended(this, refusal);
   }
@@ -369,13 +369,7 @@ export class Connection<InboundChannel> {
     const stream = this.#stream;
     if (this.#filling.used > 0) stream.write(this.#filling.view(), () => {});
     this.#filling = new SendBuffer();
-    const insist = setTimeout(() => stream.destroy(), graceMs);
-    void this.closed.then(() => clearTimeout(insist));
+    void this.closed.then(systemClock.after(graceMs, () => stream.destroy()));
     stream.end();
-  }
-
-  #clearTimer(): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = null;
   }
 }

@@ -1,8 +1,10 @@
-import pRetry from 'p-retry';
+import pRetry, { type Options } from 'p-retry';
+import { systemClock } from '../../core/index.js';
+import { backOffMs, holdProcess, pauseInBackground } from '../../waiting/index.js';
 
 /** How often to try. */
 export interface DialPace {
-  /** The wait after the first failure, in milliseconds; each further one doubles it, up to twice as much at random. */
+  /** The longest wait after the first failure, in milliseconds. See `backOffMs`. */
   readonly reconnectMinMs: number;
   /** The longest wait. */
   readonly reconnectMaxMs: number;
@@ -13,24 +15,27 @@ export interface DialPace {
  * a connection: `'again'` says that it took long, so that the next one follows at once and waits start from the bottom; a
  * rejection says that it was over soon, and the next attempt waits longer.
  *
- * Resolves when it is over; never rejects. Leaves no timer behind.
+ * Keeps the process alive, as an open connection does. Resolves when it is over; never rejects.
  */
 export async function keepDialing(
   attempt: () => Promise<'again' | 'stop'>,
   pace: DialPace,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = {
+  const backOff = { backoffMs: pace.reconnectMinMs, maxBackoffMs: pace.reconnectMaxMs };
+  const options: Options = {
     retries: Number.POSITIVE_INFINITY,
-    minTimeout: pace.reconnectMinMs,
-    // p-retry randomizes below the cap only; a cap of its own keeps each dialer from falling into step with others.
-    maxTimeout: pace.reconnectMaxMs * (0.75 + Math.random() / 4),
-    randomize: true,
+    factor: 1,
+    minTimeout: 0, // the pauses of p-retry have no jitter at their limit
+    onFailedAttempt: ({ attemptNumber }) => pauseInBackground(systemClock, backOffMs(backOff, attemptNumber), signal),
     signal,
   };
+  const release = holdProcess(systemClock);
   try {
     while ((await pRetry(attempt, options)) === 'again');
   } catch {
     // the signal aborted: nothing else ends endless retries
+  } finally {
+    release();
   }
 }

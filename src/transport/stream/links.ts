@@ -1,5 +1,6 @@
 import { QuorateError, reasonOf, systemClock } from '../../core/index.js';
 import type { Cancel, NodeId, PeerProblem } from '../../core/index.js';
+import { onAbort, onDeadline } from '../../waiting/index.js';
 import { Counters } from '../counters.js';
 import type { ByteStream, StreamEdge } from './byte-stream.js';
 import { Connection } from './connection.js';
@@ -10,7 +11,7 @@ import type { Verdict } from './handshake.js';
 import type { Hello } from './hello.js';
 import type { CheckedStreamOptions } from './options.js';
 import { keepsPresent, Peer, whileDialing } from './peer.js';
-import { problemOfDial, problemOfRefusal } from './problem.js';
+import { needsRepair, problemOfDial, problemOfRefusal } from './problem.js';
 import { Pulse } from './pulse.js';
 import { ConnectionRefusedError } from './refusal.js';
 import { Told } from './told.js';
@@ -66,7 +67,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     if (this.#closed || (full && !this.#makeRoom())) {
       stream.destroy();
       const detail = `${this.#accepted} are open, the most allowed`;
-      this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host);
+      this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
       return;
     }
     this.#accepted++;
@@ -159,10 +160,12 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
 
   ended(connection: Connection<InboundChannel>, refusal: ConnectionRefusedError | null): void {
     this.#connections.delete(connection);
-    if (refusal !== null) this.#report(refusal, this.#nameOf(connection));
+    const problem = refusal && problemOfRefusal(refusal, connection.handshake.refusal);
+    const isStranger = connection.dialed === null && connection.hello === null;
+    if (refusal !== null) this.#report(refusal, this.#nameOf(connection), isStranger || !needsRepair(problem));
     if (connection.hello !== null) this.#lost(connection, connection.hello.id);
     else if (connection.dialed !== null) this.#attemptFailed(connection, connection.dialed);
-    if (refusal !== null) this.#noteProblem(connection, problemOfRefusal(refusal, connection.handshake.refusal));
+    this.#noteProblem(connection, problem);
   }
 
   /** The last thing that went wrong counts, whoever dialed. */
@@ -230,13 +233,11 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     peer.attempt = connection;
     this.#connections.add(connection);
     const patienceMs = this.#patienceWith(peer);
-    const impatient = setTimeout(() => {
+    const bePatient = onDeadline(systemClock, patienceMs, () => {
       if (stream.isUnanswered === true) connection.refuse('handshake-timeout', `no answer within ${patienceMs} ms`);
-    }, patienceMs);
-    await untilClosed(connection.closed, signal, () => {
-      if (connection.hello === null) connection.destroy(); // an open one outlives the dialing
     });
-    clearTimeout(impatient);
+    await untilClosed(connection, signal);
+    bePatient();
     if (!signal.aborted && !connection.wasConnected) this.#unreachable(peer, connection.error);
     if (peer.isReached) return 'stop';
     const why = connection.error === null ? '' : ` (${reasonOf(connection.error)})`;
@@ -244,7 +245,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     const error = new QuorateError('dial-failed', where, { cause: connection.error ?? undefined });
     if (connection.error !== null && !signal.aborted) {
       this.#noteProblem(connection, problemOfDial(connection.error, peer.address));
-      this.#tell(error, peer.id, error.code);
+      this.#tell(error, peer.id, error.code, true);
     }
     if (performance.now() - startedAt >= Math.min(patienceMs, this.#options.reconnectMaxMs)) return 'again';
     throw error;
@@ -346,27 +347,26 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     return dialed ?? handshake.believed ?? host;
   }
 
-  #report(refusal: ConnectionRefusedError, who: string): void {
+  #report(refusal: ConnectionRefusedError, who: string, isExpected: boolean): void {
     this.refused.add(refusal.reason);
-    if (refusal.reason !== 'duplicate') this.#tell(refusal, who, refusal.reason);
+    if (refusal.reason !== 'duplicate') this.#tell(refusal, who, refusal.reason, isExpected);
   }
 
   /** Tells what is news, so that a peer that dials again and again does not fill the log. */
-  #tell(error: QuorateError, who: string, reason: string): void {
-    if (this.#told.isNews(who, reason)) this.#options.onConnectionProblem(error);
+  #tell(error: QuorateError, who: string, reason: string, isExpected: boolean): void {
+    if (this.#told.isNews(who, reason)) this.#options.reportProblem(error, isExpected);
   }
 }
 
-/** Resolves when the stream is closed, or when the signal aborts, which `onAbort` hears first. */
-function untilClosed(closed: Promise<void>, signal: AbortSignal, onAbort: () => void): Promise<void> {
+/** Resolves when the stream is closed, or when the signal aborts. That ends a connection at once, unless it is open. */
+function untilClosed<Channel>(connection: Connection<Channel>, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
-    const abort = (): void => {
-      onAbort();
+    const unwatch = onAbort(signal, () => {
+      if (connection.hello === null) connection.destroy();
       resolve();
-    };
-    signal.addEventListener('abort', abort, { once: true });
-    void closed.then(() => {
-      signal.removeEventListener('abort', abort);
+    });
+    void connection.closed.then(() => {
+      unwatch();
       resolve();
     });
   });

@@ -1,6 +1,6 @@
-import { checkNodeId, ClosedError } from '../../core/index.js';
+import { checkNodeId, checkOptionKeys, ClosedError, systemClock } from '../../core/index.js';
 import type { Channel, ChannelOptions, DropReason, NodeId, Transport, TransportStatus } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
+import { checkSignal, whileHeld } from '../../waiting/index.js';
 import { Channels } from '../channels.js';
 import type { Port, PortHost } from '../port.js';
 import type { StreamEdge } from './byte-stream.js';
@@ -49,13 +49,16 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser<Inbound>
     this.channels = new Channels(this.#links.refused, (name) => new NumberedPort(name, supports, this, options));
     edge.listen(
       (stream) => this.#links.accept(stream),
-      () => this.#links.refused.add('accept-failed'), // too many open files, say; it goes on
+      (error) => {
+        this.#links.refused.add('accept-failed'); // too many open files, say; it goes on
+        options.report(error);
+      },
     );
     for (const [id, target] of options.addresses) this.#links.setTarget(id, target);
   }
 
   channel(name: string, options: ChannelOptions = {}): Channel {
-    const port = this.channels.open(name);
+    const port = this.channels.open(name, options);
     port.suggest(options.codec);
     return port;
   }
@@ -67,7 +70,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser<Inbound>
   }
 
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    checkSignal(options.signal);
+    checkSignal(checkOptionKeys('connected', options, 'signal').signal);
     if (this.#closing !== null) throw new ClosedError('the transport');
     if (!this.#links.peers.get(id)?.connection) await this.#waiters.wait(id, options.signal);
   }
@@ -83,7 +86,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser<Inbound>
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= whileHeld(systemClock, this.#close());
     return this.#closing;
   }
 

@@ -1,13 +1,13 @@
 import type { Codec } from '../../codec/index.js';
 import { checkNodeId, checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
-import type { NodeId, QuorateError } from '../../core/index.js';
-import { checkAddresses, checkCodecs, connectionListener } from '../options.js';
+import type { NodeId, QuorateError, ReportOptions } from '../../core/index.js';
+import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
 import { MAX_LABEL_LENGTH } from './hello.js';
 import { createProver } from './prover.js';
 import type { Prover, Secret } from './prover.js';
 
 /** What all transports over streams of bytes take. */
-export interface StreamTransportOptions {
+export interface StreamTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;
   /** The name of the cluster, 1 to 256 characters. Nodes of different clusters refuse each other. */
@@ -65,7 +65,8 @@ export interface StreamTransportOptions {
    */
   readonly pingIntervalMs?: number;
   /**
-   * The wait after the first failed dial, in milliseconds; it doubles with each failure, with jitter.
+   * The longest wait after the first failed dial, in milliseconds. It doubles with each failure, and jitter takes off
+   * up to half.
    *
    * @defaultValue 50: clients that fail over wait for it
    */
@@ -96,15 +97,21 @@ export interface StreamTransportOptions {
    * Told of refused connections and failed dials, for logs: once for each reason and peer until that peer was connected.
    * Never for decisions: `status().refused` counts each.
    *
-   * @defaultValue silent
+   * @defaultValue a peer that is set up wrongly is reported to `onError` or `log`. Peers that are down, and strangers,
+   * show only in `log`, at the level `debug`
    */
   readonly onConnectionProblem?: (error: QuorateError) => void;
   /** @deprecated The former name of `onConnectionProblem`. */
   readonly onRefused?: (error: QuorateError) => void;
 }
 
+/** The keys of {@link StreamTransportOptions}. */
+export const STREAM_KEYS = `id cluster addresses incarnation codec codecs maxFrameBytes maxQueuedBytes maxConnections
+  handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
+  onConnectionProblem onRefused onError log`;
+
 /** {@link StreamTransportOptions}, checked and complete. */
-export interface CheckedStreamOptions {
+export interface CheckedStreamOptions extends Reports {
   readonly id: NodeId;
   readonly cluster: string;
   readonly addresses: ReadonlyMap<NodeId, string>;
@@ -121,7 +128,6 @@ export interface CheckedStreamOptions {
   readonly silenceTimeoutMs: number;
   readonly pingIntervalMs: number;
   readonly prover: Prover | null;
-  readonly onConnectionProblem: (error: QuorateError) => void;
 }
 
 const LONGEST_TIMER_MS = 0x7fff_ffff;
@@ -161,7 +167,7 @@ export function checkStreamOptions(
     pingIntervalMs: milliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),
     closeGraceMs: milliseconds('closeGraceMs', options.closeGraceMs ?? 200, 0),
     prover: createProver(options.secret),
-    onConnectionProblem: connectionListener(options),
+    ...checkConnectionReports(options),
   };
 }
 

@@ -67,6 +67,11 @@ export function problemOfRefusal({ reason, detail }: ConnectionRefusedError, giv
   return problem(kind, given === null ? detail : meaning);
 }
 
+/** Whether a refusal shows that a peer is set up wrongly. One that is silent or full may be fine in a moment. */
+export function needsRepair(problem: PeerProblem | null): boolean {
+  return problem !== null && problem.reason !== 'no-answer' && problem.reason !== 'refused';
+}
+
 /** Two processes connect by turns under one id, and each takes the connection of the other. */
 export const SAME_ID: PeerProblem = problem('same-id', 'two processes connect with this id, by turns');
 

@@ -1,26 +1,20 @@
-import type { NodeId } from '../../core/index.js';
-import { onAbort } from '../../waiting/index.js';
-
-interface Waiter {
-  resolve(): void;
-  reject(reason: unknown): void;
-}
+import { systemClock, type NodeId } from '../../core/index.js';
+import { deferred, waitAtMost, type Deferred } from '../../waiting/index.js';
 
 /** Callers that wait for a peer to be connected. */
 export class Waiters {
-  readonly #waiting = new Map<NodeId, Set<Waiter>>();
+  readonly #waiting = new Map<NodeId, Set<Deferred>>();
 
   /** Resolves at the next `release` of that peer; rejects when the signal aborts or `rejectAll` is called. */
   async wait(id: NodeId, signal: AbortSignal | undefined): Promise<void> {
     const waiters = this.#waiting.get(id) ?? new Set();
     this.#waiting.set(id, waiters);
-    let waiter: Waiter | undefined;
-    const unwatch = signal && onAbort(signal, () => waiter?.reject(signal.reason));
+    const waiter = deferred();
+    waiters.add(waiter);
     try {
-      await new Promise<void>((resolve, reject) => waiters.add((waiter = { resolve, reject })));
+      await waitAtMost({ clock: systemClock, signal }, waiter.promise);
     } finally {
-      unwatch?.();
-      waiters.delete(waiter!);
+      waiters.delete(waiter);
       if (waiters.size === 0 && this.#waiting.get(id) === waiters) this.#waiting.delete(id);
     }
   }

@@ -1,3 +1,4 @@
+import type { Server } from 'node:net';
 import {
   checkNumber,
   formatAddress,
@@ -38,4 +39,20 @@ export function listenError(cause: unknown, { host, port }: HostPort): QuorateEr
   }
   const remedy = 'choose an address of this machine, and a port that it may use';
   return new QuorateError('address-unavailable', `cannot listen on ${where}: ${message}; ${remedy}`, { cause });
+}
+
+/**
+ * Resolves when the server listens, on a port of this process alone: workers of `node:cluster` would share one otherwise.
+ *
+ * @throws QuorateError with code `address-in-use` or `address-unavailable`
+ */
+export async function listen(server: Server, { host, port }: HostPort): Promise<void> {
+  await new Promise<void>((resolve, reject) => {
+    const fail = (error: NodeJS.ErrnoException): void => reject(listenError(error, { host, port }));
+    server.once('error', fail);
+    server.listen({ host, port, exclusive: true }, () => {
+      server.off('error', fail);
+      resolve();
+    });
+  });
 }

@@ -4,14 +4,12 @@ import { connect as connectSecurely, createServer as createSecureServer } from '
 import type { Server as SecureServer } from 'node:tls';
 import type { ByteStream } from '../stream/byte-stream.js';
 import { formatAddress, parseAddress } from '../../core/index.js';
-import { checkAddress } from './address.js';
+import { checkAddress, listen } from './address.js';
 import type { HostPort } from '../../core/index.js';
 import { Arrivals } from './arriving-stream.js';
 import { refusalByTls } from './certificate.js';
-import { listen } from './listen.js';
-import { patienceFor, type Patience } from './patience.js';
 import type { SecureEdge } from './secure-node.js';
-import { SocketStream } from './socket-stream.js';
+import { patienceFor, SocketStream, type Patience } from './socket-stream.js';
 import type { CheckedTls } from './tls-options.js';
 
 /** Dials and accepts sockets, plain or with TLS. */
@@ -57,7 +55,7 @@ export class TcpEdge implements SecureEdge {
     return new SocketStream(connectSecurely({ ...where, ...this.#tls.context, ...identity }), this.#keepAliveMs, true);
   }
 
-  listen(accept: (stream: ByteStream) => void, failed: () => void): void {
+  listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
     const server = this.#server;
     if (server === null) return;
     server.on('error', failed);

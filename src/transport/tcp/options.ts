@@ -1,8 +1,7 @@
-import type { NodeId } from '../../core/index.js';
-import { checkStreamOptions, milliseconds } from '../stream/options.js';
+import { checkOptionKeys, type HostPort, type NodeId } from '../../core/index.js';
+import { checkStreamOptions, milliseconds, STREAM_KEYS } from '../stream/options.js';
 import type { CheckedStreamOptions, StreamTransportOptions } from '../stream/options.js';
 import { checkAddress, checkListen } from './address.js';
-import type { HostPort } from '../../core/index.js';
 import { checkTls } from './tls-options.js';
 import type { CheckedTls, TlsOptions } from './tls-options.js';
 
@@ -31,6 +30,9 @@ export interface TcpTransportOptions extends StreamTransportOptions {
   readonly tls?: TlsOptions;
 }
 
+/** The keys of {@link TcpTransportOptions}. */
+export const TCP_KEYS = `${STREAM_KEYS} listen keepAliveMs tls` as const;
+
 /** {@link TcpTransportOptions}, checked and complete. */
 export interface CheckedTcpOptions {
   readonly stream: CheckedStreamOptions;
@@ -41,12 +43,16 @@ export interface CheckedTcpOptions {
 
 /** @throws InvalidOptionError */
 export function checkTcpOptions(options: TcpTransportOptions): CheckedTcpOptions {
+  checkOptionKeys('openTcpTransport', options, TCP_KEYS);
   const stream = checkStreamOptions(options, checkAddress);
   const { id, tls } = options;
   const listen =
     options.listen === null
       ? null
-      : checkListen(options.listen, '{ host, port }, or null for a client that only dials');
+      : checkListen(
+          checkOptionKeys('listen', options.listen, 'host port'),
+          '{ host, port }, or null for a client that only dials',
+        );
   return {
     stream,
     listen,

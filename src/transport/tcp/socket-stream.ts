@@ -1,21 +1,13 @@
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.js';
-import { formatAddress, inMicrotask } from '../../core/index.js';
+import { formatAddress } from '../../core/index.js';
 import { peerCertificate, refusalByTls } from './certificate.js';
-import { keepAlive } from './keep-alive.js';
 
 /** What all sockets that were dialed without TLS read into, one after the other. */
 let memory: Uint8Array | undefined;
 
-const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
-
-/**
- * A socket, plain or with TLS, as a {@link ByteStream}.
- *
- * Streams of Node.js call `process.nextTick` after each read, and after each write with a callback. A process that wakes for one message
- * at a time pays dearly for that, so reads and answers go around it.
- */
+/** A socket, plain or with TLS, as a {@link ByteStream}. */
 export class SocketStream implements ByteStream {
   readonly remote: string;
   readonly host: string;
@@ -23,8 +15,6 @@ export class SocketStream implements ByteStream {
   readonly #certified: boolean;
   #certificate: PeerCertificate | null = null;
   #listener: ByteStreamListener | null = null;
-  /** Whether bytes came since the last write. */
-  #hasRead = false;
 
   /**
    * Dials without TLS. Such a socket can read into memory that is used again, which Node.js does not offer for those that were accepted: a frame
@@ -33,7 +23,7 @@ export class SocketStream implements ByteStream {
   static dial(where: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
     const buffer = (memory ??= new Uint8Array(65_536));
     const callback = (length: number): boolean => {
-      stream.#read(buffer.subarray(0, length), true);
+      stream.#listener?.data(buffer.subarray(0, length), true);
       return true;
     };
     const stream = new SocketStream(connect({ ...where, onread: { buffer, callback } }), keepAliveMs, false);
@@ -68,28 +58,12 @@ export class SocketStream implements ByteStream {
     const socket = this.#socket;
     this.#listener = listener;
     socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => listener.connected());
-    onBytes(socket, (chunk) => this.#read(chunk, false));
+    socket.on('data', (chunk: Uint8Array) => listener.data(chunk, false));
     socket.once('close', () => listener.closed(socket.errored, refusalByTls(socket.errored)));
   }
 
-  #read(chunk: Uint8Array, isLent: boolean): void {
-    this.#hasRead = true;
-    this.#listener?.data(chunk, isLent);
-  }
-
-  /**
-   * A short write after a read is likely an answer and all there is to say, and the system takes it at once, except with TLS. Any other write
-   * waits for its callback, which comes after all microtasks: what those send gathers meanwhile.
-   */
   write(bytes: Uint8Array, written: () => void): void {
-    const socket = this.#socket;
-    if (socket.destroyed) return;
-    const isAnswer = this.#hasRead && bytes.length < socket.writableHighWaterMark;
-    this.#hasRead = false;
-    if (!isAnswer || socket instanceof TLSSocket) return void socket.write(bytes, written);
-    socket.write(bytes);
-    if (socket.writableLength === 0) inMicrotask(written);
-    else socket.write(NO_BYTES, written);
+    if (!this.#socket.destroyed) this.#socket.write(bytes, written);
   }
 
   end(): void {
@@ -101,13 +75,17 @@ export class SocketStream implements ByteStream {
   }
 }
 
-/** Listens to `data`, and takes what the socket pushes into its stream before the stream does, unless older bytes wait there. */
-function onBytes(socket: Socket, listener: (chunk: Uint8Array) => void): void {
-  const push = socket.push.bind(socket);
-  socket.on('data', listener);
-  socket.push = (chunk: Uint8Array | null): boolean => {
-    if (chunk === null || socket.readableLength > 0) return push(chunk);
-    listener(chunk);
-    return true;
-  };
+/** Has the system probe a silent socket after so many milliseconds, or never when it is 0. Node cuts off what is no whole second. */
+export function keepAlive(socket: Socket, keepAliveMs: number): void {
+  if (keepAliveMs > 0) socket.setKeepAlive(true, Math.ceil(keepAliveMs / 1000) * 1000);
+}
+
+/** How long Node tries one address of a name before it goes on to the next. */
+export interface Patience {
+  readonly autoSelectFamilyAttemptTimeout: number;
+}
+
+/** A quarter of the time that a dial has, since the 250 ms of Node are too short for peers that are far away. */
+export function patienceFor(handshakeTimeoutMs: number): Patience {
+  return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(handshakeTimeoutMs / 4)) };
 }

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { InvalidOptionError, isBytes } from '../../core/index.js';
+import { checkOptionKeys, InvalidOptionError, isBytes } from '../../core/index.js';
 import type { NodeId } from '../../core/index.js';
 import { namesNode } from '../stream/handshake.js';
 import { namesIn } from './certificate.js';
@@ -53,6 +53,7 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[A-Za-z0-9+/=\s]|\\[rn])*)-----EN
  */
 export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): CheckedTls {
   if (typeof tls !== 'object' || tls === null) throw new InvalidOptionError('tls', tls, 'an object { cert, key, ca }');
+  checkOptionKeys('tls', tls, 'cert key ca clientCertificates');
   const ca = (isList(tls.ca) ? tls.ca : [tls.ca]).map((pem) => certificates('tls.ca', pem).text);
   if (ca.length === 0) throw new InvalidOptionError('tls.ca', 'an empty list', 'at least one certificate in PEM form');
   const clientCertificates = tls.clientCertificates ?? true;

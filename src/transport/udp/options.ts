@@ -2,23 +2,23 @@ import type { Codec } from '../../codec/index.js';
 import {
   checkNodeId,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   isBytes,
   MAX_NODE_ID_LENGTH,
+  parseAddress,
 } from '../../core/index.js';
-import type { NodeId, QuorateError } from '../../core/index.js';
+import type { HostPort, NodeId, QuorateError, ReportOptions } from '../../core/index.js';
 import { checkClusterName } from '../cluster-name.js';
-import { checkAddresses, checkCodecs, checkListener } from '../options.js';
+import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
-import { parseAddress } from '../../core/index.js';
 import { checkListen } from '../tcp/address.js';
-import type { HostPort } from '../../core/index.js';
 import { MAX_SECRETS, MIN_SECRET_BYTES } from './authenticator.js';
 import { overhead } from './datagram.js';
 
 /** What `openUdpTransport` takes. */
-export interface UdpTransportOptions {
+export interface UdpTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;
   /** The name of the cluster, 1 to 255 bytes as UTF-8. Nodes of different clusters do not hear each other. */
@@ -90,12 +90,16 @@ export interface UdpTransportOptions {
    * @defaultValue 10,000: ten heartbeats of a second
    */
   readonly heardWithinMs?: number;
-  /** Told of addresses that could not be looked up, for logs. @defaultValue silent */
+  /** Gets each failed lookup of an address. @defaultValue `onError` or `log` gets the first of each series */
   readonly onLookupFailed?: (error: QuorateError) => void;
 }
 
+/** The keys that the UDP and the gossip transport have in common. */
+export const DATAGRAM_KEYS = `id cluster listen addresses secret codec codecs maxDatagramBytes maxLearnedPeers
+  receiveBufferBytes resolveEveryMs heardWithinMs onLookupFailed onError log`;
+
 /** {@link UdpTransportOptions}, checked and complete. */
-export interface CheckedOptions {
+export interface CheckedOptions extends Reports {
   readonly id: NodeId;
   readonly cluster: string;
   readonly listen: HostPort;
@@ -109,7 +113,6 @@ export interface CheckedOptions {
   readonly receiveBufferBytes: number | null;
   readonly resolveEveryMs: number;
   readonly heardWithinMs: number;
-  readonly onLookupFailed: (error: QuorateError) => void;
 }
 
 /** The largest datagram of IPv4: 65,535 bytes less the headers of IP and UDP. */
@@ -133,7 +136,10 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
   return {
     id,
     cluster,
-    listen: checkListen(options.listen, '{ host, port }; a client takes port 0'),
+    listen: checkListen(
+      checkOptionKeys('listen', options.listen, 'host port'),
+      '{ host, port }; a client takes port 0',
+    ),
     addresses: checkAddresses(id, options.addresses, parseAddress),
     secrets,
     ...checkCodecs(options),
@@ -146,7 +152,7 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
         : checkNumber('receiveBufferBytes', options.receiveBufferBytes, { min: 1, max: 0x7fff_ffff }),
     resolveEveryMs: checkNumber('resolveEveryMs', options.resolveEveryMs ?? 30_000, { min: 1 }),
     heardWithinMs: checkNumber('heardWithinMs', options.heardWithinMs ?? 10_000, { min: 1 }),
-    onLookupFailed: checkListener('onLookupFailed', options.onLookupFailed),
+    ...checkReports(options, 'onLookupFailed', options.onLookupFailed),
   };
 }
 

@@ -17,7 +17,7 @@ export interface BoundSocket {
 }
 
 /** What {@link bindSocket} needs of the options of a transport. */
-export type SocketOptions = Pick<CheckedOptions, 'listen' | 'receiveBufferBytes' | 'resolveEveryMs' | 'onLookupFailed'>;
+export type SocketOptions = Pick<CheckedOptions, 'listen' | 'receiveBufferBytes' | 'resolveEveryMs' | 'reportProblem'>;
 
 /**
  * Makes a socket that receives.
@@ -25,7 +25,7 @@ export type SocketOptions = Pick<CheckedOptions, 'listen' | 'receiveBufferBytes'
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */
 export async function bindSocket(options: SocketOptions): Promise<BoundSocket> {
-  const { listen, receiveBufferBytes, resolveEveryMs, onLookupFailed: failed } = options;
+  const { listen, receiveBufferBytes, resolveEveryMs, reportProblem: failed } = options;
   const { address: host } = await lookup(listen.host).catch((error: unknown) =>
     Promise.reject(listenError(error, listen)),
   );

@@ -20,7 +20,8 @@ export interface Resolving {
   readonly now: () => number;
   /** How long an answer is used before the name is looked up again. */
   readonly resolveEveryMs: number;
-  readonly failed: (error: QuorateError) => void;
+  /** @param isRepeated - whether the lookup before failed too */
+  readonly failed: (error: QuorateError, isRepeated: boolean) => void;
 }
 
 /** How long after a failed lookup the next one may follow. */
@@ -36,6 +37,7 @@ export class Target {
   readonly #resolving: Resolving;
   #known: Endpoint | null = null;
   #lookAgainAt = Number.POSITIVE_INFINITY;
+  #isFailing = false;
 
   constructor(told: HostPort, resolving: Resolving) {
     this.told = told;
@@ -77,10 +79,13 @@ export class Target {
       return false;
     }
     if (found !== this.#known?.address) this.#known = { address: found, port: this.told.port };
+    this.#isFailing = false;
     return true;
   }
 
   #fail(why: string, cause?: unknown): void {
-    this.#resolving.failed(new QuorateError('address-unresolved', `${this.told.host} ${why}`, { cause }));
+    const error = new QuorateError('address-unresolved', `${this.told.host} ${why}`, { cause });
+    this.#resolving.failed(error, this.#isFailing);
+    this.#isFailing = true;
   }
 }

@@ -1,6 +1,14 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
 import { checkNodeId } from '../../core/index.js';
-import type { Channel, ChannelSupport, DropReason, NodeId, Transport, TransportStatus } from '../../core/index.js';
+import type {
+  Channel,
+  ChannelOptions,
+  ChannelSupport,
+  DropReason,
+  NodeId,
+  Transport,
+  TransportStatus,
+} from '../../core/index.js';
 import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';
@@ -72,12 +80,15 @@ export class UdpNode implements UdpTransport, PortHost {
     this.#peers = new PeerTable(maxLearnedPeers, () => this.#refused.add('peer-evicted'));
     this.#outbox = new Outbox(socket, maxQueuedBytes);
     socket.on('message', (bytes, from) => this.#receive(bytes, from));
-    socket.on('error', () => this.#refused.add('receive-failed')); // of one datagram; the socket goes on
+    socket.on('error', (error) => {
+      this.#refused.add('receive-failed'); // of one datagram; the socket goes on
+      options.report(error);
+    });
     for (const [peer, told] of options.addresses) this.#tell(peer, told);
   }
 
-  channel(name: string): Channel {
-    return this.channels.open(name);
+  channel(name: string, options?: ChannelOptions): Channel {
+    return this.channels.open(name, options);
   }
 
   setAddress(id: NodeId, address: string | null): void {

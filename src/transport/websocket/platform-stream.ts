@@ -1,5 +1,5 @@
+import { systemClock, type Cancel } from '../../core/index.js';
 import type { ByteStream, ByteStreamListener, StreamRefusal } from '../stream/byte-stream.js';
-import { FailedStream } from './failed-stream.js';
 import { inMessages, MAX_MESSAGE_BYTES } from './message.js';
 
 /** What is used of the `WebSocket` of browsers, of Node 22 and later, or of the package `ws`. */
@@ -33,8 +33,15 @@ export function dialPlatform(WebSocket: WebSocketConstructor, url: string): Byte
   try {
     return new PlatformStream(new WebSocket(url), url);
   } catch (cause) {
-    return new FailedStream(url, cause instanceof Error ? cause : new Error(String(cause)));
+    return failedStream(url, cause instanceof Error ? cause : new Error(String(cause)));
   }
+}
+
+/** A dial that failed within the call is reported like those that fail later. */
+function failedStream(url: string, error: Error): ByteStream {
+  const begin = (listener: ByteStreamListener): void => queueMicrotask(() => listener.closed(error));
+  const nothing = (): void => {};
+  return { remote: url, host: url, certificate: null, begin, write: nothing, end: nothing, destroy: nothing };
 }
 
 /** A WebSocket of the platform as a {@link ByteStream}. */
@@ -46,7 +53,7 @@ class PlatformStream implements ByteStream {
   readonly #socket: PlatformWebSocket;
   #listener: ByteStreamListener | null = null;
   #broken = false;
-  #timer: ReturnType<typeof setTimeout> | null = null;
+  #stopLooking: Cancel | undefined;
 
   constructor(socket: PlatformWebSocket, url: string) {
     this.#socket = socket;
@@ -68,7 +75,7 @@ class PlatformStream implements ByteStream {
     // A WebSocket takes a copy when `send` is called, so `bytes` may change before they have left.
     inMessages(bytes, (part) => this.#socket.send(part as Uint8Array<ArrayBuffer>));
     if (this.#socket.bufferedAmount <= ENOUGH_WAITING_BYTES) queueMicrotask(written);
-    else this.#timer = setTimeout(() => this.#lookAgain(written), LOOK_AGAIN_MS);
+    else this.#stopLooking = systemClock.after(LOOK_AGAIN_MS, () => this.#lookAgain(written));
   }
 
   end(): void {
@@ -83,9 +90,8 @@ class PlatformStream implements ByteStream {
   }
 
   #lookAgain(written: () => void): void {
-    this.#timer = null;
     if (this.#socket.bufferedAmount <= ENOUGH_WAITING_BYTES) written();
-    else this.#timer = setTimeout(() => this.#lookAgain(written), LOOK_AGAIN_MS);
+    else this.#stopLooking = systemClock.after(LOOK_AGAIN_MS, () => this.#lookAgain(written));
   }
 
   #message(data: unknown): void {
@@ -112,7 +118,7 @@ class PlatformStream implements ByteStream {
   #forget(): ByteStreamListener | null {
     const listener = this.#listener;
     this.#listener = null;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#stopLooking?.();
     return listener;
   }
 }

@@ -1,12 +1,19 @@
 import type { Codec } from '../../codec/index.js';
-import { checkNodeId, checkNumber, checkOptions, checkRecord, InvalidOptionError } from '../../core/index.js';
-import type { NodeId, QuorateError } from '../../core/index.js';
+import {
+  checkNodeId,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  checkRecord,
+  InvalidOptionError,
+} from '../../core/index.js';
+import type { NodeId, QuorateError, ReportOptions } from '../../core/index.js';
 import { checkClusterName } from '../cluster-name.js';
-import { checkCodecs, connectionListener } from '../options.js';
+import { checkCodecs, checkConnectionReports, type Reports } from '../options.js';
 import { checkPort, type MessagePortLike } from './message-port.js';
 
 /** What `openPortTransport` takes. */
-export interface PortTransportOptions {
+export interface PortTransportOptions extends ReportOptions {
   /** The id of this node. */
   readonly id: NodeId;
   /** The name of the cluster, 1 to 255 bytes as UTF-8. Nodes of different clusters refuse each other. */
@@ -30,14 +37,16 @@ export interface PortTransportOptions {
    * @defaultValue 16 MiB, or twice `maxMessageBytes`: as over TCP
    */
   readonly maxQueuedBytes?: number;
-  /** Told of each port that was refused, for logs. Never for decisions. @defaultValue silent */
+  /** Told of each port that was refused, for logs. Never for decisions. @defaultValue `onError` or `log` gets it */
   readonly onConnectionProblem?: (error: QuorateError) => void;
   /** @deprecated The former name of `onConnectionProblem`. */
   readonly onRefused?: (error: QuorateError) => void;
 }
 
+const KEYS = 'id cluster ports codec codecs maxMessageBytes maxQueuedBytes onConnectionProblem onRefused onError log';
+
 /** {@link PortTransportOptions}, checked and complete. */
-export interface CheckedOptions {
+export interface CheckedOptions extends Reports {
   readonly id: NodeId;
   readonly cluster: string;
   readonly ports: ReadonlyMap<NodeId, MessagePortLike>;
@@ -45,12 +54,12 @@ export interface CheckedOptions {
   readonly codecs: Readonly<Record<string, Codec>>;
   readonly maxMessageBytes: number;
   readonly maxQueuedBytes: number;
-  readonly onConnectionProblem: (error: QuorateError) => void;
 }
 
 /** @throws InvalidOptionError */
 export function checkPortOptions(options: PortTransportOptions): CheckedOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
+  checkOptionKeys('openPortTransport', options, KEYS);
   const id = checkNodeId('id', options.id);
   const maxMessageBytes = checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, { min: 64, max: 1 << 30 });
   return {
@@ -63,7 +72,7 @@ export function checkPortOptions(options: PortTransportOptions): CheckedOptions 
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? Math.max(16 << 20, 2 * maxMessageBytes), {
       min: maxMessageBytes + 256,
     }),
-    onConnectionProblem: connectionListener(options),
+    ...checkConnectionReports(options),
   };
 }
 

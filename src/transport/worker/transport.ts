@@ -1,5 +1,5 @@
-import { checkNodeId, ClosedError, InvalidOptionError } from '../../core/index.js';
-import type { Channel, DropReason, NodeId, Transport, TransportStatus } from '../../core/index.js';
+import { checkNodeId, checkOptionKeys, ClosedError, InvalidOptionError } from '../../core/index.js';
+import type { Channel, ChannelOptions, DropReason, NodeId, Transport, TransportStatus } from '../../core/index.js';
 import { checkSignal } from '../../waiting/index.js';
 import { Channels } from '../channels.js';
 import { CodecPort } from '../codec-port.js';
@@ -64,8 +64,8 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
     this.#connections.get(id)?.leave();
   }
 
-  channel(name: string): Channel {
-    return this.channels.open(name);
+  channel(name: string, options?: ChannelOptions): Channel {
+    return this.channels.open(name, options);
   }
 
   /** Checks the id; nodes are reached by ports, and addresses are not used. */
@@ -74,7 +74,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   }
 
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    checkSignal(options.signal);
+    checkSignal(checkOptionKeys('connected', options, 'signal').signal);
     if (this.#closing !== null) throw new ClosedError('the transport');
     if (this.#connections.get(id)?.isOpen !== true) await this.#waiters.wait(id, options.signal);
   }
@@ -138,7 +138,7 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
     if (connection.wasOpen) this.channels.notify(connection.peer, false);
     if (refusal === null) return;
     this.#refused.add(refusal.reason);
-    this.#options.onConnectionProblem(refusal);
+    this.#options.reportProblem(refusal, false);
   }
 
   async #close(): Promise<void> {

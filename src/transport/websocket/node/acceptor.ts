@@ -8,7 +8,7 @@ import type { ByteStream, StreamRefusal } from '../../stream/byte-stream.js';
 import { formatAddress } from '../../../core/index.js';
 import { Arrivals, ArrivingStream } from '../../tcp/arriving-stream.js';
 import { refusalByTls } from '../../tcp/certificate.js';
-import { listen } from '../../tcp/listen.js';
+import { listen } from '../../tcp/address.js';
 import type { CheckedTls } from '../../tcp/tls-options.js';
 import { PLAIN } from './load-ws.js';
 import type { Ws } from './load-ws.js';
@@ -65,7 +65,7 @@ export class Acceptor {
     return new URL(`${scheme}://${formatAddress(bound.address, bound.port)}${this.#options.path}`).href;
   }
 
-  listen(accept: (stream: ByteStream) => void, failed: () => void): void {
+  listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
     if (this.#owned) this.#listenAlone(accept, failed);
     else this.#listenBesides(accept);
   }
@@ -81,7 +81,7 @@ export class Acceptor {
   }
 
   /** On a server of its own all connections count, from their first moment. */
-  #listenAlone(accept: (stream: ByteStream) => void, failed: () => void): void {
+  #listenAlone(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
     const server = this.#server;
     const arrivals = new Arrivals();
     server.on('error', failed);

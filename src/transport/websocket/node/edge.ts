@@ -1,6 +1,6 @@
 import type { ByteStream } from '../../stream/byte-stream.js';
 import type { SecureEdge } from '../../tcp/secure-node.js';
-import { patienceFor } from '../../tcp/patience.js';
+import { patienceFor } from '../../tcp/socket-stream.js';
 import type { CheckedTls } from '../../tcp/tls-options.js';
 import { checkUrl } from '../address.js';
 import { dialPlatform } from '../platform-stream.js';
@@ -49,7 +49,7 @@ export class WebSocketEdge implements SecureEdge {
     return new WsStream(ws, null, { remote: url, host: url, keepAliveMs, certified: tls !== null });
   }
 
-  listen(accept: (stream: ByteStream) => void, failed: () => void): void {
+  listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
     this.#acceptor?.listen(accept, failed);
   }
 

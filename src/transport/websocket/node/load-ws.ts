@@ -1,5 +1,5 @@
 import type { WebSocket, WebSocketServer } from 'ws';
-import { QuorateError } from '../../../core/index.js';
+import { loadOptional } from '../../../core/index.js';
 import { MAX_MESSAGE_BYTES } from '../message.js';
 
 /** The package `ws`, as far as it is used. */
@@ -16,11 +16,6 @@ export const PLAIN = { maxPayload: MAX_MESSAGE_BYTES, perMessageDeflate: false }
  *
  * @throws QuorateError with code `missing-package`
  */
-export async function loadWs(): Promise<Ws> {
-  try {
-    return await import('ws');
-  } catch (cause) {
-    const remedy = 'install it beside quorate: npm install ws';
-    throw new QuorateError('missing-package', `WebSockets on Node need the package ws; ${remedy}`, { cause });
-  }
+export function loadWs(): Promise<Ws> {
+  return loadOptional('ws', 'the WebSocket transport for Node.js', () => import('ws'));
 }

@@ -1,7 +1,7 @@
 import { Server as HttpServer } from 'node:http';
 import { Server as HttpsServer } from 'node:https';
-import { checkList, checkOptions, InvalidOptionError } from '../../../core/index.js';
-import { checkStreamOptions, milliseconds } from '../../stream/options.js';
+import { checkList, checkOptionKeys, checkOptions, InvalidOptionError } from '../../../core/index.js';
+import { checkStreamOptions, milliseconds, STREAM_KEYS } from '../../stream/options.js';
 import type { CheckedStreamOptions } from '../../stream/options.js';
 import { type HostPort } from '../../../core/index.js';
 import { checkListen } from '../../tcp/address.js';
@@ -69,6 +69,7 @@ export interface CheckedWebSocketOptions {
 /** @throws InvalidOptionError */
 export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): CheckedWebSocketOptions {
   const { id, listen, tls, WebSocket } = checkOptions('options', options, 'an object with an id and a cluster');
+  checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket listen origins tls keepAliveMs`);
   const checkAddress = tls === undefined ? checkUrl : checkSecureUrl;
   if (tls !== undefined && WebSocket !== undefined) {
     throw new InvalidOptionError('WebSocket', WebSocket, 'left out when there is tls, which it cannot be given');
@@ -95,6 +96,7 @@ function checkPlace(listen: WebSocketListen | null): {
   readonly path: string;
 } {
   if (listen === null) return { listen, path: '/' };
+  checkOptionKeys('listen', listen, 'host port server path');
   const path = (listen as Partial<WebSocketListen> | undefined)?.path ?? '/';
   if (typeof path !== 'string' || !/^\/[^?#\s]*$/.test(path)) {
     throw new InvalidOptionError('listen.path', path, 'a path that begins with / and has no ? and no #');

@@ -3,7 +3,7 @@ import { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 import type { ByteStream, ByteStreamListener, PeerCertificate, StreamRefusal } from '../../stream/byte-stream.js';
 import { peerCertificate, refusalByTls } from '../../tcp/certificate.js';
-import { keepAlive } from '../../tcp/keep-alive.js';
+import { keepAlive } from '../../tcp/socket-stream.js';
 import { inMessages } from '../message.js';
 
 /** How a {@link WsStream} sees its other side. */
