@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError, OverloadedError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError, OverloadedError } from '../core/index.js';
 import { HashRing, type ConsistentHash, type Key, type WeightedNode } from '../hashing/index.js';
 import type { Balancer, Lease, Nodes } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
@@ -65,6 +65,7 @@ export class ConsistentHashing<Context> extends Members<UncountedMember, Context
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes, options: ConsistentHashingOptions<Context>) {
     super();
+    checkOptionKeys('ConsistentHashing', options, 'key hash maxInFlight fallback');
     checkOptions('options', options, 'an object with a key');
     const { key, hash = (list) => new HashRing(list), maxInFlight, fallback = new RoundRobin() } = options;
     this.#key = checkFunction('key', key, 'a function that returns the key of a request');

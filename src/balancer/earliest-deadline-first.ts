@@ -1,4 +1,4 @@
-import { checkOptions } from '../core/index.js';
+import { checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { Members } from './members.js';
@@ -47,6 +47,7 @@ export class EarliestDeadlineFirst extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: EarliestDeadlineFirstOptions = {}) {
     super();
+    checkOptionKeys('EarliestDeadlineFirst', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#start = draw(checkFunction('random', random));
     this.addAll(nodes);

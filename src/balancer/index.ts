@@ -13,6 +13,9 @@ export type { Balancer, Lease, Nodes, NodeState, RequestResult } from './balance
 export type { WaitOptions } from '../resilience/index.js';
 export { EarliestDeadlineFirst } from './earliest-deadline-first.js';
 export type { EarliestDeadlineFirstOptions } from './earliest-deadline-first.js';
+export { EndpointsRefusedError } from './endpoints/check-endpoints.js';
+export { followEndpoints } from './endpoints/follow-endpoints.js';
+export type { FollowEndpointsOptions } from './endpoints/follow-endpoints.js';
 export type { LatencyOptions } from './latency-choices.js';
 export { LatencyQuantile } from './latency-quantile.js';
 export type { LatencyQuantileOptions } from './latency-quantile.js';

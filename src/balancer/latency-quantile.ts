@@ -1,4 +1,4 @@
-import { checkNumber } from '../core/index.js';
+import { checkNumber, checkOptionKeys } from '../core/index.js';
 import type { Nodes } from './balancer.js';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
 import { learnQuantile, type QuantileEstimate } from './quantile-estimate.js';
@@ -36,6 +36,7 @@ export class LatencyQuantile extends LatencyChoices<QuantileMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: LatencyQuantileOptions = {}) {
     super(options);
+    checkOptionKeys('LatencyQuantile', options, 'quantile random now decayMs failureLatencyMs');
     const { quantile = 0.95 } = options;
     this.#quantile = checkNumber('quantile', quantile, { min: 0.01, max: 0.9999, integer: false });
     this.addAll(nodes);

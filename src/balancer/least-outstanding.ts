@@ -1,4 +1,4 @@
-import { checkOptions, systemRandom } from '../core/index.js';
+import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { loadOf } from './load.js';
@@ -37,6 +37,7 @@ export class LeastOutstanding extends Members<PlacedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: LeastOutstandingOptions = {}) {
     super();
+    checkOptionKeys('LeastOutstanding', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

@@ -1,4 +1,4 @@
-import { checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { ipBytes } from './keys/ip-bytes.js';
@@ -53,6 +53,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** @throws InvalidOptionError also for a weight that is not a whole number */
   constructor(nodes: Nodes, options: NginxIpHashOptions<Context>) {
     super();
+    checkOptionKeys('NginxIpHash', options, 'address');
     this.#address = checkFunction('address', checkOptions('options', options, 'an object with an address').address);
     this.addAll(nodes);
   }

@@ -4,7 +4,7 @@
  * @module balancer/node
  */
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
-import { InvalidOptionError, isBytes } from '../core/index.js';
+import { checkOptionKeys, InvalidOptionError, isBytes } from '../core/index.js';
 import type { Signer } from './layers/sessions/signer.js';
 
 /** Options of {@link hmacSigner}. */
@@ -35,6 +35,7 @@ const PURPOSE = 'quorate/balancer/sessions 1';
  * @throws InvalidOptionError
  */
 export function hmacSigner(secret: string | Uint8Array, options: HmacSignerOptions = {}): Signer {
+  checkOptionKeys('hmacSigner', options, 'previous');
   const { previous = [] } = options;
   if (!Array.isArray(previous) || previous.length > MAX_PREVIOUS)
     throw new InvalidOptionError('previous', previous, `a list of at most ${MAX_PREVIOUS} secrets`);

@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../core/index.js';
 import type { Nodes } from './balancer.js';
 import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
 
@@ -18,6 +19,7 @@ export class PeakEwma extends LatencyChoices<LatencyMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: PeakEwmaOptions = {}) {
     super(options);
+    checkOptionKeys('PeakEwma', options, 'random now decayMs failureLatencyMs');
     this.addAll(nodes);
   }
 

@@ -1,4 +1,4 @@
-import { checkOptions, systemRandom } from '../core/index.js';
+import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { CountedMember } from './counted-member.js';
 import { TwoChoices } from './two-choices.js';
@@ -36,6 +36,7 @@ export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
 
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: PowerOfTwoChoicesOptions = {}) {
+    checkOptionKeys('PowerOfTwoChoices', options, 'random drawByWeight');
     const { random = systemRandom, drawByWeight = false } = checkOptions('options', options);
     super(random);
     this.#drawByWeight = drawByWeight;

@@ -1,4 +1,4 @@
-import { checkOptions, systemRandom } from '../core/index.js';
+import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { Members } from './members.js';
@@ -29,6 +29,7 @@ export class Random extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: RandomOptions = {}) {
     super();
+    checkOptionKeys('Random', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

@@ -1,4 +1,4 @@
-import { checkOptions } from '../core/index.js';
+import { checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import type { Member } from './members.js';
@@ -36,6 +36,7 @@ export class RoundRobin extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: RoundRobinOptions = {}) {
     super();
+    checkOptionKeys('RoundRobin', options, 'random');
     const { random } = checkOptions('options', options);
     this.#random = random && checkFunction('random', random);
     this.addAll(nodes);

@@ -1,4 +1,4 @@
-import { checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, checkNode, draw } from './checks.js';
 import { Members } from './members.js';
@@ -44,6 +44,7 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: StaticRoundRobinOptions = {}) {
     super();
+    checkOptionKeys('StaticRoundRobin', options, 'random');
     const { random = () => 0 } = checkOptions('options', options);
     this.#next = draw(checkFunction('random', random));
     this.addAll(nodes);

@@ -1,4 +1,4 @@
-import { checkOptions, systemRandom } from '../core/index.js';
+import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
 import { Members } from './members.js';
@@ -28,6 +28,7 @@ export class WeightedRandom extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: WeightedRandomOptions = {}) {
     super();
+    checkOptionKeys('WeightedRandom', options, 'random');
     this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
     this.addAll(nodes);
   }

@@ -1,75 +1,144 @@
-import type { Clock } from '../core/index.js';
+import { ANSWERED, FAILED, resultOf } from '../balancer/layers/attempts.js';
+import type { Cancel, Clock } from '../core/index.js';
+import { Deadlines, linkAbort } from '../waiting/index.js';
 import type { Turn } from './server.js';
-import { TimeLimit } from './time-limit.js';
 
 /** How long a server counts as busy while nobody reads its answer. The body stays there to be read. */
 const UNREAD_MS = 10_000;
 
-/** On a response: the turn of its server, which ends when the body was read. */
-const TURN = Symbol('turn');
+/** On a response: its attempt, which ends when the body was read. */
+const ATTEMPT = Symbol('attempt');
 
 /** On a response: another one that has the body in its place, once somebody has asked for the stream. */
 const SUBSTITUTE = Symbol('substitute');
 
 interface Answered extends Response {
-  [TURN]: Turn;
+  [ATTEMPT]: FetchAttempt;
   [SUBSTITUTE]?: Response;
 }
 
 /** What reads all of a body. */
 const READERS = ['arrayBuffer', 'blob', 'bytes', 'formData', 'json', 'text'] as const;
 
+/** One call of the platform's `fetch`, from its start to the end of its body. */
+export class FetchAttempt {
+  readonly turn: Turn;
+  readonly controller = new AbortController();
+  /** Whether somebody has begun to read the body. */
+  isRead = false;
+  readonly #signal: AbortSignal | undefined;
+  #unlink: Cancel | undefined;
+
+  /** @param signal - of the caller; it is followed only while the attempt is in use, since it may live much longer */
+  constructor(turn: Turn, signal: AbortSignal | undefined) {
+    this.turn = turn;
+    this.#signal = signal;
+    this.follow();
+  }
+
+  follow(): void {
+    if (this.#signal !== undefined) this.#unlink ??= linkAbort(this.controller, [this.#signal]);
+  }
+
+  unfollow(): void {
+    this.#unlink?.();
+    this.#unlink = undefined;
+  }
+
+  /** The body was read to its end, or it broke off with an error. */
+  end(failure?: { readonly error: unknown }): void {
+    this.unfollow();
+    this.turn.done(failure === undefined ? ANSWERED : resultOf(failure.error, this.#signal, true));
+  }
+}
+
 /**
  * Notices when the bodies of responses were read. A response stays the object that `fetch` has made, with another prototype, which
- * listens: to put a second `Response` around it would cost a third of a request.
+ * listens: see `docs/decisions/0017-watching-responses.md`.
  */
 export class AnswerWatch {
-  readonly #unread: TimeLimit<Turn>;
+  readonly #clock: Clock;
+  /** Answers of which nobody is reading anything, each with the time at which its server stops counting as busy. */
+  readonly #unread = new Map<FetchAttempt, number>();
+  readonly #deadlines: Deadlines<FetchAttempt>;
   /** Those of the last response, and so of the next one. */
   #original: object | null = null;
   #listening: object | null = null;
 
   constructor(clock: Clock) {
-    this.#unread = new TimeLimit(clock, UNREAD_MS, (turn) => turn.done());
+    this.#clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#unread.size,
+      isOpen: (attempt, deadline) => this.#unread.get(attempt) === deadline,
+      expire: (attempt) => this.#expire(attempt),
+    });
   }
 
   /** Ends the turn when the body was read or cancelled, or nobody has read any of it for a while. */
-  watch(response: Response, turn: Turn): Response {
-    const failed = response.status >= 500;
-    if (failed || response.body === null) {
-      turn.done({ failed }); // many never read the body of an error
+  watch(response: Response, attempt: FetchAttempt): Response {
+    if (response.status >= 500) attempt.turn.done(FAILED); // many never read the body of an error
+    if (response.body === null) {
+      attempt.end();
       return response;
     }
     const original = Object.getPrototypeOf(response) as Response;
-    if (original !== this.#original) this.#listening = listening(original, this.#unread);
+    if (original !== this.#original) this.#listening = listening(original, this);
     this.#original = original;
-    this.#unread.begin(turn, UNREAD_MS, turn.server.answeredAt);
-    return watched(response, turn, this.#listening);
+    this.awaitReader(attempt);
+    return watched(response, attempt, this.#listening);
+  }
+
+  /** The time in which somebody should read begins, or begins again. */
+  awaitReader(attempt: FetchAttempt): void {
+    const deadline = this.#clock.now() + UNREAD_MS;
+    this.#unread.set(attempt, deadline);
+    this.#deadlines.add(attempt, deadline);
+  }
+
+  /** Somebody reads all of the body, or it has ended. */
+  forget(attempt: FetchAttempt): void {
+    this.#unread.delete(attempt);
+  }
+
+  #expire(attempt: FetchAttempt): void {
+    this.forget(attempt);
+    if (!attempt.isRead) attempt.unfollow();
+    attempt.turn.done();
   }
 
   /** Waits for bodies no longer that nobody reads. */
   close(): void {
-    this.#unread.expireAll();
+    this.#deadlines.close();
+    for (const attempt of this.#unread.keys()) this.#expire(attempt);
   }
 }
 
-function watched(response: Response, turn: Turn, prototype: object | null): Response {
-  (response as Answered)[TURN] = turn; // first: after a change of prototype V8 would make a new hidden class for each response
+function watched(response: Response, attempt: FetchAttempt, prototype: object | null): Response {
+  (response as Answered)[ATTEMPT] = attempt; // first: after a change of prototype V8 would make a new hidden class for each response
   return Object.setPrototypeOf(response, prototype) as Response;
 }
 
+/** The attempt of a response whose body somebody begins to read. */
+function reading(response: Answered): FetchAttempt {
+  const attempt = response[ATTEMPT];
+  attempt.isRead = true;
+  attempt.follow();
+  return attempt;
+}
+
 /** A prototype for responses that does what theirs does, and ends turns. */
-function listening(original: Response, unread: TimeLimit<Turn>): object {
+function listening(original: Response, answers: AnswerWatch): object {
   const prototype = {
     get body(): ReadableStream | null {
       const response = this as unknown as Answered;
-      const turn = response[TURN];
-      response[SUBSTITUTE] ??= substituteFor(response, original, {
-        read: () => unread.begin(turn),
-        end(failed) {
-          unread.end(turn);
-          if (failed) turn.brokeOff();
-          else turn.done();
+      if (response[SUBSTITUTE] !== undefined) return response[SUBSTITUTE].body;
+      const attempt = reading(response);
+      response[SUBSTITUTE] = substituteFor(response, original, {
+        read: () => answers.awaitReader(attempt),
+        end(failure) {
+          answers.forget(attempt);
+          attempt.end(failure);
         },
       });
       return response[SUBSTITUTE].body;
@@ -81,19 +150,19 @@ function listening(original: Response, unread: TimeLimit<Turn>): object {
     clone(this: Answered): Response {
       const substitute = this[SUBSTITUTE];
       if (substitute !== undefined) return substitute.clone();
-      return watched(original.clone.call(this), this[TURN], prototype); // all has come when either was read
+      return watched(original.clone.call(this), this[ATTEMPT], prototype); // all has come when either was read
     },
   };
   for (const name of READERS) {
     const read = Reflect.get(original, name) as ((this: Response) => Promise<unknown>) | undefined;
     if (read === undefined) continue; // older platforms have no bytes()
     const listen = function (this: Answered): Promise<unknown> {
-      const turn = this[TURN];
       const value = read.call(this[SUBSTITUTE] ?? this);
-      unread.end(turn);
+      const attempt = reading(this);
+      answers.forget(attempt);
       value.then(
-        () => turn.done(),
-        (error: unknown) => (error instanceof SyntaxError ? turn.done() : turn.brokeOff()), // which says that it is not JSON
+        () => attempt.end(),
+        (error: unknown) => attempt.end(error instanceof SyntaxError ? undefined : { error }), // which says that it is not JSON
       );
       return value;
     };
@@ -107,7 +176,7 @@ interface Listener {
   /** Some of it was read. */
   read(): void;
   /** There is no more, or it broke off. */
-  end(failed: boolean): void;
+  end(failure?: { readonly error: unknown }): void;
 }
 
 /** A response with the same body, whose stream is heard of. */
@@ -117,7 +186,7 @@ function substituteFor(response: Response, original: Response, listener: Listene
     type: 'bytes',
     start(controller) {
       reader.closed.catch((error: unknown) => {
-        listener.end(true);
+        listener.end({ error });
         controller.error(error);
       });
     },
@@ -128,12 +197,12 @@ function substituteFor(response: Response, original: Response, listener: Listene
         listener.read();
         return controller.enqueue(next.value);
       }
-      listener.end(false);
+      listener.end();
       controller.close();
       controller.byobRequest?.respond(0); // or who reads into a buffer would wait for ever
     },
     async cancel(reason) {
-      listener.end(false);
+      listener.end();
       await reader.cancel(reason);
     },
   });

@@ -1,6 +1,7 @@
-import type { HttpRequest } from '../balancer/index.js';
-import { isQuorateError, isShortage } from '../core/index.js';
-import { NoAnswerError, wasNotConnected, type FailedAttempt } from './errors.js';
+import type { HttpRequest, Lease } from '../balancer/index.js';
+import { AttemptNodes } from '../balancer/layers/attempts.js';
+import { isQuorateError } from '../core/index.js';
+import { NoAnswerError, type FailedAttempt } from './errors.js';
 import type { ServerPool } from './server-pool.js';
 import type { Turn } from './server.js';
 
@@ -21,40 +22,40 @@ export function isRepeatable({ canRepeat, method }: Repeatable): boolean {
   return canRepeat && IDEMPOTENT.has(method);
 }
 
-/**
- * The attempts of a request of which the first has failed: whether there is another one, on which server, and what is said when none
- * has succeeded.
- */
+/** What of a request may be repeated after its first attempt has failed, and what the caller is told when none succeeds. */
 export class Attempts {
   readonly #pool: ServerPool;
   readonly #request: Repeatable;
-  readonly #until: number;
+  readonly #nodes: AttemptNodes<HttpRequest>;
   readonly #failed: FailedAttempt[] = [];
   #mayHaveHappened = false;
 
-  /** @param until - when the time of the request is up, by the clock of the pool */
-  constructor(pool: ServerPool, request: Repeatable, until: number) {
+  /** @param deadline - when the time of the request is up, by the clock of the pool */
+  constructor(pool: ServerPool, request: Repeatable, deadline: number, first: Turn) {
+    const { balancer, budget, maxAttempts, clock } = pool;
     this.#pool = pool;
     this.#request = request;
-    this.#until = until;
+    this.#nodes = new AttemptNodes<HttpRequest>(balancer, request, { budget, maxAttempts, clock, deadline });
+    this.#nodes.note(first.server.url);
   }
 
   /** How much time is left for further attempts. */
   get leftMs(): number {
-    return Math.max(0, this.#until - this.#pool.clock.now());
+    return this.#nodes.leftMs;
   }
 
   /**
-   * An attempt has failed without an answer. Returns a server for the next one if that is safe and the budget allows it: one that was
-   * not tried, or any when there is no other; but a server that was too slow is not given the same work twice.
+   * An attempt has failed without an answer. Returns a server for the next one if that is safe: one that was not tried, or any
+   * when there is no other; but a server that was too slow is not given the same work twice.
+   *
+   * @param notSent - whether it is known that the server saw nothing of it
    */
-  afterError(turn: Turn, error: unknown): Turn | undefined {
-    const notSent = wasNotConnected(error, turn.server.url) || isShortage(error);
+  afterError(turn: Turn, error: unknown, notSent: boolean): Turn | undefined {
     this.#mayHaveHappened ||= !notSent;
     this.#note(turn, error);
-    if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request)) || !this.#mayTryAgain()) return undefined;
-    const tooSlow = this.#failed.filter((one) => isQuorateError(one.error, 'timeout'));
-    return this.#other(this.#failed) ?? this.#other(tooSlow);
+    if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
+    const tooSlow = this.#failed.filter((one) => isQuorateError(one.error, 'timeout')).map(({ server }) => server);
+    return this.#another(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(new Set(tooSlow)));
   }
 
   /**
@@ -65,12 +66,12 @@ export class Attempts {
     if (status < 502 || status > 504 || !isRepeatable(this.#request)) return undefined;
     this.#mayHaveHappened = true;
     this.#note(turn, new Error(`answered ${status}`));
-    return this.#mayTryAgain() ? this.#other(this.#failed) : undefined;
+    return this.#another(() => this.#nodes.tryOther());
   }
 
-  /** What the caller is told when there is no answer. */
+  /** What the caller is told when there is no answer. Without the query, which may hold secrets. */
   error(): NoAnswerError {
-    const request = `${this.#request.method} ${this.#request.url}`;
+    const request = `${this.#request.method} ${this.#request.url.split('?', 1)[0]}`;
     return new NoAnswerError(request, this.#failed, this.#mayHaveHappened ? 'unknown' : 'failed');
   }
 
@@ -79,12 +80,8 @@ export class Attempts {
     this.#failed.push({ server: server.url, error });
   }
 
-  #mayTryAgain(): boolean {
-    const { maxAttempts, budget } = this.#pool;
-    return this.#failed.length < maxAttempts && this.leftMs > 0 && budget.withdraw();
-  }
-
-  #other(than: readonly FailedAttempt[]): Turn | undefined {
-    return this.#pool.pickOther(this.#request, new Set(than.map(({ server }) => server)));
+  #another(pick: () => Lease | undefined): Turn | undefined {
+    const lease = this.#pool.isClosed ? undefined : this.#nodes.another(pick);
+    return lease && this.#pool.turnOf(lease);
   }
 }

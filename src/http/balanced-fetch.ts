@@ -1,16 +1,29 @@
 import { cookieKey, headerKey, type HttpRequest } from '../balancer/index.js';
-import { checkOptions, InvalidOptionError, isShortage, TimeoutError } from '../core/index.js';
+import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
+import {
+  causesOf,
+  checkFunction,
+  checkOptionKeys,
+  checkOptions,
+  isShortage,
+  TimeoutError,
+  wasNotSent,
+} from '../core/index.js';
 import type { HealthCheck } from '../health/index.js';
-import { AnswerWatch } from './answered.js';
-import { Attempts } from './attempts.js';
-import { platformFetch, type Fetch } from './platform.js';
+import { Deadlines, holdProcess, unlessAborted, withLimit } from '../waiting/index.js';
+import { AnswerWatch, FetchAttempt } from './answered.js';
+import { Attempts, isRepeatable } from './attempts.js';
 import { checkRequest, readRequest, type BalancedRequest } from './request.js';
 import { parseOrigin, type HttpServer } from './server-list.js';
-import type { ServersOptions } from './server-options.js';
+import { checkSticky, SERVERS_KEYS, type ServersOptions } from './server-options.js';
 import { ServerPool } from './server-pool.js';
-import { isTooLate, type ServerStatus, type Turn } from './server.js';
-import { checkSticky } from './sticky.js';
-import { TimeLimit } from './time-limit.js';
+import type { ServerStatus, Turn } from './server.js';
+
+/** What sends requests: `fetch` of the platform, or one like it. */
+export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
+
+/** That of the platform, as it is at each call: programs replace it, for instance in tests. */
+const platformFetch: Fetch = (input, init) => fetch(input, init);
 
 /** By what requests stay with a server: those with the same value go to the same one. */
 export type StickyBy =
@@ -38,12 +51,6 @@ export interface BalancedFetchOptions extends ServersOptions {
 }
 
 /**
- * A signal that can end a request makes it a tenth dearer. So a server that has answered so shortly before is sent requests without:
- * when it hangs, those of that time are given up, and end by the limits of the platform's `fetch`; all later ones are aborted.
- */
-const TRUSTED_MS = 1000;
-
-/**
  * `fetch` for several servers that do the same: see {@link balancedFetch}, which makes it.
  */
 export class BalancedFetch implements AsyncDisposable {
@@ -51,14 +58,16 @@ export class BalancedFetch implements AsyncDisposable {
   readonly #fetch: Fetch;
   readonly #read: Parameters<typeof readRequest>[2];
   readonly #answers: AnswerWatch;
-  readonly #open: TimeLimit<Turn>;
+  /** Attempts that wait for an answer, each with its time limit in milliseconds. */
+  readonly #open = new Map<FetchAttempt, number>();
+  readonly #deadlines: Deadlines<FetchAttempt>;
 
   /** @throws InvalidOptionError */
   constructor(options: BalancedFetchOptions) {
     checkOptions('options', options, 'an object with servers');
+    checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
     const { sticky, origin, fetch = platformFetch } = options;
-    if (typeof fetch !== 'function') throw new InvalidOptionError('fetch', fetch, 'a function like fetch');
-    this.#fetch = fetch;
+    this.#fetch = checkFunction('fetch', fetch);
     this.#read = {
       origin: origin === undefined ? undefined : parseOrigin('origin', origin),
       needsHeaders: sticky !== undefined || options.balancer !== undefined,
@@ -68,11 +77,15 @@ export class BalancedFetch implements AsyncDisposable {
       check: (path) => checkBy(fetch, path),
       stickyKey: sticky && stickyKey(sticky),
     });
-    const { clock, timeoutMs } = this.#pool;
+    const { clock } = this.#pool;
     this.#answers = new AnswerWatch(clock);
-    this.#open = new TimeLimit(clock, timeoutMs, (turn) =>
-      turn.giveUp(new TimeoutError(turn.server.url, Math.round(turn.limitMs))),
-    );
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#open.size,
+      isOpen: (attempt) => this.#open.has(attempt),
+      expire: (attempt) =>
+        attempt.controller.abort(new TimeoutError(attempt.turn.server.url, Math.round(this.#open.get(attempt)!))),
+    });
   }
 
   /**
@@ -84,81 +97,72 @@ export class BalancedFetch implements AsyncDisposable {
   readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
     const request = readRequest(input, init, this.#read);
     const { signal } = request;
-    signal?.throwIfAborted();
-    if (this.#pool.firstList !== undefined) await this.#pool.firstList;
-    const until = this.#pool.clock.now() + this.#pool.timeoutMs;
-    this.#pool.budget.deposit();
-    let turn = this.#pool.pick(request);
+    const pool = this.#pool;
+    if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
+    const until = pool.clock.now() + pool.timeoutMs;
+    pool.budget.deposit();
     let attempts: Attempts | undefined;
-    for (;;) {
-      let next: Turn | undefined;
+    for (let turn: Turn | undefined = pool.pick(request); turn !== undefined;) {
+      const attempt: FetchAttempt = new FetchAttempt(turn, signal);
       try {
-        const response = await this.#send(turn, request, attempts?.leftMs);
-        if (response.status < 500) return this.#answers.watch(response, turn);
-        attempts ??= new Attempts(this.#pool, request, until);
-        next = attempts.afterAnswer(turn, response.status);
-        if (next === undefined) return this.#answers.watch(response, turn);
+        const response = await this.#send(attempt, request, pool.attemptMs(request, attempts?.leftMs));
+        if (response.status < 500) return this.#answers.watch(response, attempt);
+        attempts ??= new Attempts(pool, request, until, attempt.turn);
+        turn = attempts.afterAnswer(attempt.turn, response.status);
+        if (turn === undefined) return this.#answers.watch(response, attempt);
         discard(response);
-        turn.done({ failed: true });
+        attempt.turn.done(FAILED);
+        attempt.unfollow();
       } catch (error) {
-        this.#failed(turn, error, request, attempts === undefined);
-        attempts ??= new Attempts(this.#pool, request, until);
-        next = attempts.afterError(turn, error);
-        if (next === undefined) throw attempts.error();
+        failed(attempt, error, request, attempts === undefined);
+        attempts ??= new Attempts(pool, request, until, attempt.turn);
+        const notSent = await this.#wasNotSent(error, attempt.turn.server.url, request, attempts.leftMs);
+        signal?.throwIfAborted();
+        turn = attempts.afterError(attempt.turn, error, notSent);
       }
-      turn = next;
     }
+    throw attempts!.error();
   };
 
-  /** Ends the turn of an attempt without an answer. @throws what ends the call as well: the caller gave up, or has asked wrongly */
-  #failed(turn: Turn, error: unknown, request: BalancedRequest, isFirst: boolean): void {
-    const { signal } = request;
-    if (signal?.aborted) {
-      const failed = isFirst && isTooLate(signal);
-      turn.done({ failed, aborted: !failed });
-      throw signal.reason;
-    }
+  /** One attempt. Rejects when there is no answer in time, also if `fetch` ignores its signal. */
+  async #send(attempt: FetchAttempt, { original, url: path, init }: BalancedRequest, ms: number): Promise<Response> {
+    const { clock } = this.#pool;
+    const { signal } = attempt.controller;
+    const url = attempt.turn.server.url + path;
+    const release = holdProcess(clock);
+    this.#open.set(attempt, ms);
+    this.#deadlines.add(attempt, clock.now() + ms);
+    let answer: Promise<Response> | undefined;
     try {
-      checkRequest(turn.server.url + request.url, request);
-    } catch (wrong) {
-      turn.done({ aborted: true });
-      throw wrong;
+      answer = this.#fetch(original === undefined ? url : new Request(url, original), { ...init, signal });
+      return await unlessAborted(answer, signal);
+    } catch (error) {
+      if (signal.aborted) answer?.then(discard, () => {}); // what comes too late
+      throw error;
+    } finally {
+      this.#open.delete(attempt);
+      release();
     }
-    turn.done(isShortage(error) ? { aborted: true } : { failed: true });
   }
 
-  /** One attempt. Rejects when there is no answer in time. */
-  #send(turn: Turn, request: BalancedRequest, leftMs: number | undefined): Promise<Response> {
-    const { clock } = this.#pool;
-    const { server } = turn;
-    const { original, signal } = request;
-    const url = server.url + request.url;
-    turn.signal = signal;
-    let { init } = request;
-    let controller: AbortController | undefined;
-    const now = clock.now();
-    if (now - server.answeredAt >= TRUSTED_MS) {
-      controller = new AbortController();
-      init = { ...init, signal: signal ? AbortSignal.any([controller.signal, signal]) : controller.signal };
+  /**
+   * Whether a server saw nothing of a request. Errors of TLS name no host, so they may come from the target of a redirect, after the
+   * server has done its work. Where that decides whether the request is repeated, a harmless one finds out whose error it is.
+   */
+  async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
+    if (!wasNotSent(error, server)) return isShortage(error);
+    const { init, original, signal } = request;
+    if (!isOfTls(error) || (init?.redirect ?? original?.redirect ?? 'follow') !== 'follow') return true;
+    if (!server.startsWith('https:')) return false;
+    if (isRepeatable(request)) return true;
+    const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
+    try {
+      const limit = { clock: this.#pool.clock, timeoutMs, signal, what: server };
+      discard(await withLimit(limit, (own) => this.#fetch(`${server}/`, { ...probe, signal: own })));
+      return false;
+    } catch (again) {
+      return wasNotSent(again) && isOfTls(again);
     }
-    return new Promise((resolve, reject) => {
-      turn.giveUp = (error) => {
-        reject(error);
-        controller?.abort(error);
-      };
-      this.#open.begin(turn, this.#pool.attemptMs(request, leftMs), now);
-      this.#fetch(original === undefined ? url : new Request(url, original), init).then(
-        (response) => {
-          if (!this.#open.end(turn)) return discard(response); // it was given up
-          turn.answered(clock.now());
-          resolve(response);
-        },
-        (error: unknown) => {
-          this.#open.end(turn);
-          reject(error);
-        },
-      );
-    });
   }
 
   /** What is known of each server, in the order of the list. */
@@ -199,6 +203,7 @@ export class BalancedFetch implements AsyncDisposable {
     const closed = this.#pool.close();
     this.#answers.close();
     await closed;
+    if (this.#open.size === 0) this.#deadlines.close();
   }
 
   /** Closes it: for `await using`. */
@@ -222,8 +227,28 @@ export function balancedFetch(options: BalancedFetchOptions): BalancedFetch {
   return new BalancedFetch(options);
 }
 
+/** Ends an attempt without an answer. @throws what ends the call as well: the caller gave up, or has asked wrongly */
+function failed(attempt: FetchAttempt, error: unknown, request: BalancedRequest, isFirst: boolean): void {
+  const { signal } = request;
+  const { turn } = attempt;
+  attempt.unfollow();
+  try {
+    if (signal?.aborted !== true) checkRequest(turn.server.url + request.url, request);
+  } catch (wrong) {
+    turn.done(ABORTED);
+    throw wrong;
+  }
+  turn.done(resultOf(error, signal, isFirst));
+  signal?.throwIfAborted();
+}
+
+function isOfTls(error: unknown): boolean {
+  const words = (cause: Error): string => `${String((cause as { readonly code?: unknown }).code)} ${cause.message}`;
+  return causesOf(error).some((cause) => /certificate|CERT|CRL|TLS|SSL/.test(words(cause)));
+}
+
 function stickyKey(sticky: StickyBy): (request: HttpRequest) => string | undefined {
-  const { header, cookie } = checkSticky(sticky);
+  const { header, cookie } = checkOptionKeys('sticky', checkSticky(sticky), 'header cookie');
   return header === undefined ? cookieKey(cookie!) : headerKey(header);
 }
 

@@ -1,4 +1,4 @@
-import { QuorateError, reasonOf, type Outcome } from '../core/index.js';
+import { causesOf, QuorateError, reasonOf, type Outcome } from '../core/index.js';
 
 /** An attempt that failed. */
 export interface FailedAttempt {
@@ -42,40 +42,8 @@ export class NoServerError extends QuorateError {
   }
 }
 
-/** More causes than errors have, and an end for those that lead in a circle. */
-const MOST_CAUSES = 10;
-
 /** What `fetch` rejects with says only that it failed; the reason is its cause. */
 export function innermost(error: unknown): unknown {
-  let inner = error;
-  for (let i = 0; i < MOST_CAUSES && inner instanceof TypeError && inner.cause !== undefined; i++) inner = inner.cause;
-  return inner;
-}
-
-/** What systems and `undici` say when there is no connection. */
-const NOT_CONNECTED: readonly unknown[] = [
-  ...['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'EHOSTDOWN', 'ENOTFOUND', 'EAI_AGAIN'],
-  'UND_ERR_CONNECT_TIMEOUT',
-];
-
-/** Whether there was no connection to a server, so that it has seen nothing of the request. */
-export function wasNotConnected(error: unknown, server: string): boolean {
-  let cause = error;
-  for (let i = 0; i < MOST_CAUSES && cause instanceof Error; i++) {
-    const { code, syscall, errors } = cause as { code?: unknown; syscall?: unknown; errors?: unknown };
-    if (Array.isArray(errors) && errors.length > 0) return errors.every((one) => wasNotConnected(one, server));
-    if (NOT_CONNECTED.includes(code) || syscall === 'connect') return !isElsewhere(cause, server);
-    ({ cause } = cause);
-  }
-  return false;
-}
-
-/** Whether an error names another host or port than the server's: then the server may have done its work, and sent a redirect. */
-function isElsewhere(error: Error, server: string): boolean {
-  const url = new URL(server);
-  const host = url.hostname.replace(/^\[|\]$/g, '');
-  const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
-  const named = error as { hostname?: unknown; address?: unknown; port?: unknown };
-  const isIp = /^[\d.]+$|:/.test(host);
-  return (named.port ?? port) !== port || ((isIp ? named.address : undefined) ?? named.hostname ?? host) !== host;
+  const causes = causesOf(error);
+  return causes.find((cause) => !(cause instanceof TypeError)) ?? causes.at(-1) ?? error;
 }

@@ -1,8 +1,8 @@
-import { skipsInvalid } from '../balancer/internal.js';
+import { skipsInvalid } from '../balancer/endpoints/check-endpoints.js';
 import { followEndpoints } from '../balancer/layers.js';
 import type { Clock } from '../core/index.js';
 import type { Endpoint } from '../health/index.js';
-import { holdProcess, onDeadline } from '../waiting/index.js';
+import { deferred, waitAtMost } from '../waiting/index.js';
 import { parseServers, rotate, type HttpServer } from './server-list.js';
 import type { ServersOptions } from './server-options.js';
 import type { Servers } from './servers.js';
@@ -28,31 +28,20 @@ export interface FollowServersOptions {
  * Keeps the servers as a source says they are, until the signal aborts. Resolves when the first list was taken, or did not come in
  * time; until then the process is kept alive, since nothing else may be open.
  */
-export function followServers(
+export async function followServers(
   source: AsyncIterable<Iterable<HttpServer>>,
   options: FollowServersOptions,
 ): Promise<void> {
   const { servers, signal, onError, clock, timeoutMs } = options;
-  return new Promise((resolve) => {
-    const releaseProcess = holdProcess(clock);
-    const known = (): void => {
-      cancel();
-      releaseProcess();
-      resolve();
-    };
-    const cancel = onDeadline(clock, timeoutMs, known);
-    const lists = Object.assign(endpointsOf(source, options), { skipInvalid: skipsInvalid(source) });
-    // The list is put in its place as soon as the listener returns.
-    followEndpoints(servers, lists, {
-      signal,
-      onError,
-      onEndpoints: () => queueMicrotask(known),
+  const known = deferred();
+  const lists = Object.assign(endpointsOf(source, options), { skipInvalid: skipsInvalid(source) });
+  // The list is put in its place as soon as the listener returns.
+  followEndpoints(servers, lists, { signal, onError, onEndpoints: () => known.resolve() })
+    .catch((error: unknown) => {
+      if (!signal.aborted) onError(error);
     })
-      .catch((error: unknown) => {
-        if (!signal.aborted) onError(error);
-      })
-      .finally(known);
-  });
+    .finally(known.resolve);
+  await waitAtMost({ clock, timeoutMs }, known.promise);
 }
 
 /**

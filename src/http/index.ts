@@ -5,10 +5,9 @@
  * @module http
  */
 export { balancedFetch, BalancedFetch } from './balanced-fetch.js';
-export type { BalancedFetchOptions, StickyBy } from './balanced-fetch.js';
+export type { BalancedFetchOptions, Fetch, StickyBy } from './balanced-fetch.js';
 export { NoAnswerError, NoServerError } from './errors.js';
 export type { FailedAttempt } from './errors.js';
-export type { Fetch } from './platform.js';
 export type { HttpServer } from './server-list.js';
 export type { HttpChecks, ServersOptions } from './server-options.js';
 export type { ServerStatus } from './server.js';

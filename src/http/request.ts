@@ -1,10 +1,11 @@
 import { checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
 import type { Repeatable } from './attempts.js';
 
 /** What `fetch` was called with, read for what each attempt needs. */
 export interface BalancedRequest extends Repeatable {
   /** Ends the whole call. */
-  readonly signal: AbortSignal | null | undefined;
+  readonly signal: AbortSignal | undefined;
   /** The request that was given in place of a path. */
   readonly original: Request | undefined;
   readonly init: RequestInit | undefined;
@@ -20,7 +21,7 @@ export interface ReadRequestOptions {
   readonly needsHeaders: boolean;
 }
 
-/** @throws InvalidOptionError for what is not a path, or the URL of another origin */
+/** @throws InvalidOptionError for what is not a path, or the URL of another origin; the reason of the signal */
 export function readRequest(
   input: string | URL | Request,
   init: RequestInit | undefined,
@@ -35,7 +36,7 @@ export function readRequest(
     url,
     method: method === undefined ? 'GET' : method.toUpperCase(),
     canRepeat: body === undefined || body === null || !isStream(body),
-    signal: init?.signal ?? original?.signal,
+    signal: checkSignal(init?.signal ?? original?.signal),
     headers: needsHeaders ? new Headers(init?.headers ?? original?.headers) : NO_HEADERS,
     original,
     init,

@@ -1,6 +1,6 @@
 import type { Balancer, HttpRequest } from '../balancer/index.js';
 import type { RetryBudget } from '../balancer/layers.js';
-import type { Clock } from '../core/index.js';
+import { InvalidOptionError, type Clock, type LogOptions } from '../core/index.js';
 import type { HealthChecksOptions, OutlierDetectorOptions } from '../health/index.js';
 import type { HttpServer } from './server-list.js';
 
@@ -11,7 +11,7 @@ export interface HttpChecks extends Partial<HealthChecksOptions> {
 }
 
 /** What the balanced `fetch` and the reverse proxy share: which servers there are, and how they are chosen. */
-export interface ServersOptions {
+export interface ServersOptions extends LogOptions {
   /**
    * The servers: a list, or any async iterable that gives the whole list each time, such as `dnsEndpoints`. Before a source has given
    * its first list requests wait for it. A list that cannot be right, for instance an empty one, changes nothing. Of the
@@ -41,6 +41,8 @@ export interface ServersOptions {
   /** The most attempts of a request, the first one counted. @defaultValue 3: two servers may be down at the same time */
   readonly maxAttempts?: number;
   /** How many retries all requests together may make. @defaultValue a fifth of the requests, and ten a second */
+  readonly budget?: RetryBudget;
+  /** @deprecated use `budget` */
   readonly retryBudget?: RetryBudget;
   /**
    * How long a request waits for an answer to begin, in milliseconds, with all its attempts.
@@ -55,7 +57,7 @@ export interface ServersOptions {
    * @defaultValue `timeoutMs`, so that none is: what takes long would be done twice
    */
   readonly attemptTimeoutMs?: number;
-  /** Called when a list of servers is refused, for each entry that is left out, and when a source fails. @defaultValue none */
+  /** Called when a list of servers is refused, for each entry that is left out, and when a source fails. @defaultValue `log` gets it */
   readonly onError?: (error: unknown) => void;
   /** Closes it when it aborts. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
@@ -63,4 +65,15 @@ export interface ServersOptions {
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
+}
+
+/** The keys of {@link ServersOptions}. */
+export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs onError log
+  signal random clock`;
+
+/** By what requests stay with a server: the name of a header field or of a cookie. @throws InvalidOptionError unless it is one of both */
+export function checkSticky(sticky: unknown): { readonly header?: string; readonly cookie?: string } {
+  const given = Object(sticky) as { readonly header?: string; readonly cookie?: string };
+  if ((given.header === undefined) !== (given.cookie === undefined)) return given;
+  throw new InvalidOptionError('sticky', sticky, "{ header: 'x-user' } or { cookie: 'session' }");
 }

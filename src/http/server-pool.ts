@@ -1,6 +1,8 @@
+import { reasonForNone } from '../balancer/endpoints/check-endpoints.js';
+import { sourceReporter } from '../balancer/endpoints/follow-endpoints.js';
 import { NginxLeastConnections, replaceNodes, type Balancer, type HttpRequest, type Lease } from '../balancer/index.js';
-import { reasonForNone } from '../balancer/internal.js';
-import { HealthGate, OutlierEjection, pickExcept, RetryBudget, SessionTable } from '../balancer/layers.js';
+import { HealthGate, OutlierEjection, SessionTable, type RetryBudget } from '../balancer/layers.js';
+import { budgetOf } from '../balancer/layers/attempts.js';
 import {
   checkClock,
   checkNumber,
@@ -10,10 +12,11 @@ import {
   isQuorateError,
   reasonOf,
   systemRandom,
+  type Cancel,
   type Clock,
 } from '../core/index.js';
 import { HealthChecks, type HealthCheck, type HealthChecksOptions } from '../health/index.js';
-import { onAbort } from '../waiting/index.js';
+import { onAbort, waitAtMost, whileHeld } from '../waiting/index.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
 import { innermost, NoServerError } from './errors.js';
 import { followServers, isSource } from './follow-servers.js';
@@ -49,9 +52,9 @@ export class ServerPool {
   readonly #ejection: OutlierEjection<HttpRequest> | undefined;
   readonly #checks: HealthChecks | undefined;
   readonly #gate: HealthGate<HttpRequest> | undefined;
-  readonly #sessions: SessionTable<HttpRequest> | undefined;
   readonly #servers: Servers;
   readonly #closing = new AbortController();
+  readonly #unwatch: Cancel | undefined;
   #closed: Promise<void> | undefined;
   /** Resolves when there is a first list of servers, or was none for too long; undefined from then on. */
   #firstList: Promise<void> | undefined;
@@ -61,13 +64,13 @@ export class ServerPool {
   /** @throws InvalidOptionError */
   constructor(options: ServersOptions, { name, check, stickyKey }: PoolParts) {
     checkOptions('options', options, 'an object with servers');
-    const { servers, ejection = { maxEjected: 0.5 }, signal, onError = () => {}, random = systemRandom } = options;
+    const { servers, ejection = { maxEjected: 0.5 }, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 1 });
     this.#attemptTimeoutMs = checkNumber('attemptTimeoutMs', options.attemptTimeoutMs ?? this.timeoutMs, { min: 1 });
     const now = (): number => clock.now();
-    this.budget = options.retryBudget ?? new RetryBudget({ now });
+    this.budget = budgetOf(this, clock, options.budget ?? options.retryBudget);
     this.#name = name;
     this.#random = random;
     let balancer = (options.balancer ?? new NginxLeastConnections()) as Balancer<HttpRequest>;
@@ -76,27 +79,32 @@ export class ServerPool {
       this.#checks = new HealthChecks({ clock, random, ...checksOptions(options.checks, check) });
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
-    if (stickyKey !== undefined) balancer = this.#sessions = new SessionTable(balancer, { key: stickyKey, now });
+    if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
     this.balancer = balancer;
     this.#servers = new Servers(balancer, this.#checks);
     if (isSource(servers)) {
+      const report = sourceReporter(options, servers);
       const followed = {
         servers: this.#servers,
         signal: this.#closing.signal,
-        onError: (error: unknown) => onError((this.#sourceError = error)),
+        onError: (error: unknown) => report((this.#sourceError = error)),
         clock,
         random,
         timeoutMs: this.timeoutMs,
       };
       this.#firstList = followServers(servers, followed).then(() => (this.#firstList = undefined));
     } else this.setServers(servers);
+    this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
-    else if (signal !== undefined) onAbort(signal, () => void this.close());
   }
 
   /** To be awaited before a request when it is there: a source has not given its first list of servers yet. */
   get firstList(): Promise<void> | undefined {
     return this.#firstList;
+  }
+
+  get isClosed(): boolean {
+    return this.#closed !== undefined;
   }
 
   /** How long the next attempt of a request may take, of the time that is left for all. */
@@ -113,33 +121,15 @@ export class ServerPool {
   turn(picker: { pick(request: HttpRequest): Lease }, request: HttpRequest): Turn {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     try {
-      const lease = picker.pick(request);
-      return new Turn(this.#servers.get(lease.node)!, lease);
+      return this.turnOf(picker.pick(request));
     } catch (error) {
       throw isQuorateError(error, 'no-node') ? new NoServerError(this.#whyNone(), { cause: error }) : error;
     }
   }
 
-  /**
-   * A server for a further attempt that is none of these; undefined when there is none. When all others have failed, an ejected one
-   * comes back before its time: it may be the only one that is well.
-   */
-  pickOther(request: HttpRequest, tried: ReadonlySet<string>): Turn | undefined {
-    const other = this.#pickUntried(request, tried);
-    if (other !== undefined) return other;
-    return this.#ejection?.endOther(tried) === true ? this.#pickUntried(request, tried) : undefined;
-  }
-
-  #pickUntried(request: HttpRequest, tried: ReadonlySet<string>): Turn | undefined {
-    const sessions: Partial<SessionTable<HttpRequest>> = this.#sessions ?? {};
-    sessions.isFurtherAttempt = true; // the session moves once the other server has answered
-    try {
-      return this.turn({ pick: () => pickExcept(this.balancer, request, tried) }, request);
-    } catch {
-      return undefined;
-    } finally {
-      sessions.isFurtherAttempt = false;
-    }
+  /** An attempt on a server that was picked from the balancer. */
+  turnOf(lease: Lease): Turn {
+    return new Turn(this.#servers.get(lease.node)!, lease);
   }
 
   /** Replaces the list of servers. @throws InvalidOptionError, ClosedError */
@@ -181,7 +171,7 @@ export class ServerPool {
     const server = this.#servers.find(url);
     server.isDraining = true;
     this.balancer.setAvailable(server.url, false);
-    await idle(server);
+    await whileHeld(this.clock, idle(server));
   }
 
   /** Gives a server requests again. @throws InvalidOptionError */
@@ -200,22 +190,17 @@ export class ServerPool {
   }
 
   async #close(): Promise<void> {
+    this.#unwatch?.();
     this.#closing.abort(new ClosedError(this.#name));
     this.#gate?.close();
     await this.#checks?.close();
-    await new Promise<void>((resolve) => {
-      const cancel = this.clock.after(this.timeoutMs, resolve);
-      void Promise.all(this.#servers.all().map(idle)).then(() => {
-        cancel();
-        resolve();
-      });
-    });
+    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, Promise.all(this.#servers.all().map(idle)));
   }
 }
 
 function checksOptions(checks: NonNullable<ServersOptions['checks']>, check: PoolParts['check']): HealthChecksOptions {
-  const options = typeof checks === 'string' ? { path: checks } : checks;
-  const { path } = checkOptions('checks', options, "a path such as '/health', or an object with a path");
+  const given = typeof checks === 'string' ? { path: checks } : checks;
+  const { path, ...options } = checkOptions('checks', given, "a path such as '/health', or an object with a path");
   if (typeof path !== 'string' || !/^\/[\x21-\x7e]*$/.test(path))
     throw new InvalidOptionError('path of checks', path, 'a path that begins with / and has no spaces');
   return { check: check(path), ...options };

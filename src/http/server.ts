@@ -1,5 +1,4 @@
 import type { Lease, RequestResult } from '../balancer/index.js';
-import { Timed } from './time-limit.js';
 
 /** What is known of a server. */
 export interface ServerStatus {
@@ -31,8 +30,6 @@ export class Server {
   requests = 0;
   failures = 0;
   lastError: unknown = null;
-  /** When it last began an answer. */
-  answeredAt = -Infinity;
   /** Called when it has no request any more. */
   readonly whenIdle = new Set<() => void>();
 
@@ -44,32 +41,15 @@ export class Server {
 }
 
 /** A server for one attempt of a request. */
-export class Turn extends Timed {
+export class Turn {
   readonly server: Server;
-  /** Ends the attempt with an error, as long as there is no answer. */
-  giveUp: (error: unknown) => void = nothing;
-  /** By which the caller can give up the call. */
-  signal: AbortSignal | null | undefined = undefined;
   #lease: Lease | undefined;
 
   constructor(server: Server, lease: Lease) {
-    super();
     this.server = server;
     this.#lease = lease;
     server.inFlight++;
     server.requests++;
-  }
-
-  /** There is an answer. */
-  answered(now: number): void {
-    this.server.answeredAt = now;
-    this.giveUp = nothing; // all that it holds would stay in memory for as long as the answer
-  }
-
-  /** The body of the answer could not be read to its end: a failure, unless the caller has given up while there was still time. */
-  brokeOff(): void {
-    const { signal } = this;
-    this.done(signal?.aborted && !isTooLate(signal) ? { aborted: true } : { failed: true });
   }
 
   /** The attempt is over, however it ended. More than once is harmless. */
@@ -86,10 +66,3 @@ export class Turn extends Timed {
     server.whenIdle.clear();
   }
 }
-
-/** Whether a signal has aborted because the time of the call was up. */
-export function isTooLate({ reason }: AbortSignal): boolean {
-  return (reason as Partial<Error> | undefined)?.name === 'TimeoutError';
-}
-
-function nothing(): void {}

@@ -1,8 +1,9 @@
-import { NoNodeError, type Balancer, type Lease, type RequestResult } from '../balancer/index.js';
-import { hedged, pickExcept, type RetryBudget, type Send } from '../balancer/layers.js';
-import { isQuorateError, type Clock, type NodeId } from '../core/index.js';
+import { NoNodeError, type Balancer, type Lease } from '../balancer/index.js';
+import type { RetryBudget, Send } from '../balancer/layers.js';
+import { ABORTED, AttemptNodes } from '../balancer/layers/attempts.js';
+import { Hedge } from '../balancer/layers/hedge.js';
+import { isQuorateError, meaningOf, type Clock, type NodeId } from '../core/index.js';
 import { tracesRequests, type ChannelRequests, type Waiter } from '../host/internal.js';
-import { holdProcess, pauseInBackground } from '../waiting/index.js';
 import { decodeOutput, encodeValue } from './coded-values.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
@@ -31,16 +32,7 @@ export interface AttemptsOptions {
   readonly onNoServer: () => void;
 }
 
-/** The call never reached a handler, so that it can go anywhere else: such attempts do not count. */
-const NOT_TAKEN: readonly string[] = ['no-node', 'unreachable', 'not-served', 'draining'];
-
-/** Another server may do better. */
-const WORTH_REPEATING: readonly string[] = ['overloaded', 'unavailable', 'unknown-method', 'connection-lost'];
-
-/** What says something of the health of a server, and not of the call. */
-const FAULTS: readonly string[] = [...NOT_TAKEN, ...WORTH_REPEATING, 'timeout', 'internal', 'reply-dropped'];
-
-/** How long a stream without a time limit waits for a server. */
+/** How long a call without a time limit waits for a server. */
 const START_MS = 5000;
 
 /** The longest time limit that can be sent: 285,000 years. */
@@ -49,8 +41,8 @@ const FOR_EVER_MS = Number.MAX_SAFE_INTEGER;
 /** What an attempt gets that begins in the last moment: time passes between two looks at the clock. */
 const LEAST_MS = 1;
 
-const MIN_PAUSE_MS = 10;
-const MAX_PAUSE_MS = 500;
+/** Between two rounds of all servers. */
+const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
 
 /** Sends calls to servers, each to another one as long as it has no answer and that is safe. */
 export class Attempts {
@@ -65,54 +57,70 @@ export class Attempts {
     const { clock, budget, hedgeMs, balancer } = this.#options;
     const start = clock.now();
     budget.deposit();
-    if (hedgeMs !== undefined && call.idempotent && call.stream === 'none') {
-      return this.#hedge(input, call, hedgeMs).catch((error: unknown) => this.repeat(error, input, call, start));
-    }
+    if (hedgeMs !== undefined && call.idempotent && call.stream === 'none')
+      return this.#hedge(input, call, start, hedgeMs);
     if (balancer.acquire !== undefined) return this.#sendInTurn(input, call, start);
+    let lease: Lease;
     try {
-      return this.attempt(balancer.pick(call.key), input, call, call.timeoutMs, start);
+      lease = balancer.pick(call.key);
     } catch (error) {
       return this.repeat(error, input, call, start);
     }
+    return this.#first(lease, input, call, call.timeoutMs, start);
   };
 
   /** Waits for a server that is not full. */
   async #sendInTurn(input: unknown, call: OutgoingCall, start: number): Promise<unknown> {
-    const { balancer, clock } = this.#options;
     const { key, timeoutMs, signal } = call;
     let lease: Lease;
     try {
-      lease = await balancer.acquire!(key, timeoutMs === Infinity ? { signal } : { timeoutMs, signal });
+      lease = await this.#options.balancer.acquire!(key, timeoutMs === Infinity ? { signal } : { timeoutMs, signal });
     } catch (error) {
       return this.repeat(error, input, call, start);
     }
-    return this.attempt(lease, input, call, Math.max(LEAST_MS, start + timeoutMs - clock.now()), start);
+    return this.#first(lease, input, call, this.#leftMs(call, start), start);
   }
 
-  /**
-   * Has one server answer.
-   *
-   * @param start - when the call began, if it is to be repeated where that is safe
-   */
-  attempt(lease: Lease, input: unknown, call: OutgoingCall, timeoutMs: number, start?: number): Promise<unknown> {
+  /** Most calls need only this one attempt, so what repeats them is made only after it has failed. */
+  #first(lease: Lease, input: unknown, call: OutgoingCall, timeoutMs: number, start: number): Promise<unknown> {
     const { endpoint, negotiation } = this.#options;
-    const attempt = new Attempt(this, lease, input, call, start);
+    const attempt = new FirstAttempt(this, lease, input, call, start);
     try {
       if (call.stream === 'none' && negotiation === undefined && !tracesRequests()) {
         attempt.send(endpoint.requests, wholeMs(timeoutMs));
       } else attempt.follow(this.#request(lease.node, input, call, timeoutMs, call.signal));
     } catch (error) {
-      lease.done({ aborted: true }); // the call is wrong, and was not sent
-      throw error;
+      lease.done(ABORTED); // the call is wrong, and was not sent
+      return this.repeat(error, input, call, start);
     }
     return attempt.output;
   }
 
-  /** Goes on after the first attempt has failed, where that is safe. */
-  async repeat(error: unknown, input: unknown, call: OutgoingCall, start: number, node?: NodeId): Promise<unknown> {
+  /** Goes on after the first attempt has failed, where that is safe. @param lease - of that attempt, if it had a server */
+  async repeat(error: unknown, input: unknown, call: OutgoingCall, start: number, lease?: Lease): Promise<unknown> {
+    const nodes = this.#nodesOf(call, start, this.#options.maxAttempts);
+    if (lease !== undefined) {
+      nodes.note(lease.node);
+      nodes.failed(lease, error);
+    }
+    return this.#goOn(nodes, error, input, call, start);
+  }
+
+  async #goOn(
+    nodes: AttemptNodes<unknown>,
+    error: unknown,
+    input: unknown,
+    call: OutgoingCall,
+    start: number,
+  ): Promise<unknown> {
+    const { random, onNoServer: onNoneLeft } = this.#options;
+    const send = ({ node }: Lease): Promise<unknown> =>
+      this.#request(node, input, call, this.#leftMs(call, start), call.signal);
     try {
-      if (!isWorthRepeating(error, call)) throw error;
-      return await new Repetition(this, this.#options, call, start).run(input, error, node);
+      return await nodes.run(
+        { ...PAUSES, send, mayRepeat: (last) => mayRepeat(last, call), random, onNoneLeft },
+        { error },
+      );
     } catch (last) {
       const told = last instanceof NoNodeError && last.nodes === 0 ? noServers(call) : last;
       noteCallError(told);
@@ -120,13 +128,30 @@ export class Attempts {
     }
   }
 
-  #hedge(input: unknown, call: OutgoingCall, delayMs: number): Promise<unknown> {
-    const { balancer, budget, clock } = this.#options;
-    const deadline = clock.now() + call.timeoutMs;
+  #hedge(input: unknown, call: OutgoingCall, start: number, delayMs: number): Promise<unknown> {
+    const nodes = this.#nodesOf(call, start, Math.max(2, this.#options.maxAttempts));
     const send: Send<unknown> = (node, { signal }) =>
-      this.#request(node, input, call, Math.max(LEAST_MS, deadline - clock.now()), signal);
-    const options = { idempotent: true, delayMs, budget, clock, ...(call.signal && { signal: call.signal }) } as const;
-    return hedged(balancer, call.key, send, options);
+      this.#request(node, input, call, this.#leftMs(call, start), signal);
+    const hedge = new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat: (error) => mayRepeat(error, call) });
+    return hedge.run().catch((error: unknown) => this.#goOn(nodes, error, input, call, start));
+  }
+
+  #nodesOf({ key, timeoutMs, signal }: OutgoingCall, start: number, maxAttempts: number): AttemptNodes<unknown> {
+    const { balancer, budget, clock } = this.#options;
+    const deadline = timeoutMs === Infinity ? clock.now() + START_MS : start + timeoutMs;
+    return new AttemptNodes<unknown>(balancer, key, {
+      budget,
+      maxAttempts,
+      clock,
+      signal,
+      deadline,
+      isAnswer,
+      wasNotTaken,
+    });
+  }
+
+  #leftMs({ timeoutMs }: OutgoingCall, start: number): number {
+    return Math.max(LEAST_MS, start + timeoutMs - this.#options.clock.now());
   }
 
   #request(
@@ -170,17 +195,17 @@ export class Attempts {
   }
 }
 
-/** A call at one server. It hears of its end by itself: each further promise and closure shows in the rate of calls. */
-class Attempt implements Waiter {
+/** A call at its first server. It hears of its end by itself: each further promise and closure shows in the rate of calls. */
+class FirstAttempt implements Waiter {
   readonly output: Promise<unknown>;
   readonly #attempts: Attempts;
   readonly #lease: Lease;
   readonly #input: unknown;
   readonly #call: OutgoingCall;
-  readonly #start: number | undefined;
+  readonly #start: number;
   #settle!: (output: unknown) => void;
 
-  constructor(attempts: Attempts, lease: Lease, input: unknown, call: OutgoingCall, start: number | undefined) {
+  constructor(attempts: Attempts, lease: Lease, input: unknown, call: OutgoingCall, start: number) {
     this.output = new Promise((resolve) => (this.#settle = resolve));
     this.#attempts = attempts;
     this.#lease = lease;
@@ -216,76 +241,8 @@ class Attempt implements Waiter {
 
   /** Not at once: all who listen to the transport hear first that a server is gone. */
   reject(error: unknown): void {
-    this.#settle(Promise.resolve().then(() => this.#failed(error)));
-  }
-
-  #failed(error: unknown): Promise<unknown> {
-    this.#lease.done(resultOf(error, this.#call));
-    if (this.#start === undefined) throw error;
-    return this.#attempts.repeat(error, this.#input, this.#call, this.#start, this.#lease.node);
-  }
-}
-
-/** The further attempts of a call of which the first has failed. */
-class Repetition {
-  readonly #attempts: Attempts;
-  readonly #options: AttemptsOptions;
-  readonly #call: OutgoingCall;
-  readonly #deadline: number;
-  readonly #tried = new Set<NodeId>();
-  #pauseMs = MIN_PAUSE_MS;
-
-  constructor(attempts: Attempts, options: AttemptsOptions, call: OutgoingCall, start: number) {
-    this.#attempts = attempts;
-    this.#options = options;
-    this.#call = call;
-    this.#deadline = start + (call.timeoutMs === Infinity ? START_MS : call.timeoutMs);
-  }
-
-  /** Goes on until there is an answer, or no time is left, or another attempt would do harm. */
-  async run(input: unknown, first: unknown, node: NodeId | undefined): Promise<unknown> {
-    const { budget, maxAttempts } = this.#options;
-    if (node !== undefined) this.#tried.add(node);
-    let [last, made] = [first, 1];
-    for (;;) {
-      const counts = !isNotTaken(last);
-      if (counts && (made++ >= maxAttempts || !budget.withdraw())) throw last;
-      const lease = await this.#pick(last);
-      this.#tried.add(lease.node);
-      try {
-        return await this.#attempts.attempt(lease, input, this.#call, Math.max(LEAST_MS, this.#leftMs));
-      } catch (error) {
-        if (!isWorthRepeating(error, this.#call)) throw error;
-        last = error;
-      }
-    }
-  }
-
-  get #leftMs(): number {
-    return this.#call.timeoutMs === Infinity ? Infinity : this.#deadline - this.#options.clock.now();
-  }
-
-  /** A server that was not tried; after a pause any, since those that could not be reached or were busy may be back. */
-  async #pick(last: unknown): Promise<Lease> {
-    const { balancer, clock, random, onNoServer } = this.#options;
-    const { signal, key } = this.#call;
-    for (;;) {
-      signal?.throwIfAborted();
-      if (this.#leftMs <= 0) throw last;
-      try {
-        return pickExcept(balancer, key, this.#tried);
-      } catch (error) {
-        if (!isQuorateError(error, 'no-node')) throw error;
-      }
-      onNoServer();
-      const pauseMs = this.#pauseMs * (1 - random() / 2);
-      if (clock.now() + pauseMs >= this.#deadline) throw last;
-      const releaseProcess = holdProcess(clock);
-      await pauseInBackground(clock, pauseMs, signal);
-      releaseProcess();
-      this.#pauseMs = Math.min(2 * this.#pauseMs, MAX_PAUSE_MS);
-      this.#tried.clear();
-    }
+    const repeat = (): unknown => this.#attempts.repeat(error, this.#input, this.#call, this.#start, this.#lease);
+    this.#settle(Promise.resolve().then(repeat));
   }
 }
 
@@ -299,17 +256,19 @@ function noServers({ service }: OutgoingCall): NoNodeError {
   return new NoNodeError(0, `the service ${service} has no servers; ${remedy}`);
 }
 
-function isNotTaken(error: unknown): boolean {
-  return isQuorateError(error) && NOT_TAKEN.includes(error.code);
+/** The call never reached a handler, so that it can go anywhere else. */
+function wasNotTaken(error: unknown): boolean {
+  return isQuorateError(error) && error.outcome === 'failed' && meaningOf(error).kind === 'not-taken';
 }
 
-function isWorthRepeating(error: unknown, { idempotent, signal, isTaken }: OutgoingCall): boolean {
-  if (!isQuorateError(error) || signal?.aborted === true || isTaken) return false;
-  if (error.outcome === 'unknown' && !idempotent) return false;
-  return NOT_TAKEN.includes(error.code) || WORTH_REPEATING.includes(error.code);
+/** It says something of the call, and nothing of the health of the server. */
+function isAnswer(error: unknown): boolean {
+  return !isQuorateError(error) || meaningOf(error).fault !== 'server';
 }
 
-function resultOf(error: unknown, { signal }: OutgoingCall): RequestResult {
-  if (signal?.aborted === true) return { aborted: true };
-  return { failed: isQuorateError(error) && FAULTS.includes(error.code) };
+/** Whether it is safe to send the call again, and another server may do better. A timeout leaves no time for that. */
+function mayRepeat(error: unknown, { idempotent, isTaken }: OutgoingCall): boolean {
+  if (isAnswer(error) || isTaken || isQuorateError(error, 'timeout')) return false;
+  const { duration, outcome } = meaningOf(error);
+  return duration === 'temporary' && (idempotent || outcome === 'failed');
 }

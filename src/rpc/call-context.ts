@@ -1,9 +1,10 @@
-import { isQuorateError, TimeoutError, type Clock } from '../core/index.js';
+import { isQuorateError, tell, TimeoutError, type Clock, type QuorateError } from '../core/index.js';
 import { RequestError } from '../host/index.js';
 import { Deadlines, onAbort } from '../waiting/index.js';
 import { isCallError } from './errors.js';
 import { parseMetadata, type Metadata } from './metadata.js';
 import type { Call } from './middleware.js';
+import type { Ended, Observable } from './middleware/when-ended.js';
 
 /** What a handler knows of a call besides its input. Give it to calls that belong to this one: `{ within: context }`. */
 export interface CallContext extends Call {
@@ -41,6 +42,14 @@ export interface ArrivedCall {
   readonly streams?: ServedStreams;
 }
 
+/**
+ * Writes the output of a call for its caller, and sends it if it can. The call ends only after that, so that logs, metrics and spans say
+ * what the caller got.
+ *
+ * @throws QuorateError that the caller gets instead
+ */
+export type Deliver = (output: unknown, call: ArrivedCall, context: ServedCall) => unknown;
+
 /** Those calls of a server whose handlers have asked for their signal. */
 export class Signals {
   readonly clock: Clock;
@@ -67,6 +76,7 @@ export class Signals {
   }
 
   abortAll(reason: unknown): void {
+    this.#deadlines.close();
     for (const call of this.#calls) call.abort(reason);
   }
 }
@@ -75,17 +85,20 @@ export class Signals {
 const EARLY_MS = 5;
 
 /** The context of one call while it is served. */
-export class ServedCall implements CallContext {
+export class ServedCall implements CallContext, Observable {
   readonly service: string;
   readonly method: string;
   /** Whether its handler was called: from then on it may have had an effect. */
   hasBegun = false;
+  /** Whether middleware writes its error to a log. */
+  isLogged = false;
   readonly #call: ArrivedCall;
   readonly #deadline: number;
   readonly #signals: Signals;
   #metadata: Metadata | null = null;
   #controller: AbortController | null = null;
   #unwatch: (() => void) | null = null;
+  #observers: Ended[] | null = null;
   #isOver = false;
 
   constructor(service: string, method: string, call: ArrivedCall, signals: Signals) {
@@ -152,12 +165,26 @@ export class ServedCall implements CallContext {
     const hasStopped = signal?.aborted === true && (error as Partial<Error> | null | undefined)?.name === 'AbortError';
     if (!hasStopped) return error;
     if (isQuorateError(signal.reason)) return signal.reason;
+    return this.givenUp();
+  }
+
+  /** What a caller that no longer waits has got. */
+  givenUp(): QuorateError {
+    if (this.timeLeftMs < EARLY_MS) return this.#timeout();
     return new RequestError('cancelled', 'the caller has given up', { outcome: 'unknown' });
   }
 
-  /** There is an answer. */
-  end(): void {
+  observe(ended: Ended, isLog: boolean): boolean {
+    if (this.#isOver) return false;
+    (this.#observers ??= []).push(ended);
+    this.isLogged ||= isLog;
+    return true;
+  }
+
+  /** The caller has got an answer, or an error with this code. Middleware hears of it, the innermost first. */
+  end(code: string, error: unknown): void {
     this.#isOver = true;
+    if (this.#observers !== null) for (const ended of this.#observers.reverse()) tell(() => ended(code, error));
     if (this.#controller === null) return;
     this.#unwatch?.();
     this.#signals.delete(this);

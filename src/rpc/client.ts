@@ -1,12 +1,15 @@
-import { TwoChoicesByWeight } from '../balancer/internal.js';
-import { RetryBudget } from '../balancer/layers.js';
+import type { RetryBudget } from '../balancer/layers.js';
+import { budgetOf } from '../balancer/layers/attempts.js';
+import { TwoChoicesByWeight } from '../balancer/two-choices-by-weight.js';
 import {
   checkClock,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   systemRandom,
   type Clock,
+  type LogOptions,
   type NodeId,
   type Transport,
 } from '../core/index.js';
@@ -21,7 +24,7 @@ import { Servers, type RpcServers } from './servers.js';
 import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.js';
 
 /** What {@link rpcClient} takes. */
-export interface RpcClientOptions {
+export interface RpcClientOptions extends LogOptions {
   /** Reaches the servers; stays open when the client closes. */
   readonly transport: Transport;
   /** Who answers the calls: see {@link RpcServers}. */
@@ -57,11 +60,16 @@ export interface RpcClientOptions {
    * @defaultValue none
    */
   readonly codecs?: Iterable<CallCodec>;
+  /** Called when a source of `servers` fails, or gives a list that is refused. @defaultValue `log` gets it */
+  readonly onError?: ((error: unknown) => void) | undefined;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** Spreads the pauses between attempts, uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
+
+const KEYS =
+  'transport servers middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
 
 /** Calls services: see {@link rpcClient}. */
 export class RpcClient implements AsyncDisposable {
@@ -72,6 +80,7 @@ export class RpcClient implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: RpcClientOptions) {
     const { transport } = checkOptions('options', options, 'an object with transport and servers');
+    checkOptionKeys('rpcClient', options, KEYS);
     const { random = systemRandom, hedgeMs } = options;
     const clock = checkClock(options.clock);
     const balancer = options.balancer ?? new TwoChoicesByWeight([], random);
@@ -81,9 +90,14 @@ export class RpcClient implements AsyncDisposable {
     const middleware = checkList('middleware', options.middleware ?? [], 'functions');
     const codecs = checkCodecs(options.codecs);
     const negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
-    const budget = options.budget ?? new RetryBudget({ now: () => clock.now() });
+    const budget = budgetOf(this, clock, options.budget);
     this.#endpoint = Endpoint.of(transport, clock);
-    this.#servers = new Servers(options.servers, balancer, transport, clock);
+    try {
+      this.#servers = new Servers(options, balancer, clock);
+    } catch (error) {
+      void this.#endpoint.removeClient(this);
+      throw error;
+    }
     this.#endpoint.addClient(this);
     const onNoServer = this.#servers.takeAll;
     const attempts = new Attempts({

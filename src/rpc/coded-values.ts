@@ -1,6 +1,5 @@
-import { isBytes, MalformedError, type Codec } from '../core/index.js';
-import { RequestError } from '../host/index.js';
-import { isPromise } from '../host/internal.js';
+import { isBytes, isQuorateError, MalformedError, reasonOf, type Codec } from '../core/index.js';
+import { notEncodable } from './errors.js';
 
 /** A value as a codec writes it; `null` stays what it is, also for codecs without it. */
 export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
@@ -10,18 +9,22 @@ export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
 /** @throws MalformedError */
 export function decodeValue(codec: Codec, value: unknown): unknown {
   if (value === null) return null;
-  if (isBytes(value)) return codec.decode(value);
-  throw new MalformedError('a value that a codec wrote must be bytes');
+  if (!isBytes(value)) throw new MalformedError('a value that a codec wrote must be bytes');
+  try {
+    return codec.decode(value);
+  } catch (cause) {
+    throw isQuorateError(cause)
+      ? cause
+      : new MalformedError(`the codec cannot read the value: ${reasonOf(cause)}`, { cause });
+  }
 }
 
 /** The output of a handler for the client. It has happened, also when it cannot be sent. */
 export function encodeOutput(codec: Codec, output: unknown): unknown {
-  if (isPromise(output)) return output.then((later) => encodeOutput(codec, later));
   try {
     return encodeValue(codec, output);
   } catch (cause) {
-    const message = `the handler returned what the codec cannot hold: ${(cause as Error).message}`;
-    throw new RequestError('internal', message, { outcome: 'unknown', cause });
+    throw notEncodable('the codec', cause);
   }
 }
 

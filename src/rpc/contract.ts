@@ -1,6 +1,7 @@
 import {
   checkBoolean,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   checkRecord,
   checkSchema,
@@ -107,6 +108,7 @@ export function method<
   Stream extends StreamKind = 'none',
 >(options: MethodOptions<Input, Output, Stream> = {}): Method<NoInfer<Input>, NoInfer<Output>, NoInfer<Stream>> {
   const { input, output, idempotent = false, timeoutMs } = checkOptions('options', options);
+  checkOptionKeys('method', options, 'input output idempotent timeoutMs stream');
   const stream = options.stream ?? ('none' as Stream);
   if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, STREAMS.join(', '));
   return Object.freeze({

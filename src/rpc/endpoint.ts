@@ -9,6 +9,9 @@ import {
 } from '../core/index.js';
 import { RequestError, type RequestContext } from '../host/index.js';
 import { ChannelRequests } from '../host/internal.js';
+import { unsent } from '../host/serve.js';
+import type { Deliver } from './call-context.js';
+import { notEncodable } from './errors.js';
 import { Streams } from './streams/streams.js';
 
 /** The channel of all calls. */
@@ -46,6 +49,7 @@ export class Endpoint {
     this.requests = new ChannelRequests(transport.channel(CHANNEL), {
       clock,
       handler: (body, context) => this.#answer(body, context),
+      onError: () => {}, // the RPC server has reported it, with the reason
     });
   }
 
@@ -83,6 +87,21 @@ export class Endpoint {
   get streams(): Streams {
     return (this.#streams ??= new Streams(this.#transport, this.#clock, systemRandom));
   }
+
+  /** Sends the output of a call that came on this transport. */
+  readonly deliver: Deliver = (output, call, context) => {
+    const caller = call.caller as RequestContext;
+    let reason: ReturnType<ChannelRequests['tryReply']>;
+    try {
+      reason = this.requests.tryReply(caller, output);
+    } catch (cause) {
+      throw notEncodable('the codec of the transport', cause);
+    }
+    if (reason === null) return null;
+    if (reason === 'cancelled') throw context.givenUp();
+    const { code, message, outcome, details } = unsent(reason, caller.run, caller.id);
+    throw new RequestError(code, message, { outcome, details });
+  };
 
   /** The peers that are connected now. */
   connected(): Set<NodeId> {

@@ -1,4 +1,4 @@
-import { isQuorateError } from '../core/index.js';
+import { isQuorateError, reasonOf } from '../core/index.js';
 import { RequestError } from '../host/index.js';
 
 /** Errors that calls of this process have ended with. */
@@ -22,13 +22,21 @@ export function isCallError(error: unknown, code: string): boolean {
 export function errorOfHandler(error: unknown): unknown {
   if (!isQuorateError(error)) return error; // told as `internal`
   if (ofCalls.has(error)) {
-    const message = `a call that the handler made has failed (${error.code}): ${error.message}`;
-    return new RequestError('dependency-failed', message, {
-      outcome: 'unknown',
-      cause: error,
-      details: { code: error.code },
-    });
+    // Through any number of services it is the code with which the trouble began.
+    const { code: inner } = Object((error as RequestError).details) as { readonly code?: unknown };
+    const isPassedOn = error.code === 'dependency-failed' && typeof inner === 'string';
+    const message = isPassedOn
+      ? error.message
+      : `a call that the handler made has failed (${error.code}): ${error.message}`;
+    const details = { code: isPassedOn ? inner : error.code };
+    return new RequestError('dependency-failed', message, { outcome: 'unknown', cause: error, details });
   }
   if (error.name === 'RequestError' || error.outcome === 'unknown') return error;
   return new RequestError(error.code, error.message, { outcome: 'unknown', cause: error });
+}
+
+/** The error for an output that cannot be written. The call has happened all the same. */
+export function notEncodable(what: string, cause: unknown): RequestError {
+  const message = `the handler returned what ${what} cannot hold: ${reasonOf(cause)}`;
+  return new RequestError('internal', message, { outcome: 'unknown', cause });
 }

@@ -3,6 +3,8 @@
  *
  * @module rpc/http
  */
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../core/index.js';
+export { RequestError } from '../host/index.js';
 export { httpClient } from './http/client.js';
 export type { HttpClient, HttpClientOptions } from './http/client.js';
 export { groupByContent } from './http/group-by-content.js';

@@ -3,6 +3,9 @@
  *
  * @module rpc
  */
+export { NoNodeError } from '../balancer/index.js';
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../core/index.js';
+export { RequestError } from '../host/index.js';
 export type { AnyBalancer } from './attempts.js';
 export type { ArrivedCall, CallContext, ServedStreams } from './call-context.js';
 export { rpcClient } from './client.js';

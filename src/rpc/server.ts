@@ -2,17 +2,22 @@ import {
   checkClock,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
   isQuorateError,
+  reporter,
   type Clock,
+  type LogOptions,
   type NodeId,
+  type QuorateError,
+  type Report,
   type Transport,
 } from '../core/index.js';
-import { RequestError, tell, type RequestContext } from '../host/index.js';
+import { RequestError, type RequestContext } from '../host/index.js';
 import { isPromise } from '../host/internal.js';
-import { pauseInBackground } from '../waiting/index.js';
-import { ServedCall, Signals, type ArrivedCall, type CallContext } from './call-context.js';
+import { deferred, waitAtMost, type Deferred } from '../waiting/index.js';
+import { ServedCall, Signals, type ArrivedCall, type CallContext, type Deliver } from './call-context.js';
 import { checkCodecs, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
 import { decodeValue, encodeOutput } from './coded-values.js';
 import { streamsOutput } from './contract.js';
@@ -24,14 +29,18 @@ import { routesOf, type Route } from './routes.js';
 import { parseCall, type ParsedCall } from './wire.js';
 
 /** What {@link rpcServer} takes. */
-export interface RpcServerOptions {
+export interface RpcServerOptions extends LogOptions {
   /** The services, each as `implement` returned it. */
   readonly services: Iterable<Implementation>;
   /** Around each call, the first outermost. @defaultValue none */
   readonly middleware?: Iterable<Middleware<CallContext>>;
   /** How values may be written besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
   readonly codecs?: Iterable<CallCodec>;
-  /** Called for each error that callers get as `internal`, without its text. @defaultValue none: such errors are lost */
+  /**
+   * Called for each error that callers get as `internal`, without its text.
+   *
+   * @defaultValue `log` gets it; without `log` and without the middleware `logging`, it is a warning of the process
+   */
   readonly onError?: (error: unknown, context: CallContext) => void;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -57,15 +66,19 @@ const NOTICE_MS = 1000;
 /** Above this many callers those that are gone are forgotten. */
 const MANY_CALLERS = 256;
 
+const asItIs: Deliver = (output) => output;
+
 /** Answers the calls of services: see {@link rpcServer}. */
 export class RpcServer implements AsyncDisposable {
   readonly #routes: ReadonlyMap<string, Route>;
   readonly #clock: Clock;
-  readonly #onError: (error: unknown, context: CallContext) => void;
+  readonly #report: Report<[CallContext]>;
+  /** Whether errors become warnings of the process. */
+  readonly #warns: boolean;
   readonly #signals: Signals;
   /** Who has called, on each transport: they are told when the server stops. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
-  readonly #idle = new Set<() => void>();
+  #idle: Deferred | null = null;
   #manyCallers = MANY_CALLERS;
   #running = 0;
   #state: RpcServerStatus['state'] = 'open';
@@ -74,9 +87,14 @@ export class RpcServer implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: RpcServerOptions) {
     checkOptions('options', options, 'an object with services');
+    checkOptionKeys('rpcServer', options, 'services middleware codecs onError log clock');
     const services = checkList('services', options.services, 'what implement returned');
     this.#clock = checkClock(options.clock);
-    this.#onError = options.onError ?? ((): void => {});
+    this.#report = reporter<[CallContext]>(options, 'a call failed on the server', ({ service, method }) => ({
+      service,
+      method,
+    }));
+    this.#warns = options.onError === undefined && options.log === undefined;
     const middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.#routes = routesOf(services, middleware, checkCodecs(options.codecs));
     this.#signals = new Signals(this.#clock);
@@ -107,20 +125,28 @@ export class RpcServer implements AsyncDisposable {
    * @throws what the caller is to be told, always a `QuorateError`
    */
   answer(path: string, input: unknown, call: ArrivedCall): unknown {
+    return this.answerBy(asItIs, path, input, call);
+  }
+
+  /** The same, with what `deliver` makes of the output. @internal */
+  answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
     if (this.#state === 'closed') throw new RequestError('draining', 'the server stops; call another one');
     const route = this.route(path);
     const context = new ServedCall(route.service, route.method, call, this.#signals);
     this.#running++;
+    let result: unknown;
     try {
-      const result = route.handler(input, context);
-      if (!isPromise(result)) return this.#end(context, result);
-      return result.then(
-        (value) => this.#end(context, value),
-        (error: unknown) => this.#fail(context, error),
-      );
+      result = route.handler(input, context);
+      if (isPromise(result)) {
+        return result.then(
+          (output) => this.#deliver(deliver, output, call, context),
+          (error: unknown) => this.#handlerFailed(context, error),
+        );
+      }
     } catch (error) {
-      return this.#fail(context, error);
+      return this.#handlerFailed(context, error);
     }
+    return this.#deliver(deliver, result, call, context);
   }
 
   /** What answers the calls of a method. @throws RequestError with code `unknown-method` @internal */
@@ -145,22 +171,23 @@ export class RpcServer implements AsyncDisposable {
     const call = parseCall(body, caller);
     const callers = this.#callers.get(endpoint);
     if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
-    if (call.type === undefined) return this.#answerCall(call, endpoint);
+    if (call.type === undefined) return this.#answerCall(endpoint.deliver, call, endpoint);
     const { stream, codecs: all } = this.route(call.path);
     const codecs = all.get(call.type);
     if (codecs === undefined) throw unsupported(call.type, all);
     const input = decodeValue(codecs.input, call.input);
-    const output = this.#answerCall({ ...call, input }, endpoint, codecs);
-    return streamsOutput(stream) ? output : encodeOutput(codecs.output, output);
+    const deliver: Deliver = (output, ...more) =>
+      endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
+    return this.#answerCall(deliver, { ...call, input }, endpoint, codecs);
   }
 
-  #answerCall(call: ParsedCall, endpoint: Endpoint, codecs?: MethodCodecs): unknown {
+  #answerCall(deliver: Deliver, call: ParsedCall, endpoint: Endpoint, codecs?: MethodCodecs): unknown {
     const { path, input, stream } = call;
-    if (stream === undefined) return this.answer(path, input, call);
+    if (stream === undefined) return this.answerBy(deliver, path, input, call);
     const { streams: all } = endpoint;
     const streams = all.accept(call.from, stream, codecs);
     return Promise.resolve()
-      .then(() => this.answer(path, input, { ...call, streams }))
+      .then(() => this.answerBy(deliver, path, input, { ...call, streams }))
       .finally(() => all.close(streams));
   }
 
@@ -172,25 +199,35 @@ export class RpcServer implements AsyncDisposable {
     this.#manyCallers = 2 * callers.size + MANY_CALLERS;
   }
 
-  #end(context: ServedCall, value: unknown): unknown {
-    context.end();
-    this.#running--;
-    if (this.#running === 0) for (const idle of this.#idle) idle();
-    return value;
+  #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
+    let delivered: unknown;
+    try {
+      delivered = deliver(output, call, context);
+    } catch (error) {
+      return this.#fail(context, error, error as QuorateError);
+    }
+    this.#end(context, 'ok', undefined);
+    return delivered;
   }
 
-  #fail(context: ServedCall, error: unknown): never {
-    this.#end(context, undefined);
+  #handlerFailed(context: ServedCall, error: unknown): never {
     const told = context.hasBegun ? errorOfHandler(context.causeOf(error)) : error;
-    if (isQuorateError(told) && told.code !== 'internal') throw told;
-    tell(() => this.#onError(error, context));
-    throw new RequestError(
-      'internal',
-      'the call failed on the server; the option onError of rpcServer gets the reason',
-      {
-        outcome: context.hasBegun ? 'unknown' : 'failed',
-      },
-    );
+    if (isQuorateError(told) && told.code !== 'internal') return this.#fail(context, error, told);
+    const message = 'the call failed on the server; the option onError of rpcServer gets the reason';
+    const outcome = context.hasBegun ? 'unknown' : 'failed';
+    return this.#fail(context, error, new RequestError('internal', message, { outcome }));
+  }
+
+  /** @param told - what the caller gets for the error */
+  #fail(context: ServedCall, error: unknown, told: QuorateError): never {
+    this.#end(context, told.code, error ?? null);
+    if (told.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
+    throw told;
+  }
+
+  #end(context: ServedCall, code: string, error: unknown): void {
+    context.end(code, error);
+    if (--this.#running === 0) this.#idle?.resolve();
   }
 
   /**
@@ -198,6 +235,7 @@ export class RpcServer implements AsyncDisposable {
    * those that take longer than `timeoutMs` abort. Close the transports afterwards. Closing twice is harmless.
    */
   close(options: CloseOptions = {}): Promise<void> {
+    checkOptionKeys('close', options, 'timeoutMs');
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, integer: false });
     return (this.#closing ??= this.#close(timeoutMs));
   }
@@ -209,16 +247,9 @@ export class RpcServer implements AsyncDisposable {
     );
     await Promise.allSettled(notices); // until then they are served: what they sent before they knew arrives before their answer
     this.#state = 'closed';
-    if (this.#running > 0) await this.#untilIdle(timeoutMs);
+    this.#idle = deferred();
+    if (this.#running > 0) await waitAtMost({ clock: this.#clock, timeoutMs }, this.#idle.promise);
     this.#signals.abortAll(new ClosedError('the RPC server', { outcome: 'unknown' }));
-  }
-
-  async #untilIdle(timeoutMs: number): Promise<void> {
-    const idle = new AbortController();
-    const notice = (): void => idle.abort();
-    this.#idle.add(notice);
-    await pauseInBackground(this.#clock, timeoutMs, idle.signal);
-    this.#idle.delete(notice);
   }
 
   /** The same as {@link RpcServer.close}. */

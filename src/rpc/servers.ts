@@ -1,6 +1,6 @@
+import { reasonForNone, skipsInvalid } from '../balancer/endpoints/check-endpoints.js';
+import { followEndpoints, sourceReporter } from '../balancer/endpoints/follow-endpoints.js';
 import { NoNodeError } from '../balancer/index.js';
-import { reasonForNone, skipsInvalid } from '../balancer/internal.js';
-import { followEndpoints } from '../balancer/layers.js';
 import {
   checkList,
   checkNodeId,
@@ -8,6 +8,8 @@ import {
   type Cancel,
   type Clock,
   type NodeId,
+  type Report,
+  type ReportOptions,
   type Transport,
 } from '../core/index.js';
 import type { Endpoint } from '../health/index.js';
@@ -41,7 +43,12 @@ export class Servers {
   #sourceError: unknown;
 
   /** @throws InvalidOptionError */
-  constructor(servers: RpcServers, balancer: AnyBalancer, transport: Transport, clock: Clock) {
+  constructor(
+    options: ReportOptions & { readonly servers: RpcServers; readonly transport: Transport },
+    balancer: AnyBalancer,
+    clock: Clock,
+  ) {
+    const { servers, transport } = options;
     this.#balancer = balancer;
     this.#addresses = new MemberAddresses(transport);
     this.#clock = clock;
@@ -49,7 +56,7 @@ export class Servers {
       throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
     }
     if (Symbol.asyncIterator in servers) {
-      this.#follow(servers);
+      this.#follow(servers, sourceReporter(options, servers));
       return;
     }
     const isList = Symbol.iterator in servers;
@@ -60,7 +67,7 @@ export class Servers {
   }
 
   /** The last good list stays when the source fails. */
-  #follow(source: AsyncIterable<readonly Endpoint[] | readonly string[]>): void {
+  #follow(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
     const onEndpoints = (endpoints: readonly Endpoint[]): void => {
       const ids = endpoints.map(({ node }) => node);
       this.#addresses.add(ids.map((id) => ({ id, address: id, role: 'voter' })));
@@ -68,7 +75,8 @@ export class Servers {
       this.#mayHaveNone = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
     };
     const onError = (error: unknown): void => {
-      this.#sourceError = error;
+      if (this.#stop.signal.aborted) return;
+      report((this.#sourceError = error));
       this.#mayHaveNone ||= this.#balancer.nodes.length === 0;
     };
     this.#mayHaveNone = true;

@@ -1,4 +1,4 @@
-import { checkOptions, ClosedError, InvalidOptionError } from '../core/index.js';
+import { checkOptionKeys, checkOptions, ClosedError, InvalidOptionError } from '../core/index.js';
 import { isPromise } from '../host/internal.js';
 import { checkSignal, withAnySignal } from '../waiting/index.js';
 import { checkedItems, checkValue } from './check-value.js';
@@ -48,6 +48,8 @@ export function serviceClient<M extends Methods>(
   return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
 }
 
+const CALL_KEYS = 'signal timeoutMs metadata within key';
+
 type AnyCall = (input: unknown, options?: CallOptions) => unknown;
 
 function callOf(service: string, name: string, method: Method, settings: ClientSettings): AnyCall {
@@ -55,7 +57,8 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   const { output, stream } = method;
   const isStream = streamsOutput(stream);
   const handler = compose(middleware, isStream ? send : checked(method, send));
-  const called = { service, name, head: new Head(`${service}/${name}`), method };
+  const path = `${service}/${name}`;
+  const called = { service, name, head: new Head(path), method };
   const begin = (input: unknown, options?: CallOptions, onItems?: OutgoingCall['onItems']): Promise<unknown> => {
     try {
       const call = new OutgoingCall(called, timeoutMs, options);
@@ -69,11 +72,14 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   };
   if (!isStream) {
     return (input, options) => {
-      const hasTwo = options?.signal !== undefined && options.within?.signal !== undefined;
+      if (options === undefined) return begin(input);
+      const hasTwo =
+        checkOptionKeys(path, options, CALL_KEYS).signal !== undefined && options.within?.signal !== undefined;
       return hasTwo ? withBothSignals(options, (own) => begin(input, own)) : begin(input, options);
     };
   }
-  return (input, options) => checkedItems(itemsOf(begin, input, options), output, 'output');
+  return (input, options) =>
+    checkedItems(itemsOf(begin, input, checkOptionKeys(path, options, CALL_KEYS)), output, 'output');
 }
 
 type Begin = (options?: CallOptions) => Promise<unknown>;

@@ -115,13 +115,6 @@ export const dnsMutants: readonly Mutant[] = [
     replace: '',
   },
   {
-    name: 'listeners pile up at the signal',
-    suite: 'test/balancer/endpoints/follow-endpoints.test.ts',
-    file: 'balancer/endpoints/follow-endpoints.ts',
-    find: ".finally(() => signal?.removeEventListener('abort', abort))",
-    replace: '',
-  },
-  {
     name: 'a hole in a list is passed over',
     suite: 'test/balancer/endpoints/follow-endpoints.test.ts',
     file: 'balancer/endpoints/check-endpoints.ts',

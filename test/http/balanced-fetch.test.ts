@@ -162,9 +162,9 @@ describe('an attempt that fails', () => {
     expect(asked()).toBe('abc');
   });
 
-  it('is the last one when the budget is used up', async () => {
-    const retryBudget = new RetryBudget({ ratio: 0, minPerSecond: 0.1, now: () => 0 }); // one in ten seconds
-    const { api, asked } = bench(() => refused, { retryBudget });
+  it.each(['budget', 'retryBudget'])('is the last one when %s is used up', async (option) => {
+    const budget = new RetryBudget({ ratio: 0, minPerSecond: 0.1, now: () => 0 }); // one in ten seconds
+    const { api, asked } = bench(() => refused, { [option]: budget });
     await failure(api.fetch('/'));
     expect(asked()).toBe('ab');
   });
@@ -176,12 +176,12 @@ describe('an attempt that fails', () => {
     expect(asked()).toBe('aa');
   });
 
-  it('names all servers with their reasons in the end', async () => {
+  it('names all servers with their reasons in the end, but not the query', async () => {
     const { api } = bench((server) => (server === 'a' ? reset : refused), { maxAttempts: 2 });
     const error = await failure(api.fetch('/users/1?full'));
     expect(error).toBeInstanceOf(NoAnswerError);
     expect(error).toMatchObject({
-      message: 'no answer to GET /users/1?full from http://a: read ECONNRESET; http://b: connect ECONNREFUSED',
+      message: 'no answer to GET /users/1 from http://a: read ECONNRESET; http://b: connect ECONNREFUSED',
       outcome: 'unknown',
       attempts: [{ server: 'http://a' }, { server: 'http://b' }],
     });
@@ -294,7 +294,7 @@ describe('time limits', () => {
     });
   });
 
-  it('hold where the server has just answered, and drop what it says too late', async () => {
+  it('abort a request also where the server has just answered, and drop what it says too late', async () => {
     let cancelled = false;
     const late = new Response(new ReadableStream({ cancel: () => void (cancelled = true) }));
     const clock = new VirtualClock();
@@ -313,7 +313,7 @@ describe('time limits', () => {
     answer(late);
     await clock.run(0);
     expect(cancelled).toBe(true);
-    expect(signals).toEqual([expect.any(AbortSignal), undefined]); // which makes requests dearer
+    expect(signals).toMatchObject([{ aborted: false }, { aborted: true }]);
   });
 });
 

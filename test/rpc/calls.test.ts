@@ -148,7 +148,7 @@ describe('the time of a call', () => {
     await call;
   });
 
-  it('trap 1: the deadline of the outer call does not replace a shorter one of its own', async () => {
+  it('the deadline of the outer call does not replace a shorter one of its own', async () => {
     const left: number[] = [];
     const time = new Scene();
     const inner = implement(math, {
@@ -183,7 +183,7 @@ describe('the time of a call', () => {
     expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
   });
 
-  it('trap 2: the handler is told when the deadline passes', async () => {
+  it('the handler is told when the deadline passes', async () => {
     let reason: unknown;
     const { time, client } = await scene((_, { signal }) => {
       signal.addEventListener('abort', () => void (reason = signal.reason));

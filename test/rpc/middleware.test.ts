@@ -112,7 +112,7 @@ describe('logging', () => {
     await time.rejection(client.say('bad'));
     expect(records).toEqual([
       { service: 'echo', method: 'say', code: 'ok', durationMs: 5 },
-      { service: 'echo', method: 'say', code: 'sold-out', durationMs: 5, error },
+      { service: 'echo', method: 'say', code: 'sold-out', durationMs: 5, error, message: 'none is left' },
     ]);
   });
 

@@ -196,7 +196,7 @@ describe('a client', () => {
     expect(calls).toBe(1);
   });
 
-  it('trap 3: three layers with three attempts each make three calls, not 27', async () => {
+  it('three layers with three attempts each make three calls, not 27', async () => {
     const time = new Scene();
     let calls = 0;
     const busy = (): never => {

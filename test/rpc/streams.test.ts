@@ -118,7 +118,7 @@ describe('a stream', () => {
     expect((await time.settled(reader.next())).done).toBe(true);
   });
 
-  it('trap 2: outlives the time limit of other calls, and keeps to its own', async () => {
+  it('outlives the time limit of other calls, and keeps to its own', async () => {
     const { time } = await scene();
     const slow = defineService('slow', { tick: method({ output: type<number>(), stream: 'server' }) });
     const tick = async function* (): AsyncGenerator<number> {

@@ -1,13 +1,22 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  isQuorateError,
+  reporter,
+  type LogOptions,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
-import { checkSignal } from '../../waiting/index.js';
+import { checkSignal, unlessAborted } from '../../waiting/index.js';
 import type { Balancer } from '../balancer.js';
 import { checkBalancer } from '../checks.js';
 import { replaceValidNodes } from '../replace-nodes.js';
-import { checkEndpoints, EndpointsRefusedError, IS_EMPTY, skipsInvalid } from './check-endpoints.js';
+import { checkEndpoints, EndpointsRefusedError, IS_EMPTY, reasonForNone, skipsInvalid } from './check-endpoints.js';
 
 /** Options of {@link followEndpoints}. */
-export interface FollowEndpointsOptions {
+export interface FollowEndpointsOptions extends LogOptions {
   /** Stops following, and ends the source. The servers stay. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -21,7 +30,7 @@ export interface FollowEndpointsOptions {
    * Called for each list that is not used ({@link EndpointsRefusedError}, or the error of the balancer). The servers stay
    * as they are. Also called for each entry that is left out of a source with `skipInvalid`. If it throws, following ends.
    *
-   * @defaultValue none
+   * @defaultValue `log` gets it
    */
   readonly onError?: (error: unknown) => void;
   /**
@@ -42,7 +51,7 @@ export interface FollowEndpointsOptions {
  * The last good list stays when the source fails, or yields an empty or invalid list. If the source has the property
  * `skipInvalid: true`, as those of registries and of `memberEndpoints` have, only the invalid entries are left out.
  *
- * Resolves when the source ends. O(servers) a list.
+ * Resolves when the source ends. It is work in the background, and does not keep the process alive. O(servers) a list.
  *
  * @throws InvalidOptionError, the reason of the signal, and what the source throws
  */
@@ -51,9 +60,13 @@ export async function followEndpoints(
   source: AsyncIterable<readonly Endpoint[] | readonly string[]>,
   options: FollowEndpointsOptions = {},
 ): Promise<void> {
-  checkOptions('options', options);
+  checkOptionKeys(
+    'followEndpoints',
+    checkOptions('options', options),
+    'signal onEndpoints onError log allowEmpty maxNodes',
+  );
   checkBalancer('balancer', balancer);
-  const { signal, onEndpoints, onError, allowEmpty = false } = options;
+  const { signal, onEndpoints, onError = sourceReporter(options, source), allowEmpty = false } = options;
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
   for await (const list of untilAborted(source, signal)) {
     const errors: unknown[] = [];
@@ -71,8 +84,21 @@ export async function followEndpoints(
     } catch (error) {
       errors.push(error);
     }
-    for (const error of errors) onError?.(error);
+    for (const error of errors) onError(error);
   }
+}
+
+/**
+ * Reports the failures of a source of servers. Only `onError` hears of what healthy programs meet, too: a registry in which nobody is
+ * registered at the moment, and a source that was closed.
+ */
+export function sourceReporter(options: ReportOptions, source: object): Report {
+  const report = reporter(options, 'the list of servers was not updated');
+  if (options.onError !== undefined) return report;
+  return (error) => {
+    const isOver = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
+    if (!isOver && !(skipsInvalid(source) && reasonForNone(error) === undefined)) report(error);
+  };
 }
 
 /** The same values; throws the reason of the signal as soon as that aborts, even while the source does not answer. */
@@ -81,7 +107,7 @@ async function* untilAborted<T>(source: AsyncIterable<T>, signal: AbortSignal | 
   const iterator = source[Symbol.asyncIterator]();
   try {
     for (;;) {
-      const result = await orAborted(iterator.next(), signal);
+      const result = await unlessAborted(Promise.resolve(iterator.next()), signal);
       checkSignal(signal);
       if (result.done === true) return;
       yield result.value;
@@ -89,16 +115,6 @@ async function* untilAborted<T>(source: AsyncIterable<T>, signal: AbortSignal | 
   } finally {
     void end(iterator); // not waited for: a generator that is stuck ends when it goes on
   }
-}
-
-/** Leaves nothing behind at the signal, which may live for as long as the process. */
-function orAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal?.reason);
-    signal?.addEventListener('abort', abort, { once: true });
-    promise.then(resolve, reject).finally(() => signal?.removeEventListener('abort', abort));
-    if (signal?.aborted) abort();
-  });
 }
 
 async function end(iterator: AsyncIterator<unknown>): Promise<void> {

@@ -1,4 +1,4 @@
-import { checkOptions } from '../../core/index.js';
+import { checkOptionKeys, checkOptions } from '../../core/index.js';
 import { canonicalIp } from '../../id/index.js';
 import { checkFunction } from '../checks.js';
 import { forwardedAddress, forwardedForAddress, forwardedForStart, forwardedStart } from './forwarded.js';
@@ -43,6 +43,7 @@ const MAX_HOPS = 64;
  */
 export function clientAddress(connection: ClientConnection, options: ClientAddressOptions): string | undefined {
   const { remoteAddress = '', headers, proxyHeader } = connection;
+  checkOptionKeys('clientAddress', options, 'trusted header');
   const { trusted, header = 'x-forwarded-for' } = checkOptions('options', options, 'an object with trusted');
   checkFunction('trusted', trusted, "a function such as trustedProxies(['10.0.0.0/8'])");
   // Node.js appends the interface to link-local addresses.

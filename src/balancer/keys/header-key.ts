@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../../core/index.js';
 import { checkToken, fieldValue, type HttpRequest } from './http-request.js';
 
 /** Options of {@link headerKey}. */
@@ -21,7 +22,7 @@ export function headerKey(
   name: string,
   options: HeaderKeyOptions = {},
 ): (request: Pick<HttpRequest, 'headers'>) => string | undefined {
-  const { domainOnly = false } = options;
+  const { domainOnly = false } = checkOptionKeys('headerKey', options, 'domainOnly');
   const field = checkToken('header', name).toLowerCase();
   return ({ headers }) => {
     const value = fieldValue(headers, field) ?? '';

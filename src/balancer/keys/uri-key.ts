@@ -1,4 +1,4 @@
-import { checkNumber } from '../../core/index.js';
+import { checkNumber, checkOptionKeys } from '../../core/index.js';
 import type { HttpRequest } from './http-request.js';
 
 /** Options of {@link uriKey}. */
@@ -24,6 +24,7 @@ const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/[^/?#]*/i;
  * @throws InvalidOptionError; the function that it returns never throws
  */
 export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest, 'url'>) => string | undefined {
+  checkOptionKeys('uriKey', options, 'whole len depth');
   const { whole = false, len, depth } = options;
   if (len !== undefined) checkNumber('len', len, { min: 1 });
   if (depth !== undefined) checkNumber('depth', depth, { min: 1 });

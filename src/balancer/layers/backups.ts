@@ -1,4 +1,4 @@
-import { checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction } from '../checks.js';
 import type { Group } from './group.js';
@@ -36,6 +36,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: BackupsOptions<Context>) {
+    checkOptionKeys('Backups', options, 'make isBackup all');
     const { make, isBackup, all = false } = checkOptions('options', options, 'an object with make and isBackup');
     super(make);
     this.#isBackup = checkFunction('isBackup', isBackup);

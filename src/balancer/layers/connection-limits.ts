@@ -1,6 +1,7 @@
 import {
   checkClock,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   isQuorateError,
   OverloadedError,
@@ -66,6 +67,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(inner: Balancer<Context>, options: ConnectionLimitsOptions) {
     super(inner);
+    checkOptionKeys('ConnectionLimits', options, 'maxPerNode maxQueued queueTimeoutMs clock');
     checkOptions('options', options, 'an object with maxPerNode');
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
@@ -115,7 +117,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
    * place; TimeoutError with outcome `failed`; ClosedError; the reason of the signal
    */
   async acquire(context: Context, options: WaitOptions = {}): Promise<Lease> {
-    checkSignal(options.signal);
+    checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);
     const free = this.#queue.length === 0 ? this.#pickIfFree(context) : undefined;
     if (free) return free;
     const waiting = this.#queue.wait(context, options);

@@ -1,4 +1,4 @@
-import { checkBoolean, checkOptions } from '../../core/index.js';
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../core/index.js';
 import type { HealthSource } from '../../health/index.js';
 import type { Balancer } from '../balancer.js';
 import { Layer, withAllInside } from './layer.js';
@@ -39,6 +39,7 @@ export class HealthGate<Context = void> extends Layer<Context> {
   /** @throws InvalidOptionError */
   constructor(inner: Balancer<Context>, options: HealthGateOptions = {}) {
     super(inner);
+    checkOptionKeys('HealthGate', options, 'source endsEjections');
     const { source, endsEjections = true } = checkOptions('options', options);
     this.#source = source;
     this.#endsEjections = checkBoolean('endsEjections', endsEjections);

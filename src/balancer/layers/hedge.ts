@@ -1,10 +1,27 @@
-import { checkClock, checkNumber, checkOptions, type Cancel, type Clock } from '../../core/index.js';
-import { isOwnFault, isSameEverywhere, type RetryBudget } from '../../resilience/index.js';
-import { checkSignal, onAbort } from '../../waiting/index.js';
+import {
+  checkClock,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  type Cancel,
+  type Clock,
+} from '../../core/index.js';
+import { isSameEverywhere, type RetryBudget } from '../../resilience/index.js';
+import { checkSignal, deferred, watchLimit } from '../../waiting/index.js';
 import type { Balancer, Lease } from '../balancer.js';
+import { checkBalancer } from '../checks.js';
 import type { HttpRequest } from '../keys/http-request.js';
-import { attemptOf, AttemptNodes, isTooLate, withContext, type CookieSend, type Send } from './attempts.js';
-import { budgetOf } from './budget-of.js';
+import {
+  ABORTED,
+  ANSWERED,
+  attemptOf,
+  AttemptNodes,
+  budgetOf,
+  withContext,
+  type CookieSend,
+  type Send,
+} from './attempts.js';
 import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link hedged}. */
@@ -59,114 +76,103 @@ export async function hedged<Context, T>(
 ): Promise<T> {
   const [context, send, options] = withContext(call) as [Context, Send<T>, HedgeOptions];
   checkOptions('options', options, 'an object with a delayMs');
-  const { delayMs, maxAttempts = 2, signal } = options;
+  checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
   const clock = checkClock(options.clock);
-  checkNumber('delayMs', delayMs, { min: 0, integer: false });
-  checkNumber('maxAttempts', maxAttempts, { min: 1 });
-  const nodes = new AttemptNodes(balancer as Balancer<Context>, context, send, signal);
+  const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
+  const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 2, { min: 1 });
+  checkBalancer('balancer', balancer, 'pick');
+  checkFunction('send', send);
   const budget = budgetOf(balancer, clock, options.budget);
-  checkSignal(signal);
+  const signal = checkSignal(options.signal);
   budget.deposit();
-  return new Hedge(nodes, send, { budget, delayMs, maxAttempts, signal, clock }).run();
+  const nodes = new AttemptNodes(balancer as Balancer<Context>, context, { budget, maxAttempts, clock, signal });
+  return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
 }
 
-/** The options, without those that are left out. */
-interface Hedging {
-  readonly budget: RetryBudget;
+/** How a {@link Hedge} sends. */
+interface Hedging<T> {
+  readonly send: Send<T>;
   readonly delayMs: number;
+  /** How many attempts it makes, also of those that do not count. */
   readonly maxAttempts: number;
-  readonly signal: AbortSignal | undefined;
-  readonly clock: Clock;
+  /** Whether it is useful to send the request again after this error. */
+  readonly mayRepeat: (error: unknown) => boolean;
 }
 
-/** One request. */
-class Hedge<Context, T> {
+/** One request whose attempts overlap. */
+export class Hedge<Context, T> {
   readonly #nodes: AttemptNodes<Context>;
-  readonly #send: Send<T>;
-  readonly #options: Hedging;
+  readonly #hedging: Hedging<T>;
   readonly #underWay = new Set<AbortController>();
+  readonly #answer = deferred<T>();
   #attempts = 0;
-  #answered = false;
   #ended = false;
   #stopTimer: Cancel = () => {};
-  #resolve!: (value: T) => void;
-  #reject!: (error: unknown) => void;
 
-  constructor(nodes: AttemptNodes<Context>, send: Send<T>, options: Hedging) {
+  constructor(nodes: AttemptNodes<Context>, hedging: Hedging<T>) {
     this.#nodes = nodes;
-    this.#send = send;
-    this.#options = options;
+    this.#hedging = hedging;
   }
 
   async run(): Promise<T> {
-    const { signal } = this.#options;
+    const { clock, signal } = this.#nodes.rules;
     const first = await this.#nodes.acquireNext();
-    if (signal?.aborted) {
-      first.done({ aborted: true }); // aborted while it was served
-      throw signal.reason;
-    }
-    const answer = new Promise<T>((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    const unwatch = signal && onAbort(signal, () => this.#end(() => this.#reject(signal.reason)));
+    this.#nodes.dropIfAborted(first);
+    const unwatch = watchLimit(
+      { clock, signal },
+      () => {},
+      (reason) => this.#fail(reason),
+    );
     this.#begin(first);
-    return answer.finally(unwatch);
+    return this.#answer.promise.finally(unwatch);
   }
 
   /** The delay counts from here: what waits for a node is not helped by waiting twice. */
   #begin(lease: Lease): void {
-    const { delayMs, clock } = this.#options;
+    this.#stopTimer();
+    const hedge = (): void => void this.#beginAnother(() => this.#nodes.tryUntried());
+    this.#stopTimer = this.#nodes.rules.clock.after(this.#hedging.delayMs, hedge);
+    this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error)); // of the balancer
+  }
+
+  #beginAnother(pick: () => Lease | undefined): boolean {
+    const lease = this.#attempts < this.#hedging.maxAttempts ? this.#nodes.another(pick) : undefined;
+    if (lease !== undefined) this.#begin(lease);
+    return lease !== undefined;
+  }
+
+  async #attempt(lease: Lease, attempt: number): Promise<void> {
     const controller = new AbortController();
     this.#underWay.add(controller);
-    this.#stopTimer();
-    this.#stopTimer = clock.after(delayMs, () => void this.#beginAnother(() => this.#nodes.tryUntried()));
-    this.#attempt(lease, ++this.#attempts, controller.signal).then(
-      (value) => {
-        this.#underWay.delete(controller);
-        this.#end(() => this.#resolve(value));
-      },
-      (error: unknown) => {
-        this.#underWay.delete(controller);
-        if (this.#ended || (!isSameEverywhere(error) && this.#beginAnother(() => this.#nodes.tryAny()))) return;
-        if (this.#underWay.size === 0) this.#end(() => this.#reject(error));
-      },
-    );
-  }
-
-  /** Pays only for an attempt that has a node. */
-  #beginAnother(nextNode: () => Lease | undefined): boolean {
-    const { maxAttempts, budget } = this.#options;
-    const lease = this.#attempts < maxAttempts && budget.balance >= 1 ? nextNode() : undefined;
-    if (lease === undefined) return false;
-    budget.withdraw();
-    this.#begin(lease);
-    return true;
-  }
-
-  async #attempt(picked: Lease, attempt: number, signal: AbortSignal): Promise<T> {
-    let [failed, aborted] = [true, false];
+    let value: T;
     try {
-      const value = await this.#send(picked.node, attemptOf(picked, attempt, signal));
-      failed = false;
-      aborted = this.#answered; // in the same moment
-      this.#answered = true;
-      return value;
+      value = await this.#hedging.send(lease.node, attemptOf(lease, attempt, controller.signal));
     } catch (error) {
-      aborted = isOwnFault(error);
-      throw error;
-    } finally {
-      const late = failed && !this.#answered && isTooLate(attempt, this.#options.signal);
-      aborted = !late && (aborted || signal.aborted);
-      picked.done({ failed: failed && !aborted, aborted });
+      this.#underWay.delete(controller);
+      return this.#failed(lease, error, attempt === 1);
     }
+    this.#underWay.delete(controller);
+    lease.done(this.#ended ? ABORTED : ANSWERED);
+    this.#answer.resolve(value);
+    this.#end();
   }
 
-  #end(settle: () => void): void {
-    if (this.#ended) return;
+  #failed(lease: Lease, error: unknown, isFirst: boolean): void {
+    const { signal, isAnswer } = this.#nodes.rules;
+    if (this.#ended && signal?.aborted !== true) return lease.done(ABORTED); // another attempt was quicker
+    this.#nodes.failed(lease, error, isFirst);
+    if (this.#ended || (this.#hedging.mayRepeat(error) && this.#beginAnother(() => this.#nodes.tryAny()))) return;
+    if (this.#underWay.size === 0 || isAnswer?.(error) === true) this.#fail(error);
+  }
+
+  #fail(error: unknown): void {
+    this.#answer.reject(error);
+    this.#end();
+  }
+
+  #end(): void {
     this.#ended = true;
     this.#stopTimer();
-    settle();
     for (const controller of this.#underWay)
       controller.abort(new Error('another attempt has answered, or the caller gave up'));
   }

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError, systemRandom } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError, systemRandom } from '../../core/index.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, draw } from '../checks.js';
 import type { Group } from './group.js';
@@ -61,6 +61,7 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PreferLocalOptions<Context>) {
+    checkOptionKeys('PreferLocal', options, 'make zone zoneOf overprovisioning localShareOfClients random');
     checkOptions('options', options, 'an object with make, zone and zoneOf');
     const { make, zone, zoneOf, overprovisioning, localShareOfClients = 0, random = systemRandom } = options;
     super(make);

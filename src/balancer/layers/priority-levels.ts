@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, systemRandom } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, systemRandom } from '../../core/index.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, draw } from '../checks.js';
 import type { Group } from './group.js';
@@ -64,6 +64,7 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PriorityLevelsOptions<Context>) {
+    checkOptionKeys('PriorityLevels', options, 'make priorityOf overprovisioning panicThreshold random');
     checkOptions('options', options, 'an object with make and priorityOf');
     const { make, priorityOf, overprovisioning, panicThreshold = 0.5, random = systemRandom } = options;
     super(make);

@@ -1,4 +1,4 @@
-import { checkNumber } from '../../core/index.js';
+import { checkNumber, checkOptionKeys } from '../../core/index.js';
 
 /** Options of {@link priorityLoads}. */
 export interface PriorityLoadsOptions {
@@ -39,6 +39,7 @@ export interface LoadDivision {
  * @throws InvalidOptionError
  */
 export function priorityLoads(healthShares: readonly number[], options: PriorityLoadsOptions = {}): readonly number[] {
+  checkOptionKeys('priorityLoads', options, 'overprovisioning');
   const overprovisioning = checkOverprovisioning(options.overprovisioning);
   healthShares.forEach((share, level) =>
     checkNumber(`healthShares[${level}]`, share, { min: 0, max: 1, integer: false }),

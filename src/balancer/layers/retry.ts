@@ -1,10 +1,10 @@
-import { checkClock, checkNumber, checkOptions, type Clock } from '../../core/index.js';
-import { backOff, isOwnFault, isSafeToRepeat, type RepeatRules, type RetryBudget } from '../../resilience/index.js';
-import { checkSignal } from '../../waiting/index.js';
+import { checkClock, checkFunction, checkNumber, checkOptionKeys, checkOptions, type Clock } from '../../core/index.js';
+import { isSafeToRepeat, type RepeatRules, type RetryBudget } from '../../resilience/index.js';
+import { checkSignal, whileHeld } from '../../waiting/index.js';
 import type { Balancer } from '../balancer.js';
+import { checkBalancer } from '../checks.js';
 import type { HttpRequest } from '../keys/http-request.js';
-import { attemptOf, AttemptNodes, isTooLate, withContext, type CookieSend, type Send } from './attempts.js';
-import { budgetOf } from './budget-of.js';
+import { attemptOf, AttemptNodes, budgetOf, withContext, type CookieSend, type Send } from './attempts.js';
 import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link retrying}. */
@@ -20,7 +20,7 @@ export interface RetryOptions extends RepeatRules {
   /** Returns false for errors that other servers would give, too. @defaultValue always true */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
-   * Waits a random part of this before the second attempt, and of twice as much before each further one.
+   * Waits from half to all of this before the second attempt, and twice as long before each further one.
    *
    * @defaultValue 0
    */
@@ -36,6 +36,8 @@ export interface RetryOptions extends RepeatRules {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
+
+const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
 
 /**
  * Sends a request to a server, and when that fails to others, if it is safe and the budget allows it. The balancer learns
@@ -66,40 +68,25 @@ export async function retrying<Context, T>(
   ...call: readonly unknown[]
 ): Promise<T> {
   const [context, send, options = {}] = withContext(call) as [Context, Send<T>, RetryOptions?];
-  checkOptions('options', options);
+  checkOptionKeys('retrying', checkOptions('options', options), KEYS);
   const clock = checkClock(options.clock);
-  const { signal, onRetry, isRetryable = () => true } = options;
+  const { onRetry, random, isRetryable = () => true } = options;
   const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = checkNumber('maxBackoffMs', options.maxBackoffMs ?? 1000, { min: 0, integer: false });
-  const nodes = new AttemptNodes(balancer as Balancer<Context>, context, send, signal);
+  checkBalancer('balancer', balancer, 'pick');
+  checkFunction('send', send);
   const budget = budgetOf(balancer, clock, options.budget);
-  checkSignal(signal);
+  const signal = checkSignal(options.signal);
   budget.deposit();
-  let earlier: { readonly error: unknown } | undefined;
-  for (let attempt = 1; ; attempt++) {
-    const picked = await nodes.acquireNext().catch((error: unknown) => {
-      checkSignal(signal);
-      throw earlier === undefined ? error : earlier.error; // what an attempt met with says more than that there is no node
-    });
-    const { node, done } = picked;
-    let [sent, failed, aborted] = [false, false, false];
-    try {
-      checkSignal(signal); // while it waited for a node
-      sent = true;
-      return await send(node, attemptOf(picked, attempt, signal ?? new AbortController().signal));
-    } catch (error) {
-      failed = sent && isTooLate(attempt, signal);
-      checkSignal(signal);
-      aborted = isOwnFault(error);
-      failed = !aborted;
-      if (attempt >= maxAttempts || !isSafeToRepeat(error, options) || !isRetryable(error) || !budget.withdraw())
-        throw error;
-      earlier = { error };
-      onRetry?.(node, error, attempt);
-    } finally {
-      done({ failed, aborted: !failed && (aborted || signal?.aborted === true) });
-    }
-    await backOff(Math.min(maxBackoffMs, backoffMs * 2 ** (attempt - 1)), options);
-  }
+  const nodes = new AttemptNodes(balancer as Balancer<Context>, context, { budget, maxAttempts, clock, signal });
+  const answer = nodes.run({
+    send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
+    mayRepeat: (error) => isSafeToRepeat(error, options) && isRetryable(error),
+    backoffMs,
+    maxBackoffMs,
+    random,
+    onRetry,
+  });
+  return whileHeld(clock, answer);
 }

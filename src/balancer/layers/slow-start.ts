@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, systemNow } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, systemNow } from '../../core/index.js';
 import type { Balancer } from '../balancer.js';
 import { checkFunction } from '../checks.js';
 import type { Grouped } from './grouped.js';
@@ -74,6 +74,7 @@ export class SlowStart<Context = void> extends Layer<Context> {
   constructor(inner: Balancer<Context>, options: SlowStartOptions = {}) {
     super(inner);
     refuseWhatCannotStart(inner);
+    checkOptionKeys('SlowStart', options, 'windowMs aggression minWeight now');
     checkOptions('options', options);
     const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now = systemNow } = options;
     this.#windowMs = checkNumber('windowMs', windowMs, { min: 1, integer: false });

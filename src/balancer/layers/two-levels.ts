@@ -1,4 +1,11 @@
-import { checkNumber, checkOptions, InvalidOptionError, isQuorateError, type QuorateError } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  isQuorateError,
+  type QuorateError,
+} from '../../core/index.js';
 import { NoNodeError, type Balancer, type Lease } from '../balancer.js';
 import { checkEmpty, checkFunction } from '../checks.js';
 import { heardLease } from '../heard-lease.js';
@@ -45,6 +52,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: TwoLevelsOptions<Context>) {
+    checkOptionKeys('TwoLevels', options, 'make groups groupOf weightOf');
     const { make, groups, groupOf, weightOf } = checkOptions(
       'options',
       options,

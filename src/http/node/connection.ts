@@ -2,8 +2,6 @@ import { connect, isIP, type Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import { QuorateError } from '../../core/index.js';
-import { Timed } from '../time-limit.js';
-import { onWriteError } from './on-write-error.js';
 import { readBuffer } from './read-buffer.js';
 import type { ResponseHead } from './response-head.js';
 import { ResponseParser, type ResponseListener } from './response-parser.js';
@@ -38,9 +36,9 @@ const CLOSED_BY_PEER: ReadonlySet<string | undefined> = new Set(['EPIPE', 'ECONN
 
 /**
  * A connection to a server, for one request after another. `node:http` has such connections, too, but a request by them costs twice as
- * much as all the rest of a proxy.
+ * much as all the rest of a proxy: see `docs/decisions/0018-http-client-of-the-proxy.md`.
  */
-export class Connection extends Timed implements ResponseListener {
+export class Connection implements ResponseListener {
   readonly socket: Socket;
   /** Until when the server keeps it open, as it says, in milliseconds of the clock. */
   openUntil = Infinity;
@@ -59,7 +57,6 @@ export class Connection extends Timed implements ResponseListener {
   #writeError: Error | undefined;
 
   constructor({ host, port, tls }: Target, owner: ConnectionOwner, now: () => number) {
-    super();
     this.#owner = owner;
     this.#now = now;
     const onread = readBuffer({
@@ -224,4 +221,23 @@ class ConnectionLostError extends QuorateError {
   constructor() {
     super('connection-lost', 'the connection was closed before the answer was complete', { outcome: 'unknown' });
   }
+}
+
+type Done = (error?: Error | null) => void;
+
+/**
+ * Calls a listener when a write fails, before the socket is destroyed for it: a destroyed socket drops what has arrived and was not read.
+ * The socket stays open for reading until the listener calls `fail`, or destroys it.
+ */
+function onWriteError(socket: Socket, listener: (error: NodeJS.ErrnoException, fail: () => void) => void): void {
+  const write = socket._write.bind(socket);
+  const writev = socket._writev?.bind(socket);
+  const heard =
+    (done: Done): Done =>
+    (error) => {
+      if (error) listener(error, () => done(error));
+      else done();
+    };
+  socket._write = (chunk, encoding, done) => write(chunk, encoding, heard(done));
+  if (writev) socket._writev = (chunks, done) => writev(chunks, heard(done));
 }

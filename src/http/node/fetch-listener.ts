@@ -1,27 +1,49 @@
 import { once } from 'node:events';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
+import {
+  checkFunction,
+  checkOptionKeys,
+  checkOptions,
+  reporter,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 
 /** What a handler written for `fetch` looks like: so do those of Hono, Bun, Deno and workers. */
 export type FetchHandler = (request: Request) => Response | Promise<Response>;
 
 /**
  * Serves a handler written for `fetch` by a server of `node:http`: `createServer(fetchListener(handler))`. Bodies are streamed both ways; the
- * signal of the request aborts when the client goes away. A handler that throws answers with 500, and nothing of the error's text.
+ * signal of the request aborts when the client goes away. A handler that throws answers with 500, and nothing of the error's text;
+ * the error goes to `onError` or `log`, unless the client has left.
+ *
+ * @throws InvalidOptionError
  */
-export function fetchListener(handler: FetchHandler): RequestListener {
-  return (incoming, outgoing) => void answer(handler, incoming, outgoing);
+export function fetchListener(handler: FetchHandler, options: ReportOptions = {}): RequestListener {
+  checkFunction('handler', handler);
+  checkOptionKeys('fetchListener', checkOptions('options', options), 'onError log');
+  const report = reporter(options, 'the handler of an HTTP request failed');
+  return (incoming, outgoing) => void answer(handler, incoming, outgoing, report);
 }
 
-async function answer(handler: FetchHandler, incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+async function answer(
+  handler: FetchHandler,
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+  report: Report,
+): Promise<void> {
   const gone = new AbortController();
   outgoing.on('close', () => gone.abort());
+  let request: Request | undefined;
   try {
-    const response = await handler(toRequest(incoming, gone.signal));
+    request = toRequest(incoming, gone.signal); // any stranger can make this throw
+    const response = await handler(request);
     outgoing.writeHead(response.status, response.statusText, [...response.headers].flat());
     if (response.body !== null) await write(response.body, outgoing, gone.signal);
     outgoing.end();
-  } catch {
+  } catch (error) {
+    if (request !== undefined && !gone.signal.aborted && incoming.errored === null) report(error);
     if (outgoing.headersSent) outgoing.destroy();
     else outgoing.writeHead(500).end();
   }

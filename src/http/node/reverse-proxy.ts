@@ -5,20 +5,29 @@ import type { ConnectionOptions } from 'node:tls';
 import { headerKey, trustedProxies, type HttpRequest } from '../../balancer/index.js';
 import { CookieSessions } from '../../balancer/layers.js';
 import { hmacSigner } from '../../balancer/node.js';
-import { checkBoolean, checkNumber, checkOptions, InvalidOptionError, TimeoutError } from '../../core/index.js';
+import {
+  checkBoolean,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  pickOptions,
+  reporter,
+  type Cancel,
+} from '../../core/index.js';
 import type { HealthCheck } from '../../health/index.js';
 import { httpCheck } from '../../health/node.js';
-import { onAbort } from '../../waiting/index.js';
+import { Deadlines, deferred, onAbort, waitAtMost } from '../../waiting/index.js';
 import type { HttpServer } from '../server-list.js';
+import { checkSticky, SERVERS_KEYS } from '../server-options.js';
 import { ServerPool } from '../server-pool.js';
 import type { ServerStatus } from '../server.js';
-import { checkSticky } from '../sticky.js';
-import { TimeLimit } from '../time-limit.js';
 import { Clients, type Client } from './client.js';
 import { Connections, targetOf } from './connections.js';
 import { checkPage, errorPage, failureOf, type ErrorPage, type ProxyFailure } from './error-page.js';
-import { Exchange, type ExchangeParts, type Expiring } from './exchange.js';
+import { Exchange } from './exchange.js';
 import type { ReverseProxyOptions, StickyCookie } from './options.js';
+import type { ExchangeParts, Proxied } from './proxied.js';
 import { Upgrade } from './upgrade.js';
 
 /** What {@link reverseProxy} returns: a listener for `http.createServer`, and what there is to say to it. */
@@ -63,19 +72,24 @@ export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
   });
 }
 
+const KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage` as const;
+
 /** The servers, the connections to them, and what is under way. */
 class ProxyHost implements ExchangeParts {
   readonly pool: ServerPool;
   readonly sessions: CookieSessions<HttpRequest> | undefined;
   readonly connections: Connections;
-  readonly answers: TimeLimit<Expiring>;
-  readonly bodies: TimeLimit<Expiring>;
+  readonly deadlines: Deadlines<Proxied>;
+  readonly silenceTimeoutMs: number;
+  readonly report: (error: unknown, request: IncomingMessage) => void;
   readonly preserveHost: boolean;
   readonly forwarded: boolean;
   isClosing = false;
   readonly #clients: Clients;
   readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
-  readonly #onError: NonNullable<ReverseProxyOptions['onError']>;
+  /** Whether the program wants to hear of malformed requests, too, which any stranger can send. */
+  readonly #hearsAll: boolean;
+  readonly #unwatch: Cancel | undefined;
   readonly #upgrades = new Set<Duplex>();
   #open = 0;
   #whenIdle = (): void => {};
@@ -83,34 +97,34 @@ class ProxyHost implements ExchangeParts {
 
   constructor(options: ReverseProxyOptions) {
     checkOptions('options', options, 'an object with servers');
-    const { sticky, tls, signal, onError = () => {}, ...others } = options;
+    checkOptionKeys('reverseProxy', options, KEYS);
+    const { sticky, tls, signal, ...others } = options;
     const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
-    checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
+    this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
     this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);
     this.forwarded = checkBoolean('forwarded', options.forwarded ?? false);
     this.#clients = new Clients(trustedProxies(trusted));
     this.#page = checkFunction('errorPage', page);
-    this.#onError = checkFunction('onError', onError);
-    this.pool = new ServerPool(
-      { ...others, onError },
-      {
-        name: 'this reverse proxy',
-        check: (path) => checkServers(path, tls),
-        stickyKey: stickyHeader(sticky),
-      },
-    );
-    const { clock, timeoutMs } = this.pool;
+    this.report = reporter(options, 'the reverse proxy could not answer a request');
+    this.#hearsAll = options.onError !== undefined;
+    this.pool = new ServerPool(others, {
+      name: 'this reverse proxy',
+      check: (path) => checkServers(path, tls),
+      stickyKey: stickyHeader(sticky),
+    });
+    const { clock } = this.pool;
     this.sessions = sticky !== undefined && 'cookie' in sticky ? sessionsOf(this.pool, sticky) : undefined;
     this.connections = new Connections(clock, tls);
-    this.answers = new TimeLimit(clock, timeoutMs, (one) =>
-      one.giveUp(new TimeoutError('the server', Math.round(one.limitMs))),
-    );
-    this.bodies = new TimeLimit(clock, silenceTimeoutMs, (one) =>
-      one.giveUp(new TimeoutError('the rest of the answer', silenceTimeoutMs)),
-    );
+    this.deadlines = new Deadlines({
+      clock,
+      count: () => this.#open + this.#upgrades.size,
+      isOpen: ({ due }, deadline) => due === deadline,
+      expire: (one) => one.expire(),
+    });
+    this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
-    else if (signal !== undefined) onAbort(signal, () => void this.close());
   }
+
   answer(request: IncomingMessage, response: ServerResponse): void {
     this.#open++;
     const { firstList } = this.pool;
@@ -150,14 +164,14 @@ class ProxyHost implements ExchangeParts {
     if (status === 400 || this.isClosing) response.shouldKeepAlive = false; // where a malformed request ends is not certain
     response.writeHead(status, STATUS_CODES[status], headers).end(body);
     request.resume(); // its body is dropped
-    this.#onError(error, request);
+    if (status !== 400 || this.#hearsAll) this.report(error, request);
   }
 
   refused(request: IncomingMessage, socket: Duplex, error: unknown): void {
     const { status, headers, body } = this.#pageFor(request, error);
     const fields = Object.entries({ ...headers, Connection: 'close' }).map(([name, value]) => `${name}: ${value}\r\n`);
     socket.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${fields.join('')}\r\n${body}`);
-    this.#onError(error, request);
+    if (status !== 400 || this.#hearsAll) this.report(error, request);
   }
 
   #pageFor(
@@ -179,7 +193,7 @@ class ProxyHost implements ExchangeParts {
     try {
       return checkPage(this.#page(failure, request));
     } catch (error) {
-      this.#onError(error, request);
+      this.report(error, request);
       return undefined;
     }
   }
@@ -190,17 +204,14 @@ class ProxyHost implements ExchangeParts {
 
   async #close(): Promise<void> {
     this.isClosing = true;
-    await new Promise<void>((resolve) => {
-      const cancel = this.pool.clock.after(this.pool.timeoutMs, resolve);
-      this.#whenIdle = () => {
-        cancel();
-        resolve();
-      };
-      if (this.#open === 0) this.#whenIdle();
-    });
+    this.#unwatch?.();
+    const idle = deferred();
+    this.#whenIdle = idle.resolve;
+    if (this.#open > 0) await waitAtMost({ clock: this.pool.clock, timeoutMs: this.pool.timeoutMs }, idle.promise);
     for (const socket of this.#upgrades) socket.destroy();
     await this.pool.close();
     this.connections.closeIdle();
+    if (this.#open === 0) this.deadlines.close();
   }
 }
 
@@ -211,7 +222,7 @@ function sessionsOf(
   const signer = hmacSigner(secret);
   // An id is signed for another purpose than a cookie, so that neither can stand for the other.
   return new CookieSessions(pool.balancer, {
-    ...options,
+    ...pickOptions(options, 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable'),
     name: cookie,
     signer,
     idOf: (url) => signer.sign(`server ${url}`),
@@ -229,10 +240,10 @@ function stickyHeader(
 ): ((request: HttpRequest) => string | undefined) | undefined {
   if (sticky === undefined) return undefined;
   const { header } = checkSticky(sticky);
+  checkOptionKeys(
+    'sticky',
+    sticky,
+    'header cookie secret maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable',
+  );
   return header === undefined ? undefined : headerKey(header);
-}
-
-function checkFunction<F>(option: string, value: F): F {
-  if (typeof value === 'function') return value;
-  throw new InvalidOptionError(option, value, 'a function');
 }

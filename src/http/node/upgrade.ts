@@ -1,12 +1,11 @@
 import { STATUS_CODES, type IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { RequestResult } from '../../balancer/index.js';
-import type { CookiePick } from '../../balancer/layers.js';
+import { FAILED } from '../../balancer/layers/attempts.js';
 import { MalformedError } from '../../core/index.js';
-import { Attempts, type Repeatable } from '../attempts.js';
 import type { Turn } from '../server.js';
-import type { Connection, ConnectionUser } from './connection.js';
-import { Expiring, sendFirst, type ExchangeParts } from './exchange.js';
+import type { ConnectionUser } from './connection.js';
+import { Proxied, type ExchangeParts } from './proxied.js';
 import { requestBody, requestHead } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
 import { checkHead, withSetCookies } from './write-response-head.js';
@@ -21,30 +20,19 @@ const ONLY_GET =
  * A request that goes on with another protocol, such as a WebSocket: once the server agrees, bytes pass both ways until one side leaves.
  * The server counts as busy for as long.
  */
-export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
+export class Upgrade extends Proxied implements ConnectionUser {
   readonly canRepeat = true;
-  readonly method = 'GET';
-  readonly #request: IncomingMessage;
   readonly #socket: Duplex;
   /** What the client has sent before the server agrees. It is read, since only who reads notices that a client leaves. */
   readonly #early: Buffer[];
   #earlyBytes = 0;
-  readonly #parts: ExchangeParts;
-  #session: CookiePick | undefined;
-  #turn: Turn | undefined;
-  #connection: Connection | undefined;
-  #attempts: Attempts | undefined;
-  /** When there is no time left for an answer. */
-  #until = 0;
   #isAnswered = false;
   #isOver = false;
 
   constructor(request: IncomingMessage, socket: Duplex, first: Buffer, parts: ExchangeParts) {
-    super();
-    this.#request = request;
+    super(request, parts);
     this.#socket = socket;
     this.#early = [first];
-    this.#parts = parts;
     socket.on('data', this.#keep).on('end', this.#clientLeft);
   }
 
@@ -58,14 +46,6 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
     this.#socket.destroy();
   };
 
-  get url(): string {
-    return this.#request.url!;
-  }
-
-  get headers(): IncomingMessage['headers'] {
-    return this.#request.headers;
-  }
-
   /** Sends the request to a server; without one the client is told so. */
   begin(): void {
     try {
@@ -76,39 +56,32 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
   }
 
   #begin(): void {
-    const { pool } = this.#parts;
-    if (this.#request.method !== 'GET' || (requestBody(this.#request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
-    this.#until = pool.clock.now() + pool.timeoutMs;
-    sendFirst(this.#parts, this);
+    if (this.request.method !== 'GET' || (requestBody(this.request) ?? 0) !== 0) throw new MalformedError(ONLY_GET);
+    this.sendFirst();
     this.#socket.on('close', () => this.#over({ aborted: !this.#isAnswered }));
   }
 
-  sendTo(turn: Turn, session: CookiePick | undefined): void {
-    this.#session = session;
-    this.#send(turn);
-  }
-
-  #send(turn: Turn): void {
-    const { pool, connections, answers, clientOf, preserveHost, forwarded } = this.#parts;
-    const { upgrade = '' } = this.#request.headers;
-    const head = requestHead(this.#request, undefined, {
-      client: clientOf(this.#request),
+  protected send(turn: Turn): void {
+    const { connections, clientOf, preserveHost, forwarded } = this.parts;
+    const { upgrade = '' } = this.request.headers;
+    const head = requestHead(this.request, undefined, {
+      client: clientOf(this.request),
       host: turn.server.host,
       preserveHost,
       forwarded,
-      cookie: this.#session?.forward,
+      cookie: this.session?.forward,
       upgrade: /\bh2c\b/i.test(upgrade) ? undefined : upgrade, // requests in a tunnel of HTTP/2 would pass unchecked
     });
-    this.#turn = turn;
-    this.#connection = connections.open(turn.server);
-    answers.begin(this, pool.attemptMs(this, this.#attempts?.leftMs));
-    this.#connection.begin(this.method, head, this);
+    this.turn = turn;
+    this.connection = connections.open(turn.server);
+    this.awaitAnswer();
+    this.connection.begin(this.method, head, this);
   }
 
   onUpgrade(head: ResponseHead, first: Buffer): void {
     const client = this.#socket.off('data', this.#keep).off('end', this.#clientLeft);
     this.#writeHead(head, `Connection: Upgrade\r\nUpgrade: ${head.upgrade ?? ''}\r\n`);
-    const server = this.#connection!.detach();
+    const server = this.connection!.detach();
     client.write(first);
     for (const data of this.#early.splice(0)) server.write(data);
     client.pipe(server).pipe(client);
@@ -119,8 +92,8 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
   #serverLeft(): void {
     const client = this.#socket;
     if (client.destroyed || client.writableFinished) return void client.destroy();
-    this.#connection = undefined;
-    this.#parts.bodies.begin(this);
+    this.connection = undefined;
+    this.awaitRest();
     client.on('finish', this.#clientLeft).resume();
   }
 
@@ -128,16 +101,16 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
   onHead(head: ResponseHead): void {
     this.#dropRest();
     this.#writeHead(head, 'Connection: close\r\n');
-    this.#parts.bodies.begin(this);
+    this.awaitRest();
   }
 
   onData(data: Buffer): void {
-    this.#parts.bodies.begin(this);
-    this.#connection!.pass(data, this.#socket);
+    this.awaitRest();
+    this.connection!.pass(data, this.#socket);
   }
 
   onEnd(last: Buffer | string | undefined): void {
-    this.#parts.bodies.end(this);
+    this.due = Infinity;
     this.#socket.end(last, 'latin1');
   }
 
@@ -147,20 +120,15 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
 
   onFailure(error: Error): void {
     if (this.#isAnswered) {
-      this.#over({ failed: true });
+      this.#over(FAILED);
       this.#socket.destroy();
-      return;
-    }
-    this.#turn!.done({ failed: true });
-    this.#attempts ??= new Attempts(this.#parts.pool, this, this.#until);
-    const next = this.#attempts.afterError(this.#turn!, error);
-    if (next !== undefined) return this.#send(next);
-    this.#refuse(this.#attempts.error());
+    } else if (!this.sendAgain(error)) this.#refuse(this.attempts.error());
   }
 
   #refuse(error: unknown): void {
+    this.due = Infinity;
     this.#dropRest();
-    this.#parts.refused(this.#request, this.#socket, error);
+    this.parts.refused(this.request, this.#socket, error);
   }
 
   /** What else the client sends is for nobody. */
@@ -168,19 +136,17 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
     this.#socket.off('data', this.#keep).resume();
   }
 
-  giveUp(error: Error): void {
-    const connection = this.#connection;
+  protected giveUp(error: Error): void {
+    const connection = this.connection;
     if (connection === undefined || connection.isPaused)
       this.#clientLeft(); // it is the client that is slow
     else connection.destroy(error);
   }
 
   #writeHead({ status, message, fields }: ResponseHead, own: string): void {
-    this.#parts.answers.end(this);
-    const session = this.#session;
-    const all = session
-      ? withSetCookies(fields, (cookies) => session.respond(cookies, this.#turn!.server.url))
-      : fields;
+    this.due = Infinity;
+    const session = this.session;
+    const all = session ? withSetCookies(fields, (cookies) => session.respond(cookies, this.turn!.server.url)) : fields;
     let head = `HTTP/1.1 ${status} ${message || (STATUS_CODES[status] ?? '')}\r\n`;
     checkHead(message, all);
     for (let i = 0; i < all.length; i += 2) head += `${all[i]}: ${all[i + 1]}\r\n`;
@@ -191,8 +157,8 @@ export class Upgrade extends Expiring implements ConnectionUser, Repeatable {
   #over(result: RequestResult): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#parts.answers.end(this);
-    this.#connection?.abandon();
-    this.#turn!.done(result);
+    this.due = Infinity;
+    this.connection?.abandon();
+    this.turn!.done(result);
   }
 }

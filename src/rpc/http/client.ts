@@ -1,7 +1,9 @@
 import {
   checkClock,
+  checkFunction,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
   InvalidOptionError,
@@ -9,7 +11,7 @@ import {
   type Clock,
 } from '../../core/index.js';
 import type { Fetch } from '../../http/index.js';
-import { onAbort, onDeadline } from '../../waiting/index.js';
+import { unlessAborted, watchLimit } from '../../waiting/index.js';
 import { checkCodecs, COMMON_CODECS, JSON_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
 import { decodeOutput } from '../coded-values.js';
 import type { Methods, ServiceDefinition } from '../contract.js';
@@ -22,7 +24,7 @@ import { Negotiation } from '../negotiation.js';
 import { callError, foreign } from './errors.js';
 import { bytesOf, post, type Target } from './post.js';
 import { callWithStreams } from './stream-call.js';
-import { typeOf } from './types.js';
+import { typeOf } from './headers.js';
 
 /** What {@link httpClient} takes. */
 export interface HttpClientOptions {
@@ -57,7 +59,8 @@ export interface HttpClient {
  */
 export function httpClient(options: HttpClientOptions): HttpClient {
   const { fetch, prefix = '', type = JSON_TYPE } = checkOptions('options', options, 'an object with fetch');
-  if (typeof fetch !== 'function') throw new InvalidOptionError('fetch', fetch, 'a function like fetch');
+  checkOptionKeys('httpClient', options, 'fetch prefix middleware timeoutMs type codecs clock');
+  checkFunction('fetch', fetch);
   const common = COMMON_CODECS.get(type);
   if (common === undefined) throw new InvalidOptionError('type', type, [...COMMON_CODECS.keys()].join(' or '));
   const clock = checkClock(options.clock);
@@ -86,19 +89,20 @@ async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise
   const { service, method, metadata, timeoutMs, signal } = call;
   formatMetadata(metadata); // which checks it
   const controller = new AbortController();
-  const unwatch = signal && onAbort(signal, () => controller.abort(signal.reason));
-  const late = new TimeoutError(`${service}/${method}`, timeoutMs);
-  const cancel = onDeadline(sender.clock, timeoutMs, () => controller.abort(late));
+  const unwatch = watchLimit(
+    { clock: sender.clock, timeoutMs, signal },
+    () => controller.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),
+    (reason) => controller.abort(reason),
+  );
   try {
     if (call.stream !== 'none') return await callWithStreams(input, call, sender, controller);
-    return await request(input, call, sender, controller.signal);
+    return await unlessAborted(request(input, call, sender, controller.signal), controller.signal);
   } catch (cause) {
     const error = callError(cause, controller.signal);
     noteCallError(error);
     throw error;
   } finally {
-    cancel();
-    unwatch?.();
+    unwatch();
     if (call.stream !== 'none') controller.abort(new ClosedError('the stream'));
   }
 }

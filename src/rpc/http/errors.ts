@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError } from '../../core/index.js';
+import { causesOf, isQuorateError, QuorateError, reasonOf } from '../../core/index.js';
 import { RequestError } from '../../host/index.js';
 
 /** An error as a client gets it. */
@@ -45,5 +45,8 @@ export function foreign({ status }: Response): RequestError {
 export function callError(error: unknown, signal: AbortSignal): unknown {
   if (signal.aborted) return signal.reason;
   if (isQuorateError(error)) return error;
-  return new QuorateError('connection-lost', 'there was no answer', { cause: error, outcome: 'unknown' });
+  return new QuorateError('connection-lost', `there was no answer: ${reasonOf(causesOf(error).at(-1) ?? error)}`, {
+    cause: error,
+    outcome: 'unknown',
+  });
 }

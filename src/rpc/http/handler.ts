@@ -1,24 +1,46 @@
-import { checkNumber, checkOptions, InvalidOptionError, type Clock, type Codec } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  httpStatusOf,
+  InvalidOptionError,
+  isQuorateError,
+  meaningOf,
+  readBody,
+  reporter,
+  type Clock,
+  type Codec,
+  type LogOptions,
+} from '../../core/index.js';
 import { RequestError } from '../../host/index.js';
+import { isPromise } from '../../host/internal.js';
+import { withLimit } from '../../waiting/index.js';
+import type { Deliver } from '../call-context.js';
+import { decodeValue } from '../coded-values.js';
+import { notEncodable } from '../errors.js';
 import type { RpcServer } from '../server.js';
 import type { Metadata } from '../metadata.js';
 import { COMMON_CODECS, JSON_TYPE, unsupported } from '../codecs.js';
 import { streamsInput, streamsOutput, type StreamKind } from '../contract.js';
 import type { Route } from '../routes.js';
-import { readBody } from '../../core/body.js';
 import { toldOf, writeError } from './errors.js';
 import { LINES_TYPE } from './lines.js';
 import { HttpStreams } from './served-streams.js';
-import { statusOf } from './statuses.js';
-import { parseTimeout, TIMEOUT, untilDeadline } from './time-left.js';
-import { answerType, typeOf } from './types.js';
+import { answerType, parseTimeout, TIMEOUT, typeOf } from './headers.js';
 
 /** Options of {@link httpHandler}. */
-export interface HttpHandlerOptions {
+export interface HttpHandlerOptions extends LogOptions {
   /** What paths begin with before the name of the service, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
   /** The largest body, and of a stream the largest item, in bytes. @defaultValue 8 MiB, as for messages over TCP */
   readonly maxBodyBytes?: number;
+  /**
+   * Called when a request cannot be made into a call through no fault of the client, as when a framework has read the body. Errors of
+   * calls go to the `onError` of the server.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: ((error: unknown) => void) | undefined;
 }
 
 /**
@@ -38,14 +60,17 @@ export function httpHandler(
   options: HttpHandlerOptions = {},
 ): (request: Request) => Promise<Response> {
   const { prefix = '' } = checkOptions('options', options);
+  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes onError log');
   if (prefix !== '' && !/^\/.*[^/]$/.test(prefix)) {
     throw new InvalidOptionError('prefix', prefix, 'a path that begins with a slash and does not end with one');
   }
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
+  const report = reporter(options, 'an HTTP request could not be made into a call');
   return async (request) => {
     try {
       return await answer(server, request, prefix, maxBodyBytes);
     } catch (error) {
+      if (!isQuorateError(error) && !request.signal.aborted && meaningOf(error).kind === 'other') report(error);
       return refuse(error, request);
     }
   };
@@ -57,13 +82,20 @@ async function answer(server: RpcServer, request: Request, prefix: string, maxBo
   const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
   const metadata: Metadata = Object.fromEntries(request.headers);
   const input = streamsInput(stream) ? null : await readInput(request, codecs, maxBodyBytes);
-  const call = { from: 'http', metadata, timeoutMs, caller: request };
-  const streams = stream === 'none' ? undefined : streamsOf(request, stream, maxBodyBytes, server.clock);
-  const answered = server.answer(path, input, streams === undefined ? call : { ...call, streams });
-  if (streams !== undefined && streamsOutput(stream)) return streams.answer(answered, timeoutMs);
-  const output = await untilDeadline(answered, timeoutMs, server.clock);
-  const type = answerType(request, codecs);
-  return accept(output, type, codecs.get(type)!.output);
+  const { clock } = server;
+  const streams = stream === 'none' ? undefined : streamsOf(request, stream, maxBodyBytes, clock);
+  const call = { from: 'http', metadata, timeoutMs, caller: request, ...(streams && { streams }) };
+  if (streams !== undefined && streamsOutput(stream))
+    return streams.answer(server.answer(path, input, call), timeoutMs);
+  let limit: AbortSignal | undefined;
+  const deliver: Deliver = (output, _, context) => {
+    if (limit?.aborted === true || request.signal.aborted) throw context.givenUp();
+    const type = answerType(request, codecs);
+    return accept(output, type, codecs.get(type)!.output);
+  };
+  const answered = server.answerBy(deliver, path, input, call) as Response | Promise<Response>;
+  if (timeoutMs === Infinity || !isPromise(answered)) return answered;
+  return withLimit({ clock, timeoutMs, what: 'the call' }, (signal) => ((limit = signal), answered));
 }
 
 /** `service/method`. */
@@ -85,7 +117,7 @@ async function readInput(request: Request, codecs: Route['codecs'], maxBytes: nu
   // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
   if (bytes.length > 0 && type === undefined) throw unsupported('none', codecs);
   // A message of Protobuf may take no bytes.
-  return bytes.length === 0 && COMMON_CODECS.has(type ?? JSON_TYPE) ? null : codec.decode(bytes);
+  return bytes.length === 0 && COMMON_CODECS.has(type ?? JSON_TYPE) ? null : decodeValue(codec, bytes);
 }
 
 /** @throws RequestError with code `unsupported-type` when the client is to stream, and sends another body */
@@ -101,8 +133,7 @@ function accept(output: unknown, type: string, codec: Codec): Response {
     const isNothing = (output === undefined || output === null) && !COMMON_CODECS.has(type);
     return respond(200, isNothing ? new Uint8Array(0) : codec.encode(output ?? null), type);
   } catch (cause) {
-    const message = `the handler returned what ${type} cannot hold: ${(cause as Error).message}`;
-    throw new RequestError('internal', message, { outcome: 'unknown', cause });
+    throw notEncodable(type, cause);
   }
 }
 
@@ -111,7 +142,7 @@ function refuse(error: unknown, request: Request): Response {
   const type = answerType(request, COMMON_CODECS);
   const codec = COMMON_CODECS.get(type)!;
   return respond(
-    statusOf(told),
+    httpStatusOf(told),
     writeError(told, (body) => codec.encode(body)),
     type,
   );

@@ -1,6 +1,6 @@
-import { MalformedError, QuorateError, type Clock } from '../../core/index.js';
+import { Gathered, MalformedError, QuorateError, type Clock } from '../../core/index.js';
+import { soon } from '../../waiting/index.js';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
-import { Gathered } from '../../core/body.js';
 
 /** The content type of streams: a line of JSON for each item. */
 export const LINES_TYPE = 'application/x-ndjson';
@@ -67,8 +67,7 @@ export class LineWriter {
   #flushSoon(): void {
     if (this.#isFlushing || this.#waiting.length === 0) return;
     this.#isFlushing = true;
-    if (this.#clock.soon === undefined) queueMicrotask(this.#flush);
-    else this.#clock.soon(this.#flush);
+    soon(this.#clock, this.#flush);
   }
 
   readonly #flush = (): void => {

@@ -3,8 +3,7 @@ import type { Fetch } from '../../http/index.js';
 import { COMMON_CODECS } from '../codecs.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { foreign, readError } from './errors.js';
-import { MAX_TIMEOUT, TIMEOUT } from './time-left.js';
-import { typeOf } from './types.js';
+import { MAX_TIMEOUT, TIMEOUT, typeOf } from './headers.js';
 
 /** Where the calls of a client go. */
 export interface Target {

@@ -1,10 +1,9 @@
 import { ClosedError, type Clock } from '../../core/index.js';
-import { Interruptible } from '../../waiting/index.js';
+import { deferred, Interruptible, withLimit } from '../../waiting/index.js';
 import type { ServedStreams } from '../call-context.js';
 import { sendEach } from '../streams/send-each.js';
 import { toldOf, writeError } from './errors.js';
 import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
-import { untilDeadline } from './time-left.js';
 
 /** How often an answer has at least an empty line: proxies often give up after a minute of silence. */
 const TOUCH_MS = 15_000;
@@ -14,8 +13,7 @@ export class HttpStreams implements ServedStreams {
   sent = 0;
   readonly #output: LineWriter;
   /** Resolves when the handler has begun to answer. */
-  readonly #begun: Promise<void>;
-  #begin!: () => void;
+  readonly #begun = deferred();
   readonly #input: LineReader;
   readonly #clock: Clock;
   readonly #sending = new Interruptible();
@@ -24,7 +22,6 @@ export class HttpStreams implements ServedStreams {
     this.#input = new LineReader(body, maxItemBytes);
     this.#clock = clock;
     this.#output = new LineWriter(clock, () => this.fail(new ClosedError('the stream, whose reader has left,')));
-    this.#begun = new Promise((resolve) => (this.#begin = resolve));
   }
 
   /**
@@ -35,7 +32,8 @@ export class HttpStreams implements ServedStreams {
    */
   async answer(answered: unknown, timeoutMs: number): Promise<Response> {
     const ended = Promise.resolve(answered);
-    await untilDeadline(Promise.race([this.#begun, ended]), timeoutMs, this.#clock);
+    ended.then(() => this.#begun.resolve(), this.#begun.reject);
+    await withLimit({ clock: this.#clock, timeoutMs, what: 'the call' }, () => this.#begun.promise);
     ended.then(
       () => this.#output.end({ end: this.sent }),
       (error: unknown) => writeError(toldOf(error), (body) => this.#output.end({ error: body })),
@@ -47,7 +45,7 @@ export class HttpStreams implements ServedStreams {
   accept(): void {}
 
   async sendAll(items: AsyncIterable<unknown> | Iterable<unknown>): Promise<void> {
-    this.#begin();
+    this.#begun.resolve();
     const stop = this.#touchRegularly();
     try {
       await sendEach(items, this.#sending, (item) => this.#send(item));

@@ -8,7 +8,7 @@ import { sendEach } from '../streams/send-each.js';
 import { callError, foreign, readError } from './errors.js';
 import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
 import { bytesOf, post, type Target } from './post.js';
-import { typeOf } from './types.js';
+import { typeOf } from './headers.js';
 
 /** The largest item that a client takes, in bytes, as over TCP. */
 const MAX_ITEM_BYTES = 8 << 20;

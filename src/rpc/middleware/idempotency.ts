@@ -2,6 +2,7 @@ import { messagePackCodec } from '../../codec/index.js';
 import {
   checkClock,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   crc32,
   isPlain,
@@ -60,6 +61,7 @@ function ordered(value: unknown): unknown {
  */
 export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middleware<CallContext> {
   const { owner = ownerOf } = checkOptions('options', options);
+  checkOptionKeys('idempotencyKeys', options, 'ttlMs maxKeys owner clock');
   const ttlMs = checkNumber('ttlMs', options.ttlMs ?? 86_400_000, { min: 1, integer: false });
   const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 10_000, { min: 1 });
   const clock = checkClock(options.clock);

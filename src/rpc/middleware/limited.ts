@@ -1,4 +1,4 @@
-import { checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { Policy } from '../../resilience/index.js';
 import type { CallContext } from '../call-context.js';
 import type { Middleware } from '../middleware.js';
@@ -19,6 +19,7 @@ export interface LimitedOptions {
  */
 export function limited(policy: Policy, options: LimitedOptions = {}): Middleware<CallContext> {
   const { key, priority } = checkOptions('options', options);
+  checkOptionKeys('limited', options, 'key priority');
   if (typeof (Object(policy) as Partial<Policy>).run !== 'function') {
     throw new InvalidOptionError('policy', policy, 'an object with run, such as a RateLimiter of quorate/resilience');
   }

@@ -1,4 +1,4 @@
-import { checkClock, isQuorateError, type Clock } from '../../core/index.js';
+import { checkClock, checkFunction, checkOptionKeys, reasonOf, type Clock } from '../../core/index.js';
 import type { CommonMiddleware } from '../middleware.js';
 import { whenEnded } from './when-ended.js';
 
@@ -7,23 +7,22 @@ export interface CallRecord {
   readonly service: string;
   readonly method: string;
   readonly durationMs: number;
-  /** `ok`, or the code of the error; `internal` for errors without one. */
+  /** `ok`, or the code of the error that the caller got; `internal` for errors without one. */
   readonly code: string;
   /** The trace, when there is one. */
   readonly traceparent?: string;
   /** What the call was rejected with. */
   readonly error?: unknown;
+  /** The message of `error`, which a logger of JSON would leave out. */
+  readonly message?: string;
+  /** The stack of `error`, if the code is `internal`. */
+  readonly stack?: string;
 }
 
 /** Options of {@link logging}. */
 export interface LoggingOptions {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
-}
-
-/** The code of an error of a call. */
-export function codeOf(error: unknown): string {
-  return isQuorateError(error) ? error.code : 'internal';
 }
 
 /**
@@ -33,23 +32,28 @@ export function codeOf(error: unknown): string {
  * @param write - for instance `(record) => logger.info(record)`
  */
 export function logging(write: (record: CallRecord) => void, options: LoggingOptions = {}): CommonMiddleware {
-  const clock = checkClock(options.clock);
+  checkFunction('write', write);
+  const clock = checkClock(checkOptionKeys('logging', options, 'clock').clock);
   return (next) => (input, call) => {
     const start = clock.now();
     return whenEnded(
+      call,
       () => next(input, call),
-      (error) => {
+      (code, error) => {
         const { service, method, metadata } = call;
         const { traceparent } = metadata;
+        const stack = code === 'internal' && error instanceof Error ? error.stack : undefined;
         write({
           service,
           method,
           durationMs: clock.now() - start,
-          code: error === undefined ? 'ok' : codeOf(error),
+          code,
           ...(traceparent === undefined ? {} : { traceparent }),
-          ...(error === undefined ? {} : { error }),
+          ...(error === undefined ? {} : { error, message: reasonOf(error) }),
+          ...(stack === undefined ? {} : { stack }),
         });
       },
+      true,
     );
   };
 }

@@ -1,6 +1,5 @@
-import { checkClock, DURATIONS_MS, type Clock } from '../../core/index.js';
+import { checkClock, checkOptionKeys, DURATIONS_MS, type Clock } from '../../core/index.js';
 import type { Call, CommonMiddleware } from '../middleware.js';
-import { codeOf } from './logging.js';
 import { whenEnded } from './when-ended.js';
 
 /** What {@link callMetrics} counted of one method. */
@@ -9,7 +8,7 @@ export interface MethodMetrics {
   readonly running: number;
   /** Calls that have ended. */
   readonly calls: number;
-  /** Those of them that were rejected, by the code of the error. */
+  /** Those of them that were rejected, by the code that the caller got. */
   readonly errors: Readonly<Record<string, number>>;
   /** How long all of them took together, in milliseconds. */
   readonly totalMs: number;
@@ -34,7 +33,7 @@ class Counts {
   /** Calls by the first limit that they kept to. */
   readonly durations = new Float64Array(DURATIONS_MS.length + 1);
 
-  add(ms: number, error: unknown): void {
+  add(ms: number, code: string, error: unknown): void {
     this.running--;
     this.calls++;
     this.totalMs += ms;
@@ -42,7 +41,6 @@ class Counts {
     while (ms > DURATIONS_MS[place]!) place++;
     this.durations[place]!++;
     if (error === undefined) return;
-    const code = codeOf(error);
     const known = this.errors.has(code) || this.errors.size < MAX_CODES ? code : 'other';
     this.errors.set(known, (this.errors.get(known) ?? 0) + 1);
   }
@@ -59,8 +57,8 @@ class Counts {
  * Counts calls, errors and durations of each method, for servers and clients: give it as middleware, and read `status()` when your
  * monitoring asks.
  */
-export function callMetrics({ clock: given }: { readonly clock?: Clock } = {}): CallMetrics {
-  const clock = checkClock(given);
+export function callMetrics(options: { readonly clock?: Clock } = {}): CallMetrics {
+  const clock = checkClock(checkOptionKeys('callMetrics', options, 'clock').clock);
   const methods = new Map<string, Counts>();
   const countsOf = ({ service, method }: Call): Counts => {
     const name = `${service}/${method}`;
@@ -75,8 +73,9 @@ export function callMetrics({ clock: given }: { readonly clock?: Clock } = {}): 
       const start = clock.now();
       own.running++;
       return whenEnded(
+        call,
         () => next(input, call),
-        (error) => own.add(clock.now() - start, error),
+        (code, error) => own.add(clock.now() - start, code, error),
       );
     };
   };

@@ -1,4 +1,4 @@
-import { checkClock, checkOptions, systemRandom, type Clock } from '../../core/index.js';
+import { checkClock, checkOptionKeys, checkOptions, reasonOf, systemRandom, type Clock } from '../../core/index.js';
 import type { Call, CommonMiddleware } from '../middleware.js';
 import { formatTraceparent, parseTraceparent, randomId, type TraceContext } from './traceparent.js';
 import { whenEnded } from './when-ended.js';
@@ -14,6 +14,10 @@ export interface Span extends TraceContext {
   readonly durationMs: number;
   /** What the call was rejected with; `undefined` when it was answered. */
   readonly error: unknown;
+  /** The code of the error that the caller got. Absent when the call was answered. */
+  readonly code?: string;
+  /** The message of `error`, which JSON would leave out. */
+  readonly message?: string;
 }
 
 /** Options of {@link tracing}. */
@@ -34,6 +38,7 @@ export interface TracingOptions {
  */
 export function tracing(options: TracingOptions = {}): CommonMiddleware {
   const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);
+  checkOptionKeys('tracing', options, 'onSpan isSampled random clock');
   const clock = checkClock(options.clock);
   return (next) => (input, call) => {
     const { metadata } = call;
@@ -50,8 +55,15 @@ export function tracing(options: TracingOptions = {}): CommonMiddleware {
     const [start, startMs] = [clock.now(), clock.wall()];
     const about = { ...trace, name: `${call.service}/${call.method}`, parentId: parent?.spanId ?? null, startMs };
     return whenEnded(
+      call,
       () => next(input, call),
-      (error) => onSpan({ ...about, durationMs: clock.now() - start, error }),
+      (code, error) =>
+        onSpan({
+          ...about,
+          durationMs: clock.now() - start,
+          error,
+          ...(error !== undefined && { code, message: reasonOf(error) }),
+        }),
     );
   };
 }

@@ -1,26 +1,40 @@
-import { tell } from '../../core/index.js';
+import { isQuorateError, tell } from '../../core/index.js';
 import { isPromise } from '../../host/internal.js';
-
-/** How a call ended. */
-export type Ended = (error?: unknown) => void;
+import type { Call } from '../middleware.js';
 
 /**
- * Runs a handler and tells how it ended: at once when it answers at once, since a promise would cost more than most middleware. Of an
- * answer nothing is told, of an error that error; `null` when it is undefined.
+ * How a call ended.
+ *
+ * @param code - `ok`, or the code of the error that the caller got
+ * @param error - why; `undefined` for an answer, and `null` if it was `undefined` that was thrown
  */
-export function whenEnded(run: () => unknown, ended: Ended): unknown {
+export type Ended = (code: string, error: unknown) => void;
+
+/** The context of a server, which alone knows whether the output could be sent. */
+export interface Observable {
+  /** Has `ended` called when the caller has its answer. Returns false if that is past. */
+  observe(ended: Ended, isLog: boolean): boolean;
+}
+
+/**
+ * Runs a handler, and calls `ended` with what the caller got. Makes no promise where the handler makes none: that would cost more
+ * than most middleware.
+ *
+ * @param isLog - whether `ended` writes the error to a log, so that the server need not warn of it
+ */
+export function whenEnded(call: Call, run: () => unknown, ended: Ended, isLog = false): unknown {
+  if ((call as Partial<Observable>).observe?.(ended, isLog) === true) return run();
+  const answered = (): void => tell(() => ended('ok', undefined));
+  const failed = (error: unknown): void =>
+    tell(() => ended(isQuorateError(error) ? error.code : 'internal', error ?? null));
   let result: unknown;
   try {
     result = run();
   } catch (error) {
-    tell(() => ended(error ?? null));
+    failed(error);
     throw error;
   }
-  if (isPromise(result))
-    result.then(
-      () => ended(),
-      (error: unknown) => ended(error ?? null),
-    );
-  else tell(ended);
+  if (isPromise(result)) result.then(answered, failed);
+  else answered();
   return result;
 }

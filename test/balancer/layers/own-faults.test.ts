@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, OverloadedError, QuorateError } from 'quorate/core';
 import { RoundRobin } from 'quorate/balancer';
-import { hedged, OutlierEjection, RetryBudget, retrying } from 'quorate/balancer/layers';
+import { hedged, OutlierEjection, RetryBudget, retrying, type HedgeOptions } from 'quorate/balancer/layers';
 import { RequestError } from 'quorate/host';
 import { VirtualClock } from 'quorate/testing';
 
@@ -26,7 +26,7 @@ async function after(how: 'retrying' | 'hedged', error: Error): Promise<{ ejecte
   const request: typeof hedged = { retrying, hedged }[how];
   for (let i = 0; i < 20; i++) {
     attempts = 0;
-    const options = { budget, clock, idempotent: true as const, delayMs: 100 };
+    const options = { budget, clock, idempotent: true, ...(how === 'hedged' && { delayMs: 100 }) } as HedgeOptions;
     await expect(request(balancer, undefined, send, options)).rejects.toBe(error);
   }
   return { ejected, attempts };

@@ -75,23 +75,23 @@ export const requestsMutants: readonly Mutant[] = [
   {
     name: 'retries pay for retries',
     suite: 'test/balancer/layers/retry.test.ts',
-    file: 'balancer/layers/retry.ts',
-    find: '  for (let attempt = 1; ; attempt++) {\n',
-    replace: '  for (let attempt = 1; ; attempt++) {\n    budget.deposit();\n',
+    file: 'balancer/layers/attempts.ts',
+    find: '    if (!isFree) budget.withdraw();\n',
+    replace: '    if (!isFree) budget.withdraw();\n    budget.deposit();\n',
   },
   {
     name: 'a caller who gives up makes the node look broken',
     suite: 'test/balancer/layers/retry.test.ts',
-    file: 'balancer/layers/retry.ts',
-    find: '      checkSignal(signal);\n      aborted = isOwnFault(error);\n      failed = !aborted;',
-    replace: '      aborted = isOwnFault(error);\n      failed = !aborted;\n      checkSignal(signal);',
+    file: 'balancer/layers/attempts.ts',
+    find: 'hadAllTime && isOutOfTime(signal) ? FAILED : ABORTED',
+    replace: 'hadAllTime ? FAILED : ABORTED',
   },
   {
     name: 'a retry goes to the node that failed',
     suite: 'test/balancer/layers/retry.test.ts',
     file: 'balancer/layers/attempts.ts',
-    find: 'this.#tried.add(lease.node);',
-    replace: 'this.#tried.delete(lease.node);',
+    find: 'this.#tried.add((this.#lastNode = node));',
+    replace: 'this.#lastNode = node;',
   },
   {
     name: 'a budget is never forgotten',
@@ -110,7 +110,7 @@ export const requestsMutants: readonly Mutant[] = [
   {
     name: 'hedges need no budget',
     suite: 'test/balancer/layers/hedge.test.ts',
-    file: 'balancer/layers/hedge.ts',
+    file: 'balancer/layers/attempts.ts',
     find: ' && budget.balance >= 1',
     replace: '',
   },
@@ -173,9 +173,9 @@ export const requestsMutants: readonly Mutant[] = [
   {
     name: 'that there is no node hides what an attempt met with',
     suite: 'test/balancer/layers/requests-traps.test.ts',
-    file: 'balancer/layers/retry.ts',
-    find: 'throw earlier === undefined ? error : earlier.error;',
-    replace: 'throw error;',
+    file: 'balancer/layers/attempts.ts',
+    find: "'no-node')) throw error;",
+    replace: "'no-node')) throw none;",
   },
   {
     name: 'what waits for a node waits twice',
@@ -188,8 +188,8 @@ export const requestsMutants: readonly Mutant[] = [
   {
     name: 'a hedge costs nothing',
     suite: 'test/balancer/layers/requests-traps.test.ts',
-    file: 'balancer/layers/hedge.ts',
-    find: '    budget.withdraw();\n',
+    file: 'balancer/layers/attempts.ts',
+    find: '    if (lease !== undefined) this.rules.budget.withdraw();\n',
     replace: '',
   },
   {
@@ -209,16 +209,16 @@ export const requestsMutants: readonly Mutant[] = [
   {
     name: 'a retry is sent that was given up while it waited for a node',
     suite: 'test/balancer/layers/retry.test.ts',
-    file: 'balancer/layers/retry.ts',
-    find: '      checkSignal(signal); // while it waited for a node\n',
+    file: 'balancer/layers/attempts.ts',
+    find: '      this.dropIfAborted(lease);\n',
     replace: '',
   },
   {
     name: 'who gives up just as it is served keeps its place on the node',
     suite: 'test/balancer/layers/hedge.test.ts',
-    file: 'balancer/layers/hedge.ts',
-    find: '      first.done({ aborted: true }); // aborted while it was served\n',
-    replace: '',
+    file: 'balancer/layers/attempts.ts',
+    find: '    lease.done(ABORTED);\n    throw signal.reason;',
+    replace: '    throw signal.reason;',
   },
   {
     name: 'a session with an open request is taken for idle',

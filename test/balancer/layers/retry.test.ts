@@ -164,7 +164,7 @@ describe('retrying', () => {
     expect(picks.sort()).toEqual(NODES);
   });
 
-  it('waits between attempts for a random part of what doubles up to a limit', async () => {
+  it('waits between attempts from half to all of a time that doubles up to a limit', async () => {
     const clock = new VirtualClock();
     const times: number[] = [];
     const budget = new RetryBudget({ now: () => clock.now() });
@@ -176,7 +176,7 @@ describe('retrying', () => {
     const ended = retrying(new RoundRobin(NODES), undefined, send, options).catch(() => {});
     await clock.run(10_000);
     await ended;
-    expect(times).toEqual([0, 50, 150, 300, 450]);
+    expect(times).toEqual([0, 75, 225, 450, 675]);
   });
 
   it('ends with the reason when the caller gives up, which is no fault of the node', async () => {

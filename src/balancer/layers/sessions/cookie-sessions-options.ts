@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../../core/index.js';
 import { checkToken } from '../../keys/http-request.js';
 import type { Signer } from './signer.js';
 import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.js';
@@ -82,6 +82,12 @@ const INSERT_ONLY = [
 
 /** @throws InvalidOptionError */
 export function checkCookieOptions(options: CookieSessionsOptions): void {
+  checkOptionKeys(
+    'CookieSessions',
+    options,
+    `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure
+    httpOnly sameSite wall`,
+  );
   checkOptions('options', options, 'an object with a name');
   const { name, mode = 'insert', signer, maxIdleMs, maxLifeMs, whenUnavailable = 'another' } = options;
   checkToken('name', name);

@@ -1,13 +1,13 @@
 import { checkList, InvalidOptionError, systemClock } from '../../../core/index.js';
 import type { WaitOptions } from '../../../resilience/index.js';
+import { checkSignal } from '../../../waiting/index.js';
 import type { Balancer, Lease } from '../../balancer.js';
 import { checkBalancer, checkFunction, hasNode } from '../../checks.js';
 import { cookiePairs, type CookiePair } from '../../keys/cookie-pairs.js';
 import { fieldValue, type HttpRequest } from '../../keys/http-request.js';
-import { splitPrefix, withPrefix } from './cookie-prefix.js';
 import { checkCookieOptions, cookieAttributes } from './cookie-sessions-options.js';
 import type { CookieMode, CookieSessionsOptions } from './cookie-sessions-options.js';
-import { CookieTokens, type CookieToken } from './cookie-token.js';
+import { CookieTokens, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
 import { nameAsId, NodeIds } from './node-ids.js';
 import { parseSetCookie } from './set-cookie.js';
 import { SessionUnavailableError } from './when-unavailable.js';
@@ -132,6 +132,7 @@ export class CookieSessions<Context = void> {
 
   /** As {@link CookieSessions.pick}, but waits while all servers are full, if the balancer inside does. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
+    checkSignal(options?.signal);
     const visit = this.#visit(context);
     const balancer = this.#balancer;
     const next = async (): Promise<Lease> =>

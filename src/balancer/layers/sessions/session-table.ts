@@ -1,4 +1,4 @@
-import { checkBoolean, checkNumber, checkOptions, LinkedMap, systemNow } from '../../../core/index.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, LinkedMap, systemNow } from '../../../core/index.js';
 import type { Balancer, Lease, RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
 import { heardLease } from '../../heard-lease.js';
@@ -125,6 +125,7 @@ export class SessionTable<Context> extends Layer<Context> {
       SessionTable,
       'the inner table would never be used; use one table, with a key made of both',
     );
+    checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable now');
     checkOptions('options', options);
     const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now = systemNow } = options;
     const { keepWhileOpen = false } = options;

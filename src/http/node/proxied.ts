@@ -1,0 +1,131 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { HttpRequest } from '../../balancer/index.js';
+import type { CookiePick, CookieSessions } from '../../balancer/layers.js';
+import { ABORTED, FAILED } from '../../balancer/layers/attempts.js';
+import { isShortage, TimeoutError, wasNotSent } from '../../core/index.js';
+import type { Deadlines } from '../../waiting/index.js';
+import { Attempts, type Repeatable } from '../attempts.js';
+import type { ServerPool } from '../server-pool.js';
+import type { Turn } from '../server.js';
+import type { Client } from './client.js';
+import type { Connection } from './connection.js';
+import type { Connections } from './connections.js';
+
+/** A request that has come, with what both kinds share: its time limit, and its attempts. */
+export abstract class Proxied implements Repeatable {
+  readonly request: IncomingMessage;
+  /** When it is given up, by the clock of the pool. */
+  due = Infinity;
+  protected readonly parts: ExchangeParts;
+  /** What becomes of the cookies, where these name the server. */
+  protected session: CookiePick | undefined;
+  protected turn: Turn | undefined;
+  protected connection: Connection | undefined;
+  #attempts: Attempts | undefined;
+  /** When there is no time left for an answer to begin. */
+  #until = 0;
+  /** What is awaited, and for how long. */
+  #what = '';
+  #limitMs = 0;
+
+  constructor(request: IncomingMessage, parts: ExchangeParts) {
+    this.request = request;
+    this.parts = parts;
+  }
+
+  get url(): string {
+    return this.request.url!;
+  }
+
+  get method(): string {
+    return this.request.method!;
+  }
+
+  get headers(): IncomingMessage['headers'] {
+    return this.request.headers;
+  }
+
+  abstract readonly canRepeat: boolean;
+
+  /** Sends the request to the server of a turn. */
+  protected abstract send(turn: Turn): void;
+
+  /** Ends what takes too long. */
+  protected abstract giveUp(error: Error): void;
+
+  /** Picks a server, and sends the request there. The server is free again when that throws. */
+  protected sendFirst(): void {
+    const { pool, sessions } = this.parts;
+    this.#until = pool.clock.now() + pool.timeoutMs;
+    pool.budget.deposit();
+    const turn =
+      sessions === undefined ? pool.pick(this) : pool.turn({ pick: () => (this.session = sessions.pick(this)) }, this);
+    try {
+      this.send(turn);
+    } catch (error) {
+      turn.done(ABORTED);
+      throw error;
+    }
+  }
+
+  protected get attempts(): Attempts {
+    return (this.#attempts ??= new Attempts(this.parts.pool, this, this.#until, this.turn!));
+  }
+
+  /** An attempt has failed without an answer. Sends the request to another server if it may, and returns whether it did. */
+  protected sendAgain(error: Error): boolean {
+    const isOurs = isShortage(error);
+    const notSent = isOurs || !this.connection!.isConnected || wasNotSent(error);
+    this.turn!.done(isOurs ? ABORTED : FAILED);
+    const next = this.attempts.afterError(this.turn!, error, notSent);
+    if (next !== undefined) this.send(next);
+    return next !== undefined;
+  }
+
+  /** From now on the answer has so long to begin. @defaultValue the time of this attempt */
+  protected awaitAnswer(ms = this.parts.pool.attemptMs(this, this.#attempts?.leftMs)): void {
+    this.#limit('the server', ms);
+  }
+
+  /** From now on the next part of the answer is awaited. */
+  protected awaitRest(): void {
+    this.#limit('the rest of the answer', this.parts.silenceTimeoutMs);
+  }
+
+  #limit(what: string, ms: number): void {
+    this.#what = what;
+    this.#limitMs = ms;
+    this.due = this.parts.pool.clock.now() + ms;
+    this.parts.deadlines.add(this, this.due);
+  }
+
+  /** Its time is up. */
+  expire(): void {
+    this.due = Infinity;
+    this.giveUp(new TimeoutError(this.#what, Math.round(this.#limitMs)));
+  }
+}
+
+/** What all exchanges of a proxy share. */
+export interface ExchangeParts {
+  readonly pool: ServerPool;
+  /** Keeps clients at their servers by a cookie. */
+  readonly sessions: CookieSessions<HttpRequest> | undefined;
+  readonly connections: Connections;
+  readonly deadlines: Deadlines<Proxied>;
+  readonly silenceTimeoutMs: number;
+  readonly clientOf: (request: IncomingMessage) => Client;
+  readonly preserveHost: boolean;
+  readonly forwarded: boolean;
+  /** Whether clients are asked to leave. */
+  isClosing: boolean;
+  /** Answers for the servers, of which none has. */
+  failed(request: IncomingMessage, response: ServerResponse, error: unknown): void;
+  /** The same for a request to change to another protocol. */
+  refused(request: IncomingMessage, socket: Duplex, error: unknown): void;
+  /** Reports an error of a request. */
+  readonly report: (error: unknown, request: IncomingMessage) => void;
+  /** An exchange is over, however it went. */
+  ended(): void;
+}
