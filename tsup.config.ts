@@ -6,12 +6,6 @@ import { filesOfThePage } from './scripts/files-of-the-page.js';
 
 const root = resolve('src/index.ts');
 
-/**
- * No entries of the package, but built as such, which gives each a chunk of its own. A bundler leaves out a chunk that is not used,
- * but of one that is used it keeps all imports of packages, and all values that take a computation.
- */
-const keptApart = ['hashing/murmur-128'].map((key) => ({ key, source: `src/${key}.ts` }));
-
 /** Imports each of these names from the file that declares it, where `from` only lists it. */
 function importDirectly(names: string, from: string, folder: string): string {
   const list = readFileSync(resolve(folder, from.replace(/js$/, 'ts')), 'utf8');
@@ -25,7 +19,7 @@ function importDirectly(names: string, from: string, folder: string): string {
 }
 
 export default defineConfig({
-  entry: Object.fromEntries([...entries, ...programs, ...keptApart].map(({ key, source }) => [key, source])),
+  entry: Object.fromEntries([...entries, ...programs].map(({ key, source }) => [key, source])),
   format: 'esm',
   target: 'es2022',
   platform: 'node',

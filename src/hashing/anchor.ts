@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import { BucketHash } from './bucket-hash.js';
 import { type BucketState, checkBucketState } from './bucket-state.js';
 import type { Nodes } from './consistent-hash.js';
@@ -48,6 +48,7 @@ export class AnchorHash extends BucketHash {
   /** @throws InvalidOptionError for a wrong option, or more nodes than the capacity */
   constructor(nodes: Nodes, options: AnchorHashOptions) {
     super('AnchorHash', checkOptions('options', options, 'an object with a capacity').hash ?? hashKey32);
+    checkOptionKeys('AnchorHash', options, 'capacity hash');
     this.capacity = checkNumber('capacity', options.capacity, { min: 1, max: MAX_CAPACITY });
     this.#A = new Uint32Array(this.capacity);
     this.#R = new Uint32Array(this.capacity);

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import { checkNodes, type ConsistentHash, type Nodes } from './consistent-hash.js';
 import type { Key } from './key.js';
 import { sortedNames } from './names.js';
@@ -55,6 +55,7 @@ export class BoundedLoads {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: BoundedLoadsOptions = {}) {
     const { epsilon = 0.25, placement = (initial: Nodes) => new HashRing(initial) } = checkOptions('options', options);
+    checkOptionKeys('BoundedLoads', options, 'epsilon placement');
     this.#epsilon = checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
     const list = checkNodes(nodes);
     this.#placement = placement(list);

@@ -1,4 +1,4 @@
-import { checkOptions } from '../core/index.js';
+import { checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
@@ -26,6 +26,7 @@ export interface JumpHashOptions {
 export class JumpHash extends LaidOut {
   constructor(nodes: Nodes = [], options: JumpHashOptions = {}) {
     super(checkOptions('options', options).hash ?? hashKey32);
+    checkOptionKeys('JumpHash', options, 'hash');
     this.addAll(nodes);
   }
 

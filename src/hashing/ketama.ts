@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError, isBytes } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError, isBytes } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
 import { bytesOf, type Key } from './key.js';
 import type { PointList } from './points.js';
@@ -34,6 +34,7 @@ export class KetamaRing extends Ring {
   readonly #md5: Md5;
 
   constructor(nodes: Nodes, options: KetamaRingOptions) {
+    checkOptionKeys('KetamaRing', options, 'md5');
     const md5 = checkMd5(
       checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node').md5,
     );

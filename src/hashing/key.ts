@@ -1,7 +1,7 @@
+import library from 'murmurhash3js-revisited';
 import { InvalidOptionError, isBytes } from '../core/index.js';
-import { mix32 } from './mix.js';
-import { murmur128 } from './murmur-128.js';
-import { scrambled, withWord, wordAt } from './murmur-steps.js';
+
+const murmur = library as typeof library & { inputValidation: boolean };
 
 /** A key: a string, hashed as UTF-8, or bytes. */
 export type Key = string | Uint8Array;
@@ -49,23 +49,21 @@ const views: Uint8Array[] = [];
  */
 export function hashKey32(key: Key, seed = 0): number {
   const bytes = bytesOf(key);
-  const { length } = bytes;
-  let state = seed | 0;
-  let at = 0;
-  for (; at + 4 <= length; at += 4) state = withWord(state, wordAt(bytes, at));
-  let rest = 0;
-  for (let last = length - 1; last >= at; last--) rest = (rest << 8) | bytes[last]!;
-  return mix32(state ^ scrambled(rest) ^ length);
+  const { inputValidation } = murmur;
+  murmur.inputValidation = false; // it would look at each byte; other users of the package keep their setting
+  const hash = murmur.x86.hash32(bytes, seed >>> 0);
+  murmur.inputValidation = inputValidation;
+  return hash;
 }
 
 /**
  * A 128-bit hash of a key: MurmurHash3 x64_128 of its UTF-8, as 32 hexadecimal digits. Has no accidental collisions, and
- * takes dozens of times as long as {@link hashKey32}.
+ * takes about twenty times as long as {@link hashKey32}.
  *
  * @param seed - another seed is another hash function. @defaultValue 0
  */
 export function hashKey128(key: Key, seed = 0): string {
-  return murmur128(bytesOf(key), seed >>> 0);
+  return murmur.x64.hash128(bytesOf(key), seed >>> 0);
 }
 
 /** Up to this length characters are copied one by one; beyond it the call of the encoder costs less. */

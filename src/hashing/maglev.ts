@@ -1,9 +1,8 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { mix32 } from './mix.js';
-import { checkPrime } from './prime.js';
 import { Turns } from './turns.js';
 
 const MAX_TABLE_SIZE = 0x100_0000;
@@ -60,6 +59,7 @@ export class Maglev extends LaidOut {
       hash = hashKey32,
       permutation = permutationBy(hash),
     } = checkOptions('options', options);
+    checkOptionKeys('Maglev', options, 'tableSize hash permutation');
     super(hash);
     this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);
     this.#permutation = permutation;
@@ -137,4 +137,19 @@ class Slots implements Layout {
       found.add(table[slot]!);
     return found;
   }
+}
+
+/** The option when it is a prime from 2 to `max`. @throws InvalidOptionError that names the next prime */
+function checkPrime(name: string, value: unknown, max: number): number {
+  const number = checkNumber(name, value, { min: 2, max });
+  if (isPrime(number)) return number;
+  let above = number + 1;
+  while (!isPrime(above)) above++;
+  throw new InvalidOptionError(name, value, `a prime; the next one is ${above}`);
+}
+
+/** By trial division, O(square root). */
+export function isPrime(number: number): boolean {
+  for (let divisor = 2; divisor * divisor <= number; divisor++) if (number % divisor === 0) return false;
+  return number >= 2;
 }

@@ -1,4 +1,4 @@
-import { checkOptions } from '../core/index.js';
+import { checkOptionKeys, checkOptions } from '../core/index.js';
 import { BucketHash } from './bucket-hash.js';
 import { type BucketState, checkBucketState } from './bucket-state.js';
 import type { Nodes } from './consistent-hash.js';
@@ -36,6 +36,7 @@ export class MementoHash extends BucketHash {
   /** @throws InvalidOptionError */
   constructor(nodes: Nodes = [], options: MementoHashOptions = {}) {
     super('MementoHash', checkOptions('options', options).hash ?? hashKey32);
+    checkOptionKeys('MementoHash', options, 'hash');
     for (const node of this.checked(nodes)) this.name(this.addBucket(), node);
   }
 

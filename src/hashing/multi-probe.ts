@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
 import { KeptPoints } from './kept-points.js';
 import { hashKey32, type KeyHash } from './key.js';
@@ -38,6 +38,7 @@ export class MultiProbe extends LaidOut {
 
   constructor(nodes: Nodes = [], options: MultiProbeOptions = {}) {
     const { probes = 21, hash = hashKey32 } = checkOptions('options', options);
+    checkOptionKeys('MultiProbe', options, 'probes hash');
     super(hash);
     this.#nodeHash = hash;
     this.#probes = checkNumber('probes', probes, { min: 1, max: 1024 });

@@ -1,4 +1,4 @@
-import { checkOptions } from '../core/index.js';
+import { checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
@@ -28,6 +28,7 @@ export class RendezvousHash extends LaidOut {
 
   constructor(nodes: Nodes = [], options: RendezvousHashOptions = {}) {
     const { hash = hashKey32 } = checkOptions('options', options);
+    checkOptionKeys('RendezvousHash', options, 'hash');
     super(hash);
     this.#nodeHash = hash;
     this.addAll(nodes);

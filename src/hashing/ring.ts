@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
 import { KeptPoints } from './kept-points.js';
 import { hashKey32, type KeyHash } from './key.js';
@@ -125,6 +125,7 @@ export class HashRing extends Ring {
 
   constructor(nodes: Nodes = [], options: HashRingOptions = {}) {
     const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
+    checkOptionKeys('HashRing', options, 'pointsPerNode hash');
     super([], hash);
     this.#pointHash = hash;
     this.#pointsPerNode = checkNumber('pointsPerNode', pointsPerNode, { min: 1, max: 65_536 });

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import xxhash from 'xxhash-wasm';
 import { hashKey32, Maglev, type MaglevPermutation } from 'quorate/hashing';
 import { mix32 } from '../../src/hashing/mix.js';
-import { isPrime } from '../../src/hashing/prime.js';
+import { isPrime } from '../../src/hashing/maglev.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
 

@@ -24,11 +24,11 @@ export const hashingMutants: readonly Mutant[] = [
     replace: 'return Math.min(point, this.length - 1);',
   },
   {
-    name: 'leaves out the first of the bytes that fill no word',
+    name: 'ignores the seed',
     suite: 'test/hashing/key.test.ts',
     file: 'hashing/key.ts',
-    find: 'last >= at',
-    replace: 'last > at',
+    find: 'hash32(bytes, seed >>> 0)',
+    replace: 'hash32(bytes, 0)',
   },
   {
     name: 'hashes only the low byte of each character',

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import { checkNodes, type Nodes } from '../consistent-hash.js';
 import { allChoices, someChoices, type Choices, type Zone } from './choices.js';
 import { FlowNetwork } from './flow.js';
@@ -54,6 +54,7 @@ export function planMoves(from: ShardMap, to: ShardMap): Move[] {
  */
 export function rebalance(map: ShardMap, nodes: Nodes, options: RebalanceOptions = {}): Move[] {
   checkOptions('options', options);
+  checkOptionKeys('rebalance', options, 'replicas zoneOf');
   const present = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
   const replicas = checkNumber('replicas', options.replicas ?? present, { min: 1, max: MAX_REPLICAS });
   const places = placesOf(nodes, options.zoneOf);

@@ -1,4 +1,4 @@
-import { checkList, checkNumber, InvalidOptionError } from '../../core/index.js';
+import { checkList, checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
 import type { Move } from './move.js';
 import { checkMap } from './check-map.js';
 import type { ShardMap } from './shard-map.js';
@@ -59,6 +59,7 @@ export class Rebalancer {
   #map: ShardMap;
 
   constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
+    checkOptionKeys('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
     const { maxConcurrentMoves = 8, maxMovesPerNode = 2, maxAttempts = 3 } = options;
     checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });
     checkNumber('maxMovesPerNode', maxMovesPerNode, { min: 1 });

@@ -1,4 +1,4 @@
-import { checkList, checkNumber, InvalidOptionError } from '../../core/index.js';
+import { checkList, checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
 import type { Key } from '../key.js';
 import { afterMove, type Move } from './move.js';
 import { checkSplitKey, compareKeys, HashPartition, MAX_SHARDS, RangePartition } from './partition.js';
@@ -59,7 +59,8 @@ export class ShardMap {
    * @param count - up to 65,536
    * @throws InvalidOptionError
    */
-  static byHash(count: number, { seed = 1 }: HashShardMapOptions = {}): ShardMap {
+  static byHash(count: number, options: HashShardMapOptions = {}): ShardMap {
+    const { seed = 1 } = checkOptionKeys('ShardMap.byHash', options, 'seed');
     checkNumber('count', count, { min: 1, max: MAX_SHARDS });
     checkNumber('seed', seed, { min: 0, max: 2 ** 32 - 1 });
     const partition = new HashPartition(count, seed);
