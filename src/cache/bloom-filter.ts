@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import { hashText } from './hash-key.js';
 
 /** Half a gigabyte. */
@@ -37,6 +37,7 @@ export class BloomFilter {
   /** @throws InvalidOptionError */
   constructor(options: BloomFilterOptions) {
     const { expectedKeys, falsePositiveRate = 0.01 } = checkOptions('options', options);
+    checkOptionKeys('BloomFilter', options, 'expectedKeys falsePositiveRate');
     const keys = checkNumber('expectedKeys', expectedKeys, { min: 1 });
     const rate = checkNumber('falsePositiveRate', falsePositiveRate, { min: 1e-9, max: 0.5, integer: false });
     this.#bits = Math.ceil((-keys * Math.log(rate)) / Math.LN2 ** 2);

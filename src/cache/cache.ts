@@ -1,8 +1,8 @@
-import { checkNumber, InvalidOptionError } from '../core/index.js';
+import { checkNumber, checkOptionKeys, InvalidOptionError, reporter, type Report } from '../core/index.js';
 import { checkSignal } from '../waiting/index.js';
-import { isDueEarly } from './early-refresh.js';
 import { Entry } from './entry.js';
 import type { EvictionPolicy } from './eviction-policy.js';
+import type { Load } from './load.js';
 import { Loads } from './loads.js';
 import type { CacheOptions, CacheStatus, FetchOptions, SetOptions } from './options.js';
 import { checkTtl, resolveOptions, type Settings } from './settings.js';
@@ -23,6 +23,7 @@ export class Cache<Key, Value> {
   readonly #time: TurnTime;
   readonly #entries = new Map<Key, Entry>();
   readonly #loads: Loads<Key, Value> | null;
+  readonly #report: Report<[key: Key]>;
   #policy: EvictionPolicy;
   #bytes = 0;
   #hits = 0;
@@ -38,6 +39,7 @@ export class Cache<Key, Value> {
     const { load } = options;
     this.#settings = settings;
     this.#options = options;
+    this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
     this.#time = new TurnTime(clock);
     this.#policy = new Policy(random);
     const store = this.#store.bind(this);
@@ -64,8 +66,8 @@ export class Cache<Key, Value> {
    * @throws what `load` throws, and the reason of the signal
    * @throws QuorateError with code `timeout` after `loadTimeoutMs`, `overloaded` when `maxLoads` are under way
    */
-  async fetch(key: Key, options: FetchOptions = {}): Promise<Value | undefined> {
-    const signal = checkSignal(options.signal);
+  async fetch(key: Key, options?: FetchOptions): Promise<Value | undefined> {
+    const signal = checkSignal(checkOptionKeys('fetch', options, 'signal')?.signal);
     const entry = this.#entries.get(key);
     const value = entry?.value as Value | undefined; // a loader may change the cache, and the entry with it
     const staleMs = this.#staleMsOf(entry);
@@ -78,18 +80,22 @@ export class Cache<Key, Value> {
     }
     this.#misses++;
     if (this.#options.mayExist?.(key) === false) return undefined;
+    let load: Load<Key, Value> | undefined;
     try {
-      return await this.#join(key, value, signal);
+      load = this.#join(key, value);
+      return await this.#loads!.wait(load, signal);
     } catch (error) {
       const old = this.#entries.get(key); // not one that was deleted meanwhile
       if (old === undefined || signal?.aborted || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs) throw error;
       this.#staleOnError++;
+      this.#reportOnce(error, key, load);
       return old.value as Value | undefined;
     }
   }
 
   /** Keeps a value; `undefined` says that there is none. What is being loaded for this key is not kept. @throws InvalidOptionError */
-  set(key: Key, value: Value | undefined, { ttlMs }: SetOptions = {}): void {
+  set(key: Key, value: Value | undefined, options?: SetOptions): void {
+    const ttlMs = checkOptionKeys('set', options, 'ttlMs')?.ttlMs;
     this.#loads?.void(key);
     this.#store(key, value, 0, ttlMs === undefined ? undefined : checkTtl('ttlMs', ttlMs));
   }
@@ -138,20 +144,29 @@ export class Cache<Key, Value> {
     return earlyRefresh > 0 && isDueEarly(leftMs, loadMs, earlyRefresh, random);
   }
 
-  #join(key: Key, previous: Value | undefined, signal?: AbortSignal): Promise<Value | undefined> {
+  #join(key: Key, previous: Value | undefined): Load<Key, Value> {
     if (this.#loads === null)
       throw new InvalidOptionError('load', undefined, 'a function that loads the value of a key, for fetch');
-    return this.#loads.join(key, previous, signal);
+    return this.#loads.join(key, previous);
   }
 
   /** Loads a key in the background, unless it is being loaded. */
   async #refresh(key: Key, previous: Value | undefined): Promise<void> {
     if (this.#loads === null || this.#loads.has(key)) return;
+    let load: Load<Key, Value> | undefined;
     try {
-      await this.#join(key, previous);
+      load = this.#join(key, previous);
+      await load.result;
     } catch (error) {
-      this.#options.onError?.(error, key);
+      this.#reportOnce(error, key, load);
     }
+  }
+
+  /** @param load - none if there were too many */
+  #reportOnce(error: unknown, key: Key, load: Load<Key, Value> | undefined): void {
+    if (load?.isReported === true) return;
+    if (load !== undefined) load.isReported = true;
+    this.#report(error, key);
   }
 
   #store(key: Key, value: Value | undefined, loadMs: number, ttlMs = this.#ttlOf(value, key)): void {
@@ -214,4 +229,12 @@ export class Cache<Key, Value> {
     this.#entries.delete(entry.key as Key);
     this.#bytes -= entry.size;
   }
+}
+
+/**
+ * Whether to load a value again although it is still fresh for `leftMs`: XFetch (Vattani et al. 2015). Callers draw for themselves, so the first
+ * of them begins about as long before the end as a load takes.
+ */
+export function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
+  return -loadMs * eagerness * Math.log(random()) >= leftMs;
 }

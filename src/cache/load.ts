@@ -9,6 +9,8 @@ export class Load<Key, Value> implements LoadContext {
   readonly result: Promise<Value | undefined>;
   /** How many wait for it. */
   waiters = 0;
+  /** Whether its failure was reported. */
+  isReported = false;
   resolve!: (value: Value | undefined) => void;
   reject!: (reason: unknown) => void;
   #controller: AbortController | null = null;

@@ -1,6 +1,6 @@
-import { describeValue, LinkedMap, OverloadedError, TimeoutError } from '../core/index.js';
-import type { Clock } from '../core/index.js';
-import { onAbort, onDeadline } from '../waiting/index.js';
+import { describeValue, OverloadedError, TimeoutError } from '../core/index.js';
+import type { Cancel, Clock } from '../core/index.js';
+import { Deadlines, watchLimit } from '../waiting/index.js';
 import { Load } from './load.js';
 import type { Loader } from './options.js';
 
@@ -26,12 +26,22 @@ export class Loads<Key, Value> {
   readonly #options: LoadsOptions<Key, Value>;
   /** What one who asks for a key joins. */
   readonly #current = new Map<Key, Load<Key, Value>>();
-  /** All that are under way, the oldest first: also those whose key was deleted or set since. */
-  readonly #underWay = new LinkedMap<Load<Key, Value>, Load<Key, Value>>();
-  #hasTimer = false;
+  /** All that are under way: also those whose key was deleted or set since. */
+  readonly #underWay = new Set<Load<Key, Value>>();
+  readonly #deadlines: Deadlines<Load<Key, Value>>;
 
   constructor(options: LoadsOptions<Key, Value>) {
     this.#options = options;
+    this.#deadlines = new Deadlines({
+      clock: options.clock,
+      count: () => this.#underWay.size,
+      isOpen: (load) => this.#underWay.has(load),
+      expire: (load) => {
+        const error = new TimeoutError(`the load of ${describeValue(load.key)}`, options.timeoutMs);
+        this.#fail(load, error);
+        load.abort(error);
+      },
+    });
   }
 
   /** How many are under way. */
@@ -44,17 +54,25 @@ export class Loads<Key, Value> {
     return this.#current.has(key);
   }
 
-  /** Waits for the load of a key, which begins unless it is under way. @throws OverloadedError */
-  join(key: Key, previous: Value | undefined, signal?: AbortSignal): Promise<Value | undefined> {
+  /** Joins the load of a key, which begins unless it is under way. @throws OverloadedError */
+  join(key: Key, previous: Value | undefined): Load<Key, Value> {
     const load = this.#current.get(key) ?? this.#begin(key, previous);
     load.waiters++;
-    if (signal === undefined) return load.result;
-    return new Promise<Value | undefined>((resolve, reject) => {
-      const unwatch = onAbort(signal, () => {
-        reject(signal.reason);
-        if (--load.waiters === 0 && this.#end(load)) load.abort(signal.reason);
-      });
-      load.result.then(resolve, reject).finally(unwatch);
+    return load;
+  }
+
+  /** Waits for a load that was joined, and keeps the process alive. @throws what the load throws; the reason of the signal */
+  wait(load: Load<Key, Value>, signal: AbortSignal | undefined): Promise<Value | undefined> {
+    return new Promise((resolve, reject) => {
+      const leave = (reason: unknown): void => {
+        reject(reason);
+        if (--load.waiters === 0 && this.#end(load)) load.abort(reason);
+      };
+      let unwatch: Cancel = () => {};
+      load.result.then(resolve, reject).finally(() => unwatch());
+      if (signal?.aborted === true)
+        leave(signal.reason); // by the loader itself
+      else unwatch = watchLimit({ clock: this.#options.clock, signal }, () => {}, leave);
     });
   }
 
@@ -69,13 +87,13 @@ export class Loads<Key, Value> {
   }
 
   #begin(key: Key, previous: Value | undefined): Load<Key, Value> {
-    const { clock, maxLoads } = this.#options;
+    const { clock, maxLoads, timeoutMs } = this.#options;
     if (this.#underWay.size >= maxLoads) throw new OverloadedError('loads under way', maxLoads);
     const load = new Load(key, previous, clock.now());
     this.begun++;
     this.#current.set(key, load);
-    this.#underWay.set(load, load);
-    this.#watch();
+    this.#underWay.add(load);
+    this.#deadlines.add(load, load.began + timeoutMs);
     void this.#run(load);
     return load;
   }
@@ -104,23 +122,5 @@ export class Loads<Key, Value> {
   #end(load: Load<Key, Value>): boolean {
     if (this.#current.get(load.key) === load) this.#current.delete(load.key);
     return this.#underWay.delete(load);
-  }
-
-  /** One timer for all: they have the same time, so the first to begin is the first whose time is up. */
-  #watch(): void {
-    const first = this.#underWay.first;
-    if (this.#hasTimer || first === undefined) return;
-    const { clock, timeoutMs } = this.#options;
-    this.#hasTimer = true;
-    onDeadline(clock, first.began + timeoutMs - clock.now(), (now) => {
-      this.#hasTimer = false;
-      for (const load of this.#underWay.values()) {
-        if (load.began + timeoutMs > now) break;
-        const error = new TimeoutError(`the load of ${describeValue(load.key)}`, timeoutMs);
-        this.#fail(load, error);
-        load.abort(error);
-      }
-      this.#watch();
-    });
   }
 }

@@ -1,4 +1,4 @@
-import type { Clock } from '../core/index.js';
+import type { Clock, LogOptions } from '../core/index.js';
 import type { EvictionPolicyClass } from './eviction-policy.js';
 
 /** What a loader is told besides the key. */
@@ -19,7 +19,7 @@ export type Loader<Key, Value> = (
 ) => Value | undefined | PromiseLike<Value | undefined>;
 
 /** Options of {@link Cache}. */
-export interface CacheOptions<Key, Value> {
+export interface CacheOptions<Key, Value> extends LogOptions {
   /**
    * How many entries it has at most, up to 8,388,608.
    *
@@ -79,13 +79,16 @@ export interface CacheOptions<Key, Value> {
   readonly loadTimeoutMs?: number;
   /** How many loads may be under way; more are refused with code `overloaded`. @defaultValue 4096 */
   readonly maxLoads?: number;
-  /** Called when a load in the background fails. @defaultValue none: `status()` counts them */
+  /** Called when a load fails and callers get an expired value in place of the error. @defaultValue `log` gets it */
   readonly onError?: (error: unknown, key: Key) => void;
   /** Tells the time. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** Draws numbers in [0, 1), for early refreshes and `WTinyLfu`. @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
+
+export const CACHE_KEYS = `maxEntries maxBytes sizeOf policy ttlMs notFoundTtlMs load mayExist staleWhileRevalidateMs
+  staleIfErrorMs earlyRefresh loadTimeoutMs maxLoads onError log clock random`;
 
 /** Options of one `set`. */
 export interface SetOptions {

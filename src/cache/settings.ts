@@ -1,5 +1,14 @@
-import { checkClock, checkNumber, checkOptions, InvalidOptionError, systemRandom, type Clock } from '../core/index.js';
-import type { CacheOptions } from './options.js';
+import {
+  checkClock,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  systemRandom,
+  type Clock,
+} from '../core/index.js';
+import { CACHE_KEYS, type CacheOptions } from './options.js';
 import { Sieve } from './sieve.js';
 
 /** A `Map` that changes all the time has room for twice as many. */
@@ -8,7 +17,7 @@ const DURATION = { min: 0, max: Infinity, integer: false };
 
 /** The options of a cache, checked, with their defaults. */
 export interface Settings<Key, Value> extends Required<
-  Omit<CacheOptions<Key, Value>, 'load' | 'mayExist' | 'onError' | 'sizeOf'>
+  Omit<CacheOptions<Key, Value>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>
 > {
   readonly clock: Clock;
   readonly ttlMs: number | ((value: Value, key: Key) => number);
@@ -17,10 +26,10 @@ export interface Settings<Key, Value> extends Required<
 /** @throws InvalidOptionError */
 export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): Settings<Key, Value> {
   const { maxBytes, sizeOf, ttlMs = Infinity, policy = Sieve } = checkOptions('options', options);
+  checkOptionKeys('Cache', options, CACHE_KEYS);
   const { random = systemRandom, loadTimeoutMs = 30_000, maxLoads = 4096 } = options;
   for (const name of ['sizeOf', 'load', 'mayExist', 'onError', 'policy', 'random'] as const) {
-    const value: unknown = options[name];
-    if (value !== undefined && typeof value !== 'function') throw new InvalidOptionError(name, value, 'a function');
+    if (options[name] !== undefined) checkFunction(name, options[name] as () => unknown);
   }
   if (maxBytes !== undefined && sizeOf === undefined)
     throw new InvalidOptionError(

@@ -1,4 +1,5 @@
 import type { Clock } from '../core/index.js';
+import { soon } from '../waiting/index.js';
 
 /**
  * The time, read once in each turn of the event loop, where the clock says when that is over: to ask the platform takes as long as all the
@@ -19,10 +20,9 @@ export class TurnTime {
 
   #read(): number {
     this.#now = this.#clock.now();
-    if (this.#clock.soon !== undefined) {
-      this.#isKnown = true;
-      this.#clock.soon(() => (this.#isKnown = false));
-    }
+    // A clock that a test moves by hand cannot say when its turn ends.
+    this.#isKnown = 'soon' in this.#clock;
+    if (this.#isKnown) soon(this.#clock, () => (this.#isKnown = false));
     return this.#now;
   }
 }

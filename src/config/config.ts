@@ -2,35 +2,38 @@ import {
   checkClock,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   checkSchema,
   ClosedError,
   InvalidOptionError,
   isQuorateError,
-  tell,
+  reporter,
   type Clock,
+  type LogOptions,
+  type Report,
   type SchemaOutput,
   type StandardSchema,
 } from '../core/index.js';
-import { checkSignal, holdProcess } from '../waiting/index.js';
+import { Listeners } from '../core/listeners.js';
+import { checkSignal, unlessAborted, waitAtMost } from '../waiting/index.js';
 import { build, type Built } from './build.js';
 import { ConfigError } from './config-error.js';
 import { isSameReading, readSources, type Reading } from './read-sources.js';
 import { Rounds } from './rounds.js';
 import type { ConfigSource } from './source.js';
 import { isSame } from './tree.js';
-import { untilAborted } from './until-aborted.js';
 
 /** A day: platforms have no timers beyond 24. */
 const LONGEST_MS = 86_400_000;
 
 /** Options of {@link openConfig}. */
-export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> {
+export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> extends LogOptions {
   /** What the settings must be: a schema of zod, valibot, arktype or another library that follows Standard Schema. */
   readonly schema: Schema;
   /** Where the settings come from. Later sources win. */
   readonly sources: Iterable<ConfigSource>;
-  /** Called when changed settings are refused, and when changes can be missed. @defaultValue none; `status()` has the last error */
+  /** Called when changed settings are refused, and when changes can be missed. @defaultValue `log` gets it */
   readonly onError?: (error: unknown) => void;
   /**
    * How long sources must say the same before a change is taken, so that no file is read while it is half written; in milliseconds.
@@ -76,9 +79,9 @@ export class Config<Value> implements AsyncDisposable {
   readonly #schema: StandardSchema<unknown, Value>;
   readonly #sources: readonly ConfigSource[];
   readonly #clock: Clock;
-  readonly #onError: (error: unknown) => void;
+  readonly #report: Report;
   readonly #rounds: Rounds;
-  readonly #listeners = new Set<{ readonly listener: ConfigListener<Value> }>();
+  readonly #listeners = new Listeners<Parameters<ConfigListener<Value>>>();
   readonly #unwatch: (() => void)[] = [];
   #current: { readonly value: Value } | null = null;
   #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
@@ -90,11 +93,12 @@ export class Config<Value> implements AsyncDisposable {
   /** @internal */
   constructor(options: ConfigOptions<StandardSchema<unknown, Value>>) {
     checkOptions('options', options, 'an object with a schema and sources');
-    const { settleMs = 100, refreshMs = Infinity, timeoutMs = 10_000, onError = () => {} } = options;
+    checkOptionKeys('openConfig', options, 'schema sources onError log settleMs refreshMs timeoutMs signal clock');
+    const { settleMs = 100, refreshMs = Infinity, timeoutMs = 10_000 } = options;
     this.#schema = checkSchema('schema', options.schema);
     this.#sources = checkList('sources', options.sources, 'sources').map(checkSource);
     this.#clock = checkClock(options.clock);
-    this.#onError = onError;
+    this.#report = reporter(options, 'the settings may be out of date');
     this.#rounds = new Rounds({
       clock: this.#clock,
       settleMs: checkNumber('settleMs', settleMs, { min: 0, max: LONGEST_MS, integer: false }),
@@ -132,9 +136,7 @@ export class Config<Value> implements AsyncDisposable {
    * @returns a function that ends this; it may be called twice
    */
   subscribe(listener: ConfigListener<Value>): () => void {
-    const entry = { listener };
-    this.#listeners.add(entry);
-    return () => void this.#listeners.delete(entry);
+    return this.#listeners.add(listener);
   }
 
   /**
@@ -143,15 +145,9 @@ export class Config<Value> implements AsyncDisposable {
    * @throws ConfigError when the settings are refused, and the former ones stay; ClosedError
    */
   async reload(options: { readonly signal?: AbortSignal | null | undefined } = {}): Promise<Value> {
-    const signal = checkSignal(options.signal);
-    const release = holdProcess(this.#clock);
-    try {
-      const round = this.#rounds.run();
-      await (signal === undefined ? round : untilAborted(signal, () => round));
-      return this.value;
-    } finally {
-      release();
-    }
+    const signal = checkSignal(checkOptionKeys('reload', options, 'signal').signal);
+    await waitAtMost({ clock: this.#clock, signal }, this.#rounds.run());
+    return this.value;
   }
 
   async #round(signal: AbortSignal, isAsked: boolean): Promise<void> {
@@ -164,7 +160,7 @@ export class Config<Value> implements AsyncDisposable {
     }
     try {
       if (reading.problems.length > 0) throw new ConfigError(reading.problems);
-      this.#take(await untilAborted(signal, () => build(reading.layers, this.#schema)));
+      this.#take(await unlessAborted(build(reading.layers, this.#schema), signal));
       this.#decided = reading;
     } catch (error) {
       if (isQuorateError(signal.reason, 'closed')) throw error;
@@ -183,14 +179,12 @@ export class Config<Value> implements AsyncDisposable {
     }
     this.#current = { value };
     this.#status = { version: this.#status.version + 1, changedAt: this.#clock.wall(), error: null, ignored };
-    if (former === null) return;
-    for (const entry of [...this.#listeners])
-      if (this.#listeners.has(entry)) tell(() => entry.listener(value, former.value));
+    if (former !== null) this.#listeners.tell(value, former.value);
   }
 
   #failed(error: unknown): void {
     this.#status = { ...this.#status, error };
-    tell(() => this.#onError(error));
+    this.#report(error);
   }
 
   /** Stops watching. The settings stay as they are. */

@@ -1,9 +1,9 @@
 import { reasonOf } from '../core/index.js';
+import { unlessAborted } from '../waiting/index.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
 import type { NamedLayer } from './layers.js';
 import type { ConfigSource } from './source.js';
 import { isSame } from './tree.js';
-import { untilAborted } from './until-aborted.js';
 
 /** All that the sources said at one time. */
 export interface Reading {
@@ -19,7 +19,7 @@ export async function readSources(sources: readonly ConfigSource[], signal: Abor
   const read = async (source: ConfigSource, at: number): Promise<void> => {
     const { name } = source;
     try {
-      layers[at] = { ...(await untilAborted(signal, () => source.read({ signal }))), name };
+      layers[at] = { ...(await unlessAborted(Promise.resolve(source.read({ signal })), signal)), name };
     } catch (error) {
       const problem = { setting: '', message: reasonOf(error), place: name };
       problems[at] = error instanceof ConfigError ? error.problems : [problem];

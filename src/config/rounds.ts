@@ -1,5 +1,5 @@
-import { TimeoutError, type Cancel, type Clock } from '../core/index.js';
-import { onDeadline } from '../waiting/index.js';
+import type { Cancel, Clock } from '../core/index.js';
+import { withLimit } from '../waiting/index.js';
 
 /** When {@link Rounds} begin. */
 export interface RoundsOptions {
@@ -23,9 +23,8 @@ export class Rounds {
   #isNextAsked = false;
   /** Whether something changed after the last round began. */
   #isStale = false;
-  #over = new AbortController();
   readonly #closing = new AbortController();
-  /** For the next round, or for the end of the current one. */
+  /** Of the next round. */
   #cancelTimer: Cancel = () => {};
 
   constructor(options: RoundsOptions) {
@@ -55,17 +54,14 @@ export class Rounds {
     this.#isStale = false;
     this.#cancelTimer();
     const { clock, timeoutMs, round } = this.#options;
-    const over = new AbortController();
-    this.#over = over;
-    this.#cancelTimer = onDeadline(clock, timeoutMs, () => over.abort(new TimeoutError('it', timeoutMs)));
+    const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessEnd: true };
     try {
-      await round(over.signal, isAsked);
+      await withLimit({ ...limit, what: 'it' }, (signal) => round(signal, isAsked));
     } catch (error) {
       this.#closing.signal.throwIfAborted();
       throw error;
     } finally {
       this.#current = null;
-      this.#cancelTimer();
       if (this.#next === null) this.#schedule();
     }
   }
@@ -77,7 +73,7 @@ export class Rounds {
     if (this.#closing.signal.aborted || waitMs === Infinity) return;
     this.#cancelTimer = clock.after(waitMs, () => {
       this.#next ??= this.#begin();
-      this.#next.catch(() => {}); // the round has told of it
+      this.#next.catch(() => {}); // the round has reported it
     });
   }
 
@@ -85,6 +81,5 @@ export class Rounds {
   close(reason: unknown): void {
     this.#closing.abort(reason);
     this.#cancelTimer();
-    this.#over.abort(reason);
   }
 }

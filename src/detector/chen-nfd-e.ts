@@ -1,4 +1,5 @@
-import { checkDuration } from './durations.js';
+import { checkOptionKeys } from '../core/index.js';
+import { checkDuration, type Configured } from './durations.js';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
 
 /** Options of {@link ChenNfdE}. */
@@ -28,6 +29,7 @@ export class ChenNfdE extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdEOptions = {}) {
+    checkOptionKeys('ChenNfdE', options as Configured<ChenNfdEOptions>, 'intervalMs marginMs windowSize quality');
     super(options, options.windowSize ?? 32, 0);
     this.marginMs = checkDuration('marginMs', options.marginMs ?? 1500);
   }

@@ -1,6 +1,6 @@
-import { checkNumber, checkOptions } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/index.js';
 import { Detector, evenly, Slot } from './detector.js';
-import { checkDuration } from './durations.js';
+import { checkDuration, type Configured } from './durations.js';
 
 /** Options of {@link ChenNfdS}. */
 export interface ChenNfdSOptions {
@@ -37,6 +37,7 @@ export class ChenNfdS extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdSOptions) {
+    checkOptionKeys('ChenNfdS', options as Configured<ChenNfdSOptions>, 'firstSentAt intervalMs shiftMs quality');
     super(0);
     const {
       firstSentAt,

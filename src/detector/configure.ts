@@ -1,4 +1,4 @@
-import { checkOptions } from '../core/index.js';
+import { checkOptionKeys, checkOptions } from '../core/index.js';
 import { checkDuration } from './durations.js';
 import { comesWithin, knownLink, unsynchronisedLink } from './link.js';
 import type { Link, LinkBehaviour, UnsynchronisedLink } from './link.js';
@@ -10,6 +10,7 @@ import { UnattainableQualityError } from './unattainable-quality.js';
 const MOST_INTERVALS = 1_000_000;
 /** The least shift and margin that detectors take, in milliseconds. */
 const LEAST_SHIFT_MS = 0.001;
+const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
 
 /** What is wanted of a detector about a process that is there, and how often heartbeats may be sent for it. */
 export interface MistakeRequirements {
@@ -78,7 +79,8 @@ export interface NfdEConfiguration {
  * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
  */
 export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
-  const { detectionTimeMs, delay } = checkOptions('requirements', requirements, 'an object of requirements');
+  const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
+  checkOptionKeys('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
   const intervalMs = chooseInterval(requirements, {
     link: knownLink(requirements),
     requirement: 'detectionTimeMs',
@@ -86,7 +88,7 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
     leastShiftMs: 'exceeds' in delay ? 0 : delay.meanMs,
   });
   const shiftMs = shiftFor(detectionTimeMs, intervalMs);
-  return { intervalMs, shiftMs, quality: qualityOfNfdS({ ...requirements, intervalMs, shiftMs }) };
+  return { intervalMs, shiftMs, quality: qualityOfNfdS({ loss, delay, intervalMs, shiftMs }) };
 }
 
 /**
@@ -97,7 +99,12 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
  * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
  */
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
-  const { detectionBeyondDelayMs } = checkOptions('requirements', requirements, 'an object of requirements');
+  const { detectionBeyondDelayMs, loss, delay } = checkOptions(
+    'requirements',
+    requirements,
+    'an object of requirements',
+  );
+  checkOptionKeys('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
   const intervalMs = chooseInterval(requirements, {
     link: unsynchronisedLink(requirements),
     requirement: 'detectionBeyondDelayMs',
@@ -105,7 +112,7 @@ export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration
     leastShiftMs: 0,
   });
   const marginMs = shiftFor(detectionBeyondDelayMs, intervalMs);
-  return { intervalMs, marginMs, quality: qualityOfNfdE({ ...requirements, intervalMs, marginMs }) };
+  return { intervalMs, marginMs, quality: qualityOfNfdE({ loss, delay, intervalMs, marginMs }) };
 }
 
 interface Detection {

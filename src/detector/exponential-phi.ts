@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../core/index.js';
 import { Slot } from './detector.js';
 import { checkDuration } from './durations.js';
 import { PhiAccrual, type PhiAccrualOptions } from './phi-accrual.js';
@@ -28,6 +29,7 @@ export class ExponentialPhi extends PhiAccrual {
 
   /** @throws InvalidOptionError */
   constructor(options: ExponentialPhiOptions = {}) {
+    checkOptionKeys('ExponentialPhi', options, 'threshold windowSize intervalMs maxIntervalMs');
     super(options, 0);
     const { intervalMs = 1000, maxIntervalMs = 2 * intervalMs } = options;
     this.maxInterval = checkDuration('maxIntervalMs', maxIntervalMs);

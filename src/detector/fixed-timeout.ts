@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../core/index.js';
 import { checkDuration } from './durations.js';
 import { Detector, evenly, Slot } from './detector.js';
 
@@ -25,6 +26,7 @@ export class FixedTimeout extends Detector {
 
   /** @throws InvalidOptionError */
   constructor(options: FixedTimeoutOptions = {}) {
+    checkOptionKeys('FixedTimeout', options, 'timeoutMs');
     super(0);
     this.timeoutMs = checkDuration('timeoutMs', options.timeoutMs ?? 5000);
   }

@@ -15,8 +15,12 @@ export type {
   SuspicionReason,
 } from './heartbeats/commands.js';
 export { Heartbeats } from './heartbeats/heartbeats.js';
-export type { HeartbeatsEvents, HeartbeatsStatus } from './heartbeats/heartbeats.js';
-export type { HeartbeatsLogger, HeartbeatsOptions } from './heartbeats/heartbeats-options.js';
+export type {
+  HeartbeatsEvents,
+  HeartbeatsLogger,
+  HeartbeatsOptions,
+  HeartbeatsStatus,
+} from './heartbeats/heartbeats.js';
 export { create, HeartbeatMachine } from './heartbeats/machine.js';
 export { MAX_METADATA_CHARACTERS, MAX_METADATA_ENTRIES, parseMessage } from './heartbeats/messages.js';
 export type { Heartbeat, HeartbeatMessage, HeartbeatMetadata, Stopping } from './heartbeats/messages.js';

@@ -1,4 +1,4 @@
-import { checkNumber } from '../core/index.js';
+import { checkNumber, checkOptionKeys } from '../core/index.js';
 import type { DelayMoments } from './delay-distribution.js';
 
 /** Options of {@link LinkStatistics}. */
@@ -46,6 +46,7 @@ export class LinkStatistics {
 
   /** @throws InvalidOptionError */
   constructor(options: LinkStatisticsOptions = {}) {
+    checkOptionKeys('LinkStatistics', options, 'windowSize synchronisedClocks');
     const size = checkNumber('windowSize', options.windowSize ?? 1000, { min: 2, max: 0x10_0000 });
     this.#sequences = new Float64Array(size).fill(-1);
     this.#delays = new Float64Array(size);

@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../core/index.js';
 import { DeviationPhi, type DeviationPhiOptions } from './deviation-phi.js';
 
 /**
@@ -14,6 +15,7 @@ import { DeviationPhi, type DeviationPhiOptions } from './deviation-phi.js';
 export class LogisticPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
+    checkOptionKeys('LogisticPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
     super(options);
   }
 

@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../core/index.js';
 import { DeviationPhi, type DeviationPhiOptions } from './deviation-phi.js';
 
 /**
@@ -12,6 +13,7 @@ import { DeviationPhi, type DeviationPhiOptions } from './deviation-phi.js';
 export class NormalPhi extends DeviationPhi {
   /** @throws InvalidOptionError */
   constructor(options: DeviationPhiOptions = {}) {
+    checkOptionKeys('NormalPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
     super(options);
   }
 

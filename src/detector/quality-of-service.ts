@@ -1,5 +1,5 @@
-import { checkNumber, checkOptions } from '../core/index.js';
-import { checkDuration } from './durations.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/index.js';
+import { checkDuration, type Configured } from './durations.js';
 import { integrateDecreasing } from './integrate.js';
 import { allMissing, comesWithin, knownLink, missing, unsynchronisedLink } from './link.js';
 import type { Link, LinkBehaviour, UnsynchronisedLink } from './link.js';
@@ -83,6 +83,7 @@ const ALWAYS_MISTAKEN: MistakeQuality = {
  */
 export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
   const { intervalMs, shiftMs } = checkOptions('options', options, 'an object of options');
+  checkOptionKeys('qualityOfNfdS', options as Configured<NfdSQualityOptions>, 'loss delay intervalMs shiftMs quality');
   checkShift('shiftMs', shiftMs, intervalMs);
   const quality = mistakes(knownLink(options), intervalMs, shiftMs);
   return { detectionTimeMs: shiftMs + intervalMs, ...quality };
@@ -99,6 +100,7 @@ export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
  */
 export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
   const { intervalMs, marginMs } = checkOptions('options', options, 'an object of options');
+  checkOptionKeys('qualityOfNfdE', options as Configured<NfdEQualityOptions>, 'loss delay intervalMs marginMs quality');
   checkShift('marginMs', marginMs, intervalMs);
   const quality = mistakes(unsynchronisedLink(options), intervalMs, marginMs);
   return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };

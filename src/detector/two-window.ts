@@ -1,4 +1,4 @@
-import { checkNumber } from '../core/index.js';
+import { checkNumber, checkOptionKeys } from '../core/index.js';
 import { checkDuration } from './durations.js';
 import { ExpectedArrival, type ExpectedArrivalOptions } from './expected-arrival.js';
 import { Window } from './windowed-detector.js';
@@ -29,6 +29,7 @@ export class TwoWindow extends ExpectedArrival {
 
   /** @throws InvalidOptionError */
   constructor(options: TwoWindowOptions = {}) {
+    checkOptionKeys('TwoWindow', options, 'intervalMs marginMs shortWindowSize windowSize');
     const { marginMs = 1500, shortWindowSize = 1, windowSize = 1000 } = options;
     const short = checkNumber('shortWindowSize', shortWindowSize, { min: 1, max: 64 });
     super(options, checkNumber('windowSize', windowSize, { min: short }), 0);

@@ -1,18 +1,23 @@
 import {
   checkClock,
+  checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
   InvalidOptionError,
   isShortage,
   OverloadedError,
+  reporter,
   systemRandom,
   TimeoutError,
   type Cancel,
   type Clock,
+  type LogOptions,
+  type Report,
 } from '../core/index.js';
+import { Listeners } from '../core/listeners.js';
 import { onFairTimeout } from './fair-timeout.js';
-import { HealthListeners } from './health-listeners.js';
 import type { HealthSource } from './health-source.js';
 import { countResult, type Thresholds, type ThresholdState } from './thresholds.js';
 
@@ -26,7 +31,7 @@ export type HealthCheck = (node: string, options: { readonly signal: AbortSignal
 const LONGEST_MS = 86_400_000;
 
 /** Options of {@link HealthChecks}. */
-export interface HealthChecksOptions extends Partial<Thresholds> {
+export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   /** `httpCheck()` or `tcpCheck()` of `quorate/health/node`, or any function. */
   readonly check: HealthCheck;
   /**
@@ -79,11 +84,22 @@ export interface HealthChecksOptions extends Partial<Thresholds> {
   readonly maxConcurrent?: number;
   /** How many servers there may be. @defaultValue 10000 */
   readonly maxNodes?: number;
+  /**
+   * Gets the error of the check that makes a server unhealthy, and of each check for which this process lacks files or
+   * memory. Other failed checks are only in `status()`.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: ((error: unknown, node: string) => void) | undefined;
   /** Uniform in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
+
+export const HEALTH_CHECKS_KEYS = `check intervalMs firstCheckWithinMs fastIntervalMs downIntervalMs timeoutMs
+  healthyThreshold unhealthyThreshold initiallyHealthy firstDecides jitter maxConcurrent maxNodes onError log random
+  clock`;
 
 /** What is known about a server. */
 export interface HealthCheckStatus extends Readonly<ThresholdState> {
@@ -118,6 +134,9 @@ interface Checked extends ThresholdState {
  */
 export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #check: HealthCheck;
+  readonly #report: Report<[node: string]>;
+  /** Servers that were reported, and have not been healthy since. */
+  readonly #reported = new WeakSet<Checked>();
   readonly #thresholds: Thresholds;
   readonly #intervalMs: number;
   readonly #firstCheckWithinMs: number;
@@ -132,8 +151,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #random: () => number;
   readonly #clock: Clock;
   readonly #nodes = new Map<string, Checked>();
-  readonly #listeners = new HealthListeners();
-  readonly #recoveries = new HealthListeners();
+  readonly #listeners = new Listeners<[node: string, healthy: boolean]>();
+  readonly #recoveries = new Listeners<[node: string]>();
   /** Nodes that are due, in the order in which they became so. */
   readonly #due = new Set<Checked>();
   #underWay = 0;
@@ -142,13 +161,13 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: HealthChecksOptions) {
     checkOptions('options', options, 'an object with a check');
+    checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
     const { check, intervalMs = 2000, timeoutMs = 5000, healthyThreshold = 2, unhealthyThreshold = 3 } = options;
     const { fastIntervalMs = intervalMs, downIntervalMs = intervalMs, firstCheckWithinMs = intervalMs } = options;
     const { jitter = 0.1, initiallyHealthy = true, firstDecides = false } = options;
     const { maxConcurrent = 100, maxNodes = 10_000 } = options;
-    if (typeof check !== 'function')
-      throw new InvalidOptionError('check', check, 'a function such as httpCheck() of quorate/health/node');
-    this.#check = check;
+    this.#check = checkFunction('check', check, 'a function such as httpCheck() of quorate/health/node');
+    this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1, max: LONGEST_MS });
     this.#fastIntervalMs = checkNumber('fastIntervalMs', fastIntervalMs, { min: 1, max: LONGEST_MS });
     this.#downIntervalMs = checkNumber('downIntervalMs', downIntervalMs, { min: 1, max: LONGEST_MS });
@@ -296,8 +315,19 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     }
     const interval = this.#intervalOf(checked) * (1 + this.#jitter * (2 * this.#random() - 1));
     this.#arm(checked, Math.max(0, began + interval - this.#clock.now()));
+    this.#reportIfDown(checked, before);
     if (checked.healthy !== before) this.#listeners.tell(checked.node, checked.healthy);
-    if (success && checked.successes === this.#thresholds.healthyThreshold) this.#recoveries.tell(checked.node, true);
+    if (success && checked.successes === this.#thresholds.healthyThreshold) this.#recoveries.tell(checked.node);
+  }
+
+  /** Once for each outage, also of a server that never was healthy. */
+  #reportIfDown(checked: Checked, wasHealthy: boolean): void {
+    const { node, healthy, failures, error } = checked;
+    if (isShortage(error)) return this.#report(error, node);
+    if (healthy) return void this.#reported.delete(checked);
+    if (this.#reported.has(checked) || !(wasHealthy || failures >= this.#thresholds.unhealthyThreshold)) return;
+    this.#reported.add(checked);
+    this.#report(error, node);
   }
 
   #intervalOf({ healthy, successes, failures }: Checked): number {

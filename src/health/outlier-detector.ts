@@ -1,4 +1,12 @@
-import { checkNumber, checkOptions, systemNow } from '../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  reporter,
+  systemNow,
+  type LogOptions,
+  type Report,
+} from '../core/index.js';
 import {
   failurePercentageRule,
   successRateRule,
@@ -14,7 +22,7 @@ export type EjectionReason = 'consecutive-failures' | 'success-rate' | 'failure-
 /**
  * Options of {@link OutlierDetector}. The numbers are those of Envoy and gRPC (proposal A50); all rules are on by default.
  */
-export interface OutlierDetectorOptions {
+export interface OutlierDetectorOptions extends LogOptions {
   /** How often servers are compared. @defaultValue 10000 */
   readonly intervalMs?: number;
   /**
@@ -37,13 +45,16 @@ export interface OutlierDetectorOptions {
   readonly successRate?: SuccessRateOptions | false;
   /** Ejects servers of which almost all requests fail; `false` for never. @defaultValue `{}` */
   readonly failurePercentage?: FailurePercentageOptions | false;
-  /** Called when a server is ejected, with the duration. Errors that it throws are ignored. */
+  /** Called when a server is ejected, with the duration. What it throws goes to `log`. */
   readonly onEjection?: (node: string, reason: EjectionReason, forMs: number) => void;
-  /** Called when an ejection is over. Errors that it throws are ignored. */
+  /** Called when an ejection is over. What it throws goes to `log`. */
   readonly onReturn?: (node: string) => void;
   /** Monotonic milliseconds. @defaultValue `performance.now` */
   readonly now?: () => number;
 }
+
+export const OUTLIER_KEYS = `intervalMs baseEjectionMs maxEjectionMs maxEjected consecutiveFailures successRate
+  failurePercentage onEjection onReturn now log`;
 
 /** What is known about a server, as of the last call. */
 export interface OutlierStatus extends OutlierCounts {
@@ -87,6 +98,7 @@ export class OutlierDetector {
   readonly #consecutiveFailures: number;
   readonly #rules: readonly (readonly [EjectionReason, OutlierRule])[];
   readonly #options: OutlierDetectorOptions;
+  readonly #report: Report;
   readonly #now: () => number;
   readonly #nodes = new Map<string, Tracked>();
   readonly #ejected = new Set<Tracked>();
@@ -104,6 +116,7 @@ export class OutlierDetector {
       maxEjectionMs = 300_000,
       maxEjected = 0.1,
     } = checkOptions('options', options);
+    checkOptionKeys('OutlierDetector', options, OUTLIER_KEYS);
     const { consecutiveFailures = 5, successRate = {}, failurePercentage = {} } = options;
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
     this.#baseEjectionMs = checkNumber('baseEjectionMs', baseEjectionMs, { min: 1 });
@@ -116,6 +129,7 @@ export class OutlierDetector {
     if (failurePercentage !== false) rules.push(['failure-percentage', failurePercentageRule(failurePercentage)]);
     this.#rules = rules;
     this.#options = options;
+    this.#report = reporter(options, 'onEjection or onReturn threw');
     this.#now = options.now ?? systemNow;
     this.#dueAt = this.#intervalEnd = this.#now() + intervalMs;
   }
@@ -263,8 +277,8 @@ export class OutlierDetector {
     for (const tell of news) {
       try {
         tell();
-      } catch {
-        // No request fails because of who listens.
+      } catch (error) {
+        this.#report(error); // no request fails because of a listener
       }
     }
   }

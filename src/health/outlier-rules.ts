@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/index.js';
 
 /** The requests of a server in an interval. */
 export interface OutlierCounts {
@@ -44,6 +44,7 @@ const ROUNDING = 1e-12;
  */
 export function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
   const { stdevFactor = 1.9, minNodes = 5, minRequests = 100 } = checkOptions('successRate', options);
+  checkOptionKeys('successRate', options, 'stdevFactor minNodes minRequests');
   checkNumber('successRate.stdevFactor', stdevFactor, { min: 0, integer: false });
   checkNumber('successRate.minNodes', minNodes, { min: 1 });
   checkNumber('successRate.minRequests', minRequests, { min: 1 });
@@ -64,6 +65,7 @@ export function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
  */
 export function failurePercentageRule(options: FailurePercentageOptions = {}): OutlierRule {
   const { threshold = 0.85, minNodes = 5, minRequests = 50 } = checkOptions('failurePercentage', options);
+  checkOptionKeys('failurePercentage', options, 'threshold minNodes minRequests');
   checkNumber('failurePercentage.threshold', threshold, { min: 0, max: 1, integer: false });
   checkNumber('failurePercentage.minNodes', minNodes, { min: 1 });
   checkNumber('failurePercentage.minRequests', minRequests, { min: 1 });

@@ -1,15 +1,20 @@
 import {
   checkClock,
+  checkFunction,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   QuorateError,
   reasonOf,
+  reporter,
   TimeoutError,
   type Clock,
+  type Report,
+  type ReportOptions,
 } from '../core/index.js';
-import { checkSignal, holdProcess, pauseInBackground } from '../waiting/index.js';
+import { checkSignal, pause, pauseInBackground, whileHeld } from '../waiting/index.js';
 import { onFairTimeout } from './fair-timeout.js';
 
 /** The steps for each server, in this order. */
@@ -49,8 +54,8 @@ export interface RestartProgress {
   readonly rollingBack: boolean;
 }
 
-/** Options of {@link rollingRestart}. */
-export interface RollingRestartOptions {
+/** Options of {@link rollingRestart}. `onError` and `log` get the errors with which it does not reject. */
+export interface RollingRestartOptions extends ReportOptions {
   /**
    * How long clients need to notice that a server drains: the interval of their checks times the threshold.
    *
@@ -73,7 +78,7 @@ export interface RollingRestartOptions {
   readonly pollMs?: number;
   /** Whether all other servers must be healthy before one is taken out. @defaultValue true */
   readonly requireOthers?: boolean;
-  /** Called when a step begins. Errors that it throws are ignored. */
+  /** Called when a step begins. What it throws is reported, and the restart goes on. */
   readonly onProgress?: (progress: RestartProgress) => void;
   /**
    * Ends the restart before the next server. A server that drains is admitted again; one that was stopped is started first.
@@ -82,6 +87,9 @@ export interface RollingRestartOptions {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
+
+const KEYS = `noticeMs idleDeadlineMs healthyDeadlineMs stepDeadlineMs settleMs pollMs requireOthers onProgress signal
+  clock onError log`;
 
 /** A restart has failed at a server. Code `rolling-restart-failed`; the outcome is that of its cause, or `failed`. */
 export class RollingRestartError extends QuorateError {
@@ -136,16 +144,12 @@ export async function rollingRestart(
   actions: RestartActions,
   options: RollingRestartOptions = {},
 ): Promise<void> {
+  checkOptionKeys('rollingRestart', options, KEYS);
   const names = checkList('nodes', nodes, 'names');
   checkActions(actions);
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'names, each once');
   const restart = new Restart(names, actions, options);
-  const releaseProcess = holdProcess(checkClock(options.clock));
-  try {
-    await restartAll(restart, names, options.signal);
-  } finally {
-    releaseProcess();
-  }
+  await whileHeld(checkClock(options.clock), restartAll(restart, names, options.signal));
 }
 
 async function restartAll(restart: Restart, names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
@@ -163,11 +167,8 @@ async function restartAll(restart: Restart, names: readonly string[], signal: Ab
 }
 
 function checkActions(actions: RestartActions): void {
-  const given = checkOptions('actions', actions, 'an object of functions') as unknown as Readonly<
-    Record<string, unknown>
-  >;
-  for (const name of ['drain', 'stop', 'start', 'isHealthy'])
-    if (typeof given[name] !== 'function') throw new InvalidOptionError(`actions.${name}`, given[name], 'a function');
+  checkOptions('actions', actions, 'an object of functions');
+  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const) checkFunction(`actions.${name}`, actions[name]);
 }
 
 /** Rolls back the node that failed if it was stopped, then the others, the last one first, until that fails, too. */
@@ -213,6 +214,7 @@ class Restart {
   readonly #actions: RestartActions;
   readonly #options: RollingRestartOptions;
   readonly #clock: Clock;
+  readonly #report: Report<[node: string, call: string]>;
   readonly #noticeMs: number;
   readonly #idleDeadlineMs: number;
   readonly #healthyDeadlineMs: number;
@@ -232,6 +234,10 @@ class Restart {
     this.#actions = actions;
     this.#options = options;
     this.#clock = checkClock(options.clock);
+    this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', (node, call) => ({
+      node,
+      call,
+    }));
     this.#noticeMs = checkNumber('noticeMs', noticeMs, { min: 0 });
     this.#idleDeadlineMs = checkNumber('idleDeadlineMs', idleDeadlineMs, { min: 0 });
     this.#healthyDeadlineMs = checkNumber('healthyDeadlineMs', healthyDeadlineMs, { min: 1 });
@@ -265,7 +271,8 @@ class Restart {
       await timed('drain', () => actions.drain(node));
       await step('idle', () => this.#untilIdle(node, signal));
     } catch (error) {
-      await admit().catch(() => {}); // it runs as before, and what went wrong first is what matters
+      // The server runs as before, and the caller gets what went wrong first.
+      await admit().catch(({ cause }: FailedStep) => this.#report(cause, node, 'admit'));
       throw error;
     }
     if (signal?.aborted) {
@@ -282,16 +289,18 @@ class Restart {
   #tell(progress: RestartProgress): void {
     try {
       this.#options.onProgress?.(progress);
-    } catch {
-      // as its docs say
+    } catch (error) {
+      this.#report(error, progress.node, 'onProgress');
     }
   }
 
   async #checkOthers(node: string): Promise<void> {
     if (this.#options.requireOthers === false) return;
     for (const other of this.#nodes) {
-      if (other !== node && !(await this.#isHealthy(other, this.#stepDeadlineMs)))
-        throw new Error(`${other} is not healthy; repair it first, or set requireOthers to false`);
+      if (other === node) continue;
+      const { healthy, cause } = await this.#askHealth(other, this.#stepDeadlineMs);
+      if (!healthy)
+        throw new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
     }
   }
 
@@ -312,22 +321,26 @@ class Restart {
   async #untilHealthy(node: string): Promise<void> {
     const deadline = this.#clock.now() + this.#healthyDeadlineMs;
     let since = Infinity;
+    let lastError: unknown;
     for (;;) {
-      const healthy = await this.#isHealthy(node, Math.max(0, deadline - this.#clock.now()));
+      const { healthy, cause } = await this.#askHealth(node, Math.max(0, deadline - this.#clock.now()));
       const now = this.#clock.now();
       since = healthy ? Math.min(since, now) : Infinity;
       if (now - since >= this.#settleMs) return;
-      if (now >= deadline) throw new TimeoutError(`waiting for ${node} to be healthy`, this.#healthyDeadlineMs);
-      await pauseInBackground(this.#clock, Math.min(this.#pollMs, deadline - now));
+      // The deadline cuts the last question short, so an earlier error says more.
+      lastError = now < deadline ? cause : (lastError ?? cause);
+      if (now >= deadline)
+        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#healthyDeadlineMs, { cause: lastError });
+      await pause(this.#clock, Math.min(this.#pollMs, deadline - now));
     }
   }
 
-  /** What cannot be asked, or does not answer, is not well. */
-  async #isHealthy(node: string, withinMs: number): Promise<boolean> {
+  /** A server that cannot be asked, or does not answer, is not healthy. */
+  async #askHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
     try {
-      return await this.#within(withinMs, node, () => this.#actions.isHealthy(node));
-    } catch {
-      return false;
+      return { healthy: await this.#within(withinMs, node, () => this.#actions.isHealthy(node)) };
+    } catch (cause) {
+      return { healthy: false, cause };
     }
   }
 

@@ -1,4 +1,4 @@
-import type { Clock, NodeId } from '../core/index.js';
+import { checkOptionKeys, type Clock, type NodeId } from '../core/index.js';
 import { Gathering } from './gathering.js';
 import type { QuorumSystem } from './system.js';
 
@@ -25,6 +25,8 @@ export interface QuorumOptions {
    */
   readonly hedgeAfterMs?: number;
 }
+
+export const QUORUM_KEYS = 'clock timeoutMs signal hedgeAfterMs';
 
 /** The same with a clock, for functions of your own that read it. */
 export interface QuorumRequestOptions extends QuorumOptions {
@@ -85,5 +87,8 @@ export function gather<Answer>(
   system: QuorumSystem,
   options: GatherOptions<Answer> = {},
 ): Promise<Gathered<Answer>> {
-  return new Promise((resolve, reject) => new Gathering(request, system, options, { resolve, reject }));
+  return new Promise((resolve, reject) => {
+    checkOptionKeys('gather', options, `${QUORUM_KEYS} accepts first mayAsk stopRest`);
+    new Gathering(request, system, options, { resolve, reject });
+  });
 }

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, OverloadedError, type NodeId } from '../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, OverloadedError, type NodeId } from '../core/index.js';
 import { checkSignal } from '../waiting/index.js';
 import { Fifo } from './fifo.js';
 
@@ -46,6 +46,7 @@ export class Hints<Value> {
   /** @throws InvalidOptionError; OverloadedError when there are more entries than the limits allow */
   constructor(options: HintsOptions<Value> = {}) {
     this.#maxHints = checkNumber('maxHints', checkOptions('options', options).maxHints ?? 10_000, { min: 1 });
+    checkOptionKeys('Hints', options, 'maxHints maxHintsPerMember entries');
     const { maxHintsPerMember = Math.ceil(this.#maxHints / 2) } = options;
     this.#maxPerMember = checkNumber('maxHintsPerMember', maxHintsPerMember, { min: 1 });
     for (const [home, value] of options.entries ?? []) this.add(home, value);
@@ -73,8 +74,9 @@ export class Hints<Value> {
   async handOff(
     home: NodeId,
     deliver: (value: Value, signal: AbortSignal | undefined) => PromiseLike<unknown>,
-    { signal }: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal } = {},
   ): Promise<number> {
+    const { signal } = checkOptionKeys('handOff', options, 'signal');
     if (this.#handingOff.has(home)) throw new OverloadedError(`hand-offs to ${home}`, 1);
     const values = this.#values.get(home) ?? new Fifo<Value>();
     this.#handingOff.add(home);

@@ -1,6 +1,6 @@
-import { checkClock, checkNumber, checkOptions, type NodeId } from '../core/index.js';
+import { checkClock, checkNumber, checkOptionKeys, checkOptions, pickOptions, type NodeId } from '../core/index.js';
 import { isQuorum } from './decide.js';
-import { gather, type MemberRequest, type QuorumOptions } from './gather.js';
+import { gather, QUORUM_KEYS, type MemberRequest, type QuorumOptions } from './gather.js';
 import { DEFAULT_TIMEOUT_MS } from './gathering.js';
 import type { ReadWriteSystem } from './pairs.js';
 
@@ -47,9 +47,11 @@ export interface ReadRepaired<Answer> {
  */
 export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Promise<ReadRepaired<Answer>> {
   const { systems, read, write, compare, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions('options', options);
+  checkOptionKeys('readRepair', options, `${QUORUM_KEYS} systems read write compare first`);
+  const shared = pickOptions(options, `${QUORUM_KEYS} first`);
   const clock = checkClock(options.clock);
   const deadline = clock.now() + timeoutMs;
-  const { yes } = await gather(read, systems.read, { ...options, stopRest: true });
+  const { yes } = await gather(read, systems.read, { ...shared, stopRest: true });
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_ORDER);
   const value = [...yes.values()].sort(order).at(-1)!;
   const { members } = systems.write;
@@ -60,7 +62,7 @@ export async function readRepair<Answer>(options: ReadRepairOptions<Answer>): Pr
     if (!holders.includes(member)) await write(member, value, signal);
   };
   const written = await gather(store, systems.write, {
-    ...options,
+    ...shared,
     first: members.filter((member) => yes.has(member)),
     timeoutMs: Math.max(1, deadline - clock.now()),
   });

@@ -1,5 +1,5 @@
-import { checkList, checkOptions, type NodeId } from '../core/index.js';
-import { gather, type Gathered, type GatherOptions } from './gather.js';
+import { checkList, checkOptionKeys, checkOptions, pickOptions, type NodeId } from '../core/index.js';
+import { gather, QUORUM_KEYS, type Gathered, type GatherOptions } from './gather.js';
 import { checkMembers } from './majority.js';
 import { checkSystem, or, type QuorumSystem } from './system.js';
 
@@ -41,7 +41,8 @@ export async function sloppyQuorum<Answer>(
   homes: QuorumSystem,
   options: SloppyQuorumOptions<Answer>,
 ): Promise<Gathered<Held<Answer>>> {
-  const { accepts, hedgeAfterMs, ...rest } = checkOptions('options', options, 'an object with fallbacks'); // the first two are for each home
+  checkOptions('options', options, 'an object with fallbacks');
+  checkOptionKeys('sloppyQuorum', options, `${QUORUM_KEYS} accepts stopRest fallbacks`);
   const fallbacks = checkList('fallbacks', options.fallbacks, 'members');
   checkMembers('fallbacks', [...checkSystem('homes', homes).members, ...fallbacks]);
   const taken = new Set<NodeId>();
@@ -50,7 +51,7 @@ export async function sloppyQuorum<Answer>(
       (member, abort) => request(member, abort, member === home ? null : home),
       or(home, ...fallbacks),
       {
-        ...options,
+        ...pickOptions(options, `${QUORUM_KEYS} accepts`),
         signal,
         first: [home],
         stopRest: false,
@@ -60,5 +61,5 @@ export async function sloppyQuorum<Answer>(
     const [[by, answer]] = yes as unknown as [[NodeId, Answer]];
     return { by, answer };
   };
-  return gather(hold, homes, rest);
+  return gather(hold, homes, pickOptions(options, 'clock timeoutMs signal stopRest'));
 }

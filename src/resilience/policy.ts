@@ -1,3 +1,6 @@
+import { checkOptionKeys } from '../core/index.js';
+import { checkSignal } from '../waiting/index.js';
+
 /** The work that a policy guards. Pass its signal on, for instance to `fetch`: it aborts when the caller gives up or the time is up. */
 export type Task<T> = (signal: AbortSignal | undefined) => T | Promise<T>;
 
@@ -47,4 +50,19 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
   /** Gives up when it aborts. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** The options that `wrap` has checked, and gives to its parts. */
+export class CheckedOptions {}
+
+/** The signal of a call of a policy that may begin. Warns of unknown options. @throws the reason of the signal */
+export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
+  if (options === undefined) return undefined;
+  if (options.constructor !== CheckedOptions) checkOptionKeys('run', options, 'signal priority key');
+  return checkSignal(options.signal);
+}
+
+/** The same for a call that may wait in a queue. */
+export function queuedSignalOf(options: CallOptions & WaitOptions): AbortSignal | undefined {
+  return checkSignal(checkOptionKeys('run', options, 'signal priority key timeoutMs').signal);
 }

@@ -1,6 +1,5 @@
-import { checkClock, checkNumber, checkOptions, OverloadedError, type Clock } from '../core/index.js';
-import { checkSignal } from '../waiting/index.js';
-import type { Policy, Task, WaitOptions } from './policy.js';
+import { checkClock, checkNumber, checkOptionKeys, checkOptions, OverloadedError, type Clock } from '../core/index.js';
+import { queuedSignalOf, type Policy, type Task, type WaitOptions } from './policy.js';
 import { WaitingQueue } from './waiting-queue.js';
 
 /** Options of {@link RequestScheduler}. */
@@ -51,6 +50,11 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: RequestSchedulerOptions) {
     checkOptions('options', options, 'an object with maxConcurrent');
+    checkOptionKeys(
+      'RequestScheduler',
+      options,
+      'maxConcurrent maxQueued queueTimeoutMs targetDelayMs intervalMs clock',
+    );
     const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
     const { targetDelayMs = 100, intervalMs = 1000 } = options;
@@ -79,7 +83,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
    * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal, InvalidOptionError
    */
   async acquire(options: WaitOptions = {}): Promise<() => void> {
-    checkSignal(options.signal);
+    queuedSignalOf(options);
     if (this.#queue.length === 0 && this.#underWay < this.#maxConcurrent) return this.#begin();
     this.#shedIfStanding();
     return await this.#queue.wait(null, options);

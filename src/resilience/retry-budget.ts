@@ -1,4 +1,4 @@
-import { checkFunction, checkNumber, checkOptions, systemNow } from '../core/index.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, systemNow } from '../core/index.js';
 import { PARTS, placeOf } from './window-parts.js';
 
 /** Options of {@link RetryBudget}. */
@@ -31,6 +31,7 @@ export class RetryBudget {
   /** @throws InvalidOptionError */
   constructor(options: RetryBudgetOptions = {}) {
     checkOptions('options', options);
+    checkOptionKeys('RetryBudget', options, 'ratio minPerSecond windowMs now');
     const { ratio = 0.2, minPerSecond = 10, windowMs = 10_000, now = systemNow } = options;
     this.#ratio = checkNumber('ratio', ratio, { min: 0, max: 1000, integer: false });
     checkNumber('minPerSecond', minPerSecond, { min: 0, integer: false });

@@ -1,7 +1,14 @@
-import { checkClock, checkFunction, checkNumber, checkOptions, systemRandom, type Clock } from '../core/index.js';
-import { checkSignal } from '../waiting/index.js';
+import {
+  checkClock,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  systemRandom,
+  type Clock,
+} from '../core/index.js';
 import { TimeWindow } from './breaker/outcome-window.js';
-import type { CallOptions, Policy, Task } from './policy.js';
+import { signalOf, type CallOptions, type Policy, type Task } from './policy.js';
 import { RefusedError } from './refused-error.js';
 import { verdictOf, type Verdict } from './verdict.js';
 
@@ -49,6 +56,7 @@ export class AdaptiveThrottle implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: AdaptiveThrottleOptions = {}) {
     checkOptions('options', options);
+    checkOptionKeys('AdaptiveThrottle', options, 'multiplier windowMs judge random clock');
     this.#multiplier = checkNumber('multiplier', options.multiplier ?? 2, { min: 1, integer: false });
     const windowMs = checkNumber('windowMs', options.windowMs ?? 120_000, { min: 1, integer: false });
     this.#calls = new TimeWindow(windowMs);
@@ -75,8 +83,8 @@ export class AdaptiveThrottle implements Policy {
    *
    * @throws RefusedError with code `throttled`; what the task throws
    */
-  async run<T>(task: Task<T>, { signal }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
     if (!this.allow()) throw new RefusedError('throttled', 'the server refuses too many calls');
     let isAccepted = true;
     try {

@@ -1,21 +1,26 @@
-import { isQuorateError, isShortage, OverloadedError } from '../core/index.js';
-import { RefusedError } from './refused-error.js';
+import { causesOf, isFinal, isQuorateError, MalformedError, meaningOf } from '../core/index.js';
 
 /** What an error says of what was called: that it failed, or nothing. */
 export type Verdict = 'failed' | 'ignored';
 
-/** Whether each server would say the same: the value or an option is wrong. */
+/** Whether each server would say the same, because the call is wrong: the kind `wrong-call` of `meaningOf`. */
 export function isSameEverywhere(error: unknown): boolean {
-  return isQuorateError(error, 'invalid-option') || isQuorateError(error, 'not-encodable');
+  return meaningOf(error).kind === 'wrong-call' && !isBadAnswer(error);
 }
 
-/**
- * Whether it says nothing of what was called, which was not even asked: this side has met with a limit of its own, or asks for too
- * much.
- */
+/** Whether the error says nothing about the server: the call is wrong, or this process has reached a limit of its own. */
 export function isOwnFault(error: unknown): boolean {
-  if (error instanceof OverloadedError || error instanceof RefusedError || isShortage(error)) return true;
-  return isQuorateError(error, 'too-large') || isSameEverywhere(error);
+  return meaningOf(error).fault === 'caller' && !isBadAnswer(error);
+}
+
+/** Whether another attempt may end differently. */
+export function isWorthRepeating(error: unknown): boolean {
+  return !isFinal(error) || isBadAnswer(error);
+}
+
+/** This process could not read what the server sent. A server that cannot read a call answers with a `RequestError`. */
+function isBadAnswer(error: unknown): boolean {
+  return causesOf(error).find((cause) => isQuorateError(cause)) instanceof MalformedError;
 }
 
 /** Whether the caller gave up since the time was up, as `AbortSignal.timeout` does. */
@@ -25,10 +30,11 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
 }
 
 /**
- * What breakers, throttles and limits learn from an error, unless they are told otherwise. One that follows from the caller giving
- * up says nothing, unless it gave up because the time was up.
+ * What breakers and throttles learn from an error by default. They learn nothing if the caller gave up (unless its time
+ * was up), if the caller is at fault, or if a healthy server answered no, as with `not-found` or `conflict`.
  */
 export function verdictOf(error: unknown, signal: AbortSignal | undefined): Verdict {
   if (signal?.aborted === true) return isOutOfTime(signal) ? 'failed' : 'ignored';
-  return isOwnFault(error) ? 'ignored' : 'failed';
+  const { kind } = meaningOf(error);
+  return kind === 'refused' || kind === 'outdated' || isOwnFault(error) ? 'ignored' : 'failed';
 }

@@ -7,9 +7,8 @@ import {
   type Cancel,
   type Clock,
 } from '../core/index.js';
-import { checkSignal, onAbort, onDeadline } from '../waiting/index.js';
+import { checkSignal, Deadlines, watchLimit } from '../waiting/index.js';
 import type { WaitOptions } from './policy.js';
-import { shareTimer } from './shared-timer.js';
 
 /** How many priorities there are: 0 to 7. */
 const PRIORITIES = 8;
@@ -18,10 +17,11 @@ interface Waiter<Request, T> {
   readonly request: Request;
   readonly priority: number;
   readonly since: number;
+  readonly timeoutMs: number;
   readonly resolve: (value: T) => void;
   readonly reject: (error: unknown) => void;
   readonly signal: AbortSignal | undefined;
-  cancel: Cancel;
+  readonly unwatch: Cancel;
 }
 
 /**
@@ -35,6 +35,7 @@ export class WaitingQueue<Request, T> {
   readonly #clock: Clock;
   /** By priority, each in the order of arrival. */
   readonly #waiting = Array.from({ length: PRIORITIES }, () => new LinkedMap<Waiter<Request, T>, Waiter<Request, T>>());
+  readonly #deadlines: Deadlines<Waiter<Request, T>>;
   #length = 0;
   #closed = false;
 
@@ -43,7 +44,13 @@ export class WaitingQueue<Request, T> {
     this.#what = what;
     this.#limit = limit;
     this.#timeoutMs = timeoutMs;
-    this.#clock = shareTimer(clock);
+    this.#clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#length,
+      isOpen: (waiter) => this.#waiting[waiter.priority]!.has(waiter),
+      expire: (waiter) => this.#refuse(waiter, new TimeoutError(what, waiter.timeoutMs, { outcome: 'failed' })),
+    });
   }
 
   /** How many wait. */
@@ -60,7 +67,7 @@ export class WaitingQueue<Request, T> {
   }
 
   /**
-   * Waits until it is served.
+   * Waits until it is served, and keeps the process alive meanwhile.
    *
    * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal, InvalidOptionError
    */
@@ -72,29 +79,17 @@ export class WaitingQueue<Request, T> {
     if (this.#closed) throw new ClosedError(this.#what);
     if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#what, this.#limit);
     return new Promise<T>((resolve, reject) => {
-      const waiter: Waiter<Request, T> = {
-        request,
-        priority,
-        since: this.#clock.now(),
-        resolve,
-        reject,
-        signal,
-        cancel: () => {},
-      };
-      const giveUp = (error: unknown): void => {
-        this.#remove(waiter);
-        reject(error);
-      };
-      const stopTimer = onDeadline(this.#clock, timeoutMs, () =>
-        giveUp(new TimeoutError(this.#what, timeoutMs, { outcome: 'failed' })),
+      const clock = this.#clock;
+      const unwatch = watchLimit(
+        { clock, signal },
+        () => {},
+        (reason) => this.#refuse(waiter, reason),
       );
-      const unwatch = signal && onAbort(signal, () => giveUp(signal.reason));
-      waiter.cancel = () => {
-        stopTimer();
-        unwatch?.();
-      };
+      const since = clock.now();
+      const waiter: Waiter<Request, T> = { request, priority, since, timeoutMs, resolve, reject, signal, unwatch };
       this.#waiting[priority]!.set(waiter, waiter);
       this.#length++;
+      this.#deadlines.add(waiter, since + timeoutMs);
     });
   }
 
@@ -108,7 +103,7 @@ export class WaitingQueue<Request, T> {
     if (this.#length === 0) return;
     for (const waiters of this.#waiting)
       for (const waiter of waiters.values()) {
-        const { request, resolve, reject, signal } = waiter;
+        const { request, resolve, signal } = waiter;
         try {
           checkSignal(signal); // others may have heard of it before the queue has
           const value = serve(request);
@@ -117,8 +112,7 @@ export class WaitingQueue<Request, T> {
           this.#remove(waiter);
           resolve(value);
         } catch (error) {
-          this.#remove(waiter);
-          reject(error);
+          this.#refuse(waiter, error);
         }
       }
   }
@@ -132,8 +126,7 @@ export class WaitingQueue<Request, T> {
     for (let least = PRIORITIES - 1; least > priority; least--) {
       const newest = this.#waiting[least]!.last;
       if (newest === undefined) continue;
-      this.#remove(newest);
-      newest.reject(error);
+      this.#refuse(newest, error);
       return true;
     }
     return false;
@@ -142,15 +135,18 @@ export class WaitingQueue<Request, T> {
   /** Refuses all, from now on too. */
   close(): void {
     this.#closed = true;
+    this.#deadlines.close();
     for (const waiters of this.#waiting)
-      for (const waiter of waiters.values()) {
-        this.#remove(waiter);
-        waiter.reject(new ClosedError(this.#what));
-      }
+      for (const waiter of waiters.values()) this.#refuse(waiter, new ClosedError(this.#what));
+  }
+
+  #refuse(waiter: Waiter<Request, T>, error: unknown): void {
+    this.#remove(waiter);
+    waiter.reject(error);
   }
 
   #remove(waiter: Waiter<Request, T>): void {
-    waiter.cancel();
+    waiter.unwatch();
     if (this.#waiting[waiter.priority]!.delete(waiter)) this.#length--;
   }
 }

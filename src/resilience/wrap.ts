@@ -1,5 +1,13 @@
 import { InvalidOptionError, QuorateError } from '../core/index.js';
-import type { CallOptions, Policy, PolicyKind, Task } from './policy.js';
+import {
+  CheckedOptions,
+  queuedSignalOf,
+  signalOf,
+  type CallOptions,
+  type Policy,
+  type PolicyKind,
+  type Task,
+} from './policy.js';
 
 /** Policies are in an order in which one of them defeats another. Code `policy-order`: the message names the right order. */
 export class PolicyOrderError extends QuorateError {
@@ -50,8 +58,9 @@ export class WrappedPolicy implements Policy {
   }
 
   /** Runs a task within all policies. Rejects as they do, or as the task. */
-  run<T>(task: Task<T>, options: CallOptions = {}): Promise<T> {
-    return this.#runFrom(0, task, options);
+  async run<T>(task: Task<T>, options: CallOptions = {}): Promise<T> {
+    const mayQueue = this.parts.some(({ kind }) => kind === 'concurrency-limit');
+    return await this.#runFrom(0, task, options, mayQueue ? queuedSignalOf(options) : signalOf(options));
   }
 
   /** What each part says of itself, the outermost first. */
@@ -59,10 +68,11 @@ export class WrappedPolicy implements Policy {
     return this.parts.map((part) => ({ kind: part.kind, status: part.status?.() }));
   }
 
-  async #runFrom<T>(place: number, task: Task<T>, options: CallOptions): Promise<T> {
+  async #runFrom<T>(place: number, task: Task<T>, options: CallOptions, signal: AbortSignal | undefined): Promise<T> {
     const part = this.parts[place];
-    if (part === undefined) return await task(options.signal);
-    return await part.run((signal) => this.#runFrom(place + 1, task, { ...options, signal }), options);
+    if (part === undefined) return await task(signal);
+    const checked = Object.assign(new CheckedOptions(), options, { signal });
+    return await part.run((inner) => this.#runFrom(place + 1, task, options, inner), checked);
   }
 }
 

@@ -110,8 +110,8 @@ export const cacheMutants: readonly Mutant[] = [
     name: 'a loader that hangs holds its key for ever',
     suite: cache,
     file: 'cache/loads.ts',
-    find: '    this.#watch();\n    void this.#run(load);',
-    replace: '    void this.#run(load);',
+    find: '    this.#deadlines.add(load, load.began + timeoutMs);\n',
+    replace: '',
   },
   {
     name: 'there is no limit of loads',

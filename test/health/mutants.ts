@@ -61,16 +61,16 @@ export const healthMutants: readonly Mutant[] = [
   {
     name: 'a change that a listener makes overtakes the one that it was told of',
     suite: 'test/health/health-checks.test.ts',
-    file: 'health/health-listeners.ts',
-    find: '    if (this.#telling) return;\n',
-    replace: '',
+    file: 'core/listeners.ts',
+    find: 'if (this.#changes.push(change) > 1) return;\n    for (const next of this.#changes)',
+    replace: 'for (const next of [change])',
   },
   {
     name: 'who subscribes while others are told of a change hears of it, too',
     suite: 'test/health/health-checks.test.ts',
-    file: 'health/health-listeners.ts',
-    find: 'of [...this.#listeners]) if',
-    replace: 'of this.#listeners) if',
+    file: 'core/listeners.ts',
+    find: 'of [...this.#entries]) if',
+    replace: 'of this.#entries) if',
   },
   {
     name: 'a check has failed whose answer was there before it was looked at',
@@ -160,7 +160,7 @@ export const healthMutants: readonly Mutant[] = [
     name: 'listeners of checks collect on a signal that lives for long',
     suite: 'test/health/node/tcp-check.test.ts',
     file: 'health/node/tcp-check.ts',
-    find: "      socket.on('close', () => signal.removeEventListener('abort', abort));\n",
+    find: "      socket.on('close', unwatch);\n",
     replace: '',
   },
 ];

@@ -83,7 +83,7 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'callers who give up keep their places',
     suite: 'test/resilience/limits/leaky-queue.test.ts',
     file: 'resilience/limits/leaky-queue.ts',
-    find: '      line.delete(waiter!); // who gives up makes room for the others\n',
+    find: '      line.delete(waiter); // a call that gives up makes room for the others\n',
     replace: '',
   },
   {
@@ -92,13 +92,6 @@ export const resilienceMutants: readonly Mutant[] = [
     file: 'resilience/limits/leaky-queue.ts',
     find: '    if (this.#lines.has(key) || this.#nextAt',
     replace: '    if (this.#nextAt',
-  },
-  {
-    name: 'a shortened timer rings early',
-    suite: 'test/resilience/shared-timer.test.ts',
-    file: 'resilience/shared-timer.ts',
-    find: 'while (this.#alarms.nextAt <= now)',
-    replace: 'while (this.#alarms.size > 0)',
   },
   {
     name: 'results of an earlier state decide',
@@ -153,14 +146,14 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'refusals further in are failures',
     suite: 'test/resilience/breaker/circuit-breaker.test.ts',
     file: 'resilience/verdict.ts',
-    find: "return isOwnFault(error) ? 'ignored' : 'failed';",
-    replace: "return 'failed';",
+    find: ' || isOwnFault(error) ?',
+    replace: ' ?',
   },
   {
     name: 'it is always open for the same time',
     suite: 'test/resilience/breaker/circuit-breaker.test.ts',
     file: 'resilience/breaker/circuit-breaker.ts',
-    find: 'openMs * 2 ** this.#openings++',
+    find: 'doubled(openMs, this.#openings++, maxOpenMs)',
     replace: 'openMs',
   },
   {
@@ -203,7 +196,7 @@ export const resilienceMutants: readonly Mutant[] = [
     name: 'a task that ignores its signal holds up the caller',
     suite: 'test/resilience/calls/time-limit.test.ts',
     file: 'resilience/calls/time-limit.ts',
-    find: '          reject(reason); // first, since the task may reject because of the signal\n',
+    find: '      reject(reason); // first, since the task may reject because of the signal\n',
     replace: '',
   },
   {

@@ -1,19 +1,22 @@
 import type { Cancel, Clock, NodeId } from '../../core/index.js';
+import { backOffMs } from '../../waiting/index.js';
 
 /** Beyond so many a member forgets everything instead. */
 const MOST_KEYS = 1000;
-const RETRY_MS = 1000;
+/** Pauses do not grow: a member that comes back serves deleted values until it is asked again. */
+const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
 
 /** What {@link Deletes} works with. */
 export interface DeletesOptions {
   readonly clock: Clock;
+  readonly random: (() => number) | undefined;
   /** Asks a member to forget keys, `null` for all, and waits until it did. */
   readonly tell: (member: NodeId, keys: readonly string[] | null) => Promise<unknown>;
   readonly isMember: (id: NodeId) => boolean;
   readonly onError: (error: unknown) => void;
 }
 
-/** Sees to it that every member forgets what was deleted: one that does not confirm is asked again each second while it is a member. */
+/** Sees to it that every member forgets what was deleted: one that does not confirm is asked again within a second while it is a member. */
 export class Deletes {
   readonly #options: DeletesOptions;
   /** What members have not confirmed; `null` stands for all keys. */
@@ -50,7 +53,8 @@ export class Deletes {
     const missed = this.#missed.get(member);
     const all = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
     this.#missed.set(member, all !== null && all.size > MOST_KEYS ? null : all);
-    this.#cancel ??= this.#options.clock.after(RETRY_MS, () => void this.#retry());
+    const { clock, random } = this.#options;
+    this.#cancel ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
   }
 
   async #retry(): Promise<void> {

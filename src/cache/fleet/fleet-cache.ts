@@ -1,19 +1,22 @@
 import { followEndpoints } from '../../balancer/layers.js';
 import {
   checkClock,
+  checkFunction,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   isQuorateError,
+  pickOptions,
   QuorateError,
-  tell,
+  reporter,
   type NodeId,
 } from '../../core/index.js';
 import { HashRing } from '../../hashing/index.js';
 import { openRequests, type Requests } from '../../host/index.js';
 import { Cache } from '../cache.js';
-import type { FetchOptions, LoadContext } from '../options.js';
+import { CACHE_KEYS, type FetchOptions, type LoadContext } from '../options.js';
 import { Deletes } from './deletes.js';
 import { answer, parseAnswer, parseRequest } from './messages.js';
 import type { FleetCacheOptions, FleetCacheStatus } from './options.js';
@@ -47,16 +50,19 @@ export class FleetCache<Value> implements AsyncDisposable {
    */
   constructor(options: FleetCacheOptions<Value>) {
     const { transport, members, load, channelName = 'cache' } = checkOptions('options', options);
-    const onError = (error: unknown): void => tell(() => options.onError?.(error));
-    if (typeof load !== 'function')
-      throw new InvalidOptionError('load', load, 'a function that loads the value of a key');
+    checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
+    const report = reporter(options, 'a fleet cache could not load a value or reach a member');
+    const onError = (error: unknown): void => {
+      if (!this.#following.signal.aborted) report(error); // after `close`, all requests fail
+    };
+    checkFunction('load', load, 'a function that loads the value of a key');
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const timeoutMs = checkNumber('ownerTimeoutMs', options.ownerTimeoutMs ?? 2000, { min: 1, integer: false });
     const clock = checkClock(options.clock);
     this.#id = transport.id;
     this.#onError = onError;
-    this.#own = new Cache({ ...options, onError });
+    this.#own = new Cache({ ...pickOptions(options, CACHE_KEYS), onError });
     this.#hot = this.#makeHot(options, timeoutMs);
     if (!isSource(members)) for (const id of checkList('members', members, 'ids')) this.#ring.add(id);
     this.#requests = openRequests(transport.channel(channelName), {
@@ -67,6 +73,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     });
     this.#deletes = new Deletes({
       clock,
+      random: options.random,
       onError,
       tell: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
       isMember: (id) => this.#ring.nodes.includes(id),
@@ -79,13 +86,13 @@ export class FleetCache<Value> implements AsyncDisposable {
    *
    * @throws what `load` throws if this member loads it, otherwise QuorateError with code `load-failed`; the reason of the signal
    */
-  async fetch(key: string, options: FetchOptions = {}): Promise<Value | undefined> {
+  async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
     return this.#ownerOf(key) === this.#id ? this.#own.fetch(key, options) : this.#hot.fetch(key, options);
   }
 
   /**
    * Makes every member forget a key. Call it after the source has changed. Resolves when all that can be reached have done so. Those that
-   * cannot are asked again each second.
+   * cannot are asked again at least once a second.
    */
   async delete(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
@@ -124,7 +131,8 @@ export class FleetCache<Value> implements AsyncDisposable {
     const { maxEntries, maxBytes, hotTtlMs = 1000, loadTimeoutMs = 30_000 } = options;
     const ttlMs = checkNumber('hotTtlMs', hotTtlMs, { min: 0, integer: false });
     return new Cache({
-      ...options,
+      ...pickOptions(options, CACHE_KEYS),
+      onError: this.#onError,
       ...(maxEntries === undefined ? {} : { maxEntries: Math.ceil(maxEntries * HOT_SHARE) }),
       ...(maxBytes === undefined ? {} : { maxBytes: Math.ceil(maxBytes * HOT_SHARE) }),
       ttlMs,
@@ -176,7 +184,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     try {
       await followEndpoints(this.#ring, members, { signal, onError: this.#onError });
     } catch (error) {
-      if (!signal.aborted) this.#onError(error);
+      this.#onError(error);
     }
   }
 }

@@ -28,7 +28,7 @@ export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Valu
    * @defaultValue 2000
    */
   readonly ownerTimeoutMs?: number;
-  /** Called for what went wrong without failing a call, such as an owner that does not answer. @defaultValue none */
+  /** Called for what went wrong without failing a call, such as an owner that does not answer. @defaultValue `log` gets it */
   readonly onError?: (error: unknown) => void;
 }
 

@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../../core/index.js';
 import type { ConfigSource } from '../source.js';
 import { serviceLinks } from './service-links.js';
 import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
@@ -15,6 +16,7 @@ export interface EnvironmentOptions extends VariablesOptions {
  * @throws InvalidOptionError
  */
 export function environment(options: EnvironmentOptions = {}): ConfigSource {
+  checkOptionKeys('environment', options, 'prefix names variables');
   const checked = checkVariables(options);
   return {
     name: 'environment',

@@ -1,13 +1,13 @@
-import { readFile, stat } from 'node:fs/promises';
 import { basename, extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { checkBoolean, InvalidOptionError, readText } from '../../core/index.js';
+import { checkBoolean, checkOptionKeys, InvalidOptionError, isQuorateError, reasonOf } from '../../core/index.js';
 import { ConfigError } from '../config-error.js';
 import type { ConfigLayer, ConfigSource } from '../source.js';
 import { parseDotenv } from './dotenv.js';
 import { FileWatch } from './file-watch.js';
 import { parseJson } from './json.js';
 import { LineError, type ParsedFile } from './lines.js';
+import { readTextFile } from './text-file.js';
 import { parseToml } from './toml.js';
 import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
 import { parseYaml } from './yaml.js';
@@ -47,6 +47,7 @@ const FORMATS: Readonly<Record<string, ConfigFormat>> = {
 export function file(path: string | URL, options: FileOptions = {}): ConfigSource {
   const name = path instanceof URL ? fileURLToPath(path) : path;
   if (typeof name !== 'string' || name === '') throw new InvalidOptionError('path', path, 'the path of a file');
+  checkOptionKeys('file', options, 'prefix names optional format');
   const variables = checkVariables({ prefix: '', ...options });
   const isOptional = checkBoolean('optional', options.optional ?? false);
   const format = options.format ?? formatOf(name);
@@ -56,7 +57,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
     async read() {
       try {
         for (const watch of watches) await watch.renew();
-        const text = readText(await load(name));
+        const text = await readTextFile(name, MAX_BYTES);
         // A full disk leaves such files. Read as no settings, it would undo them all.
         if (text.trim() === '') throw refused(name, 'the file is empty; if that is meant, write a comment into it');
         return await parse(name, text, format, variables);
@@ -64,6 +65,8 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
         if (isMissing && isOptional) return { values: {} };
         if (isMissing) throw refused(name, 'the file is not there; create it, or pass optional: true');
+        if (isQuorateError(error, 'too-large')) throw refused(name, `the file has more than ${MAX_BYTES} bytes`);
+        if (isQuorateError(error, 'malformed')) throw refused(name, reasonOf(error.cause));
         if (error instanceof LineError) throw refused(`${name}:${error.line}`, error.message);
         throw error;
       }
@@ -88,12 +91,6 @@ function formatOf(name: string): ConfigFormat {
 
 function refused(place: string, message: string): ConfigError {
   return new ConfigError([{ setting: '', message, place }]);
-}
-
-async function load(name: string): Promise<Uint8Array> {
-  const { size } = await stat(name);
-  if (size > MAX_BYTES) throw refused(name, `the file has ${size} bytes; settings may have ${MAX_BYTES}`);
-  return readFile(name);
 }
 
 async function parse(

@@ -1,6 +1,6 @@
 import type * as Toml from 'smol-toml';
 import type * as Yaml from 'yaml';
-import { QuorateError } from '../../core/index.js';
+import { loadOptional } from '../../core/index.js';
 
 export type { Node as YamlNode, Pair as YamlPair } from 'yaml';
 
@@ -9,12 +9,8 @@ export type { Node as YamlNode, Pair as YamlPair } from 'yaml';
  *
  * @throws QuorateError with code `missing-package`
  */
-export async function loadYaml(): Promise<typeof Yaml> {
-  try {
-    return await import('yaml');
-  } catch (cause) {
-    throw missing('YAML', 'yaml', cause);
-  }
+export function loadYaml(): Promise<typeof Yaml> {
+  return loadOptional('yaml', 'a file in YAML', () => import('yaml'));
 }
 
 /**
@@ -22,15 +18,6 @@ export async function loadYaml(): Promise<typeof Yaml> {
  *
  * @throws QuorateError with code `missing-package`
  */
-export async function loadToml(): Promise<typeof Toml> {
-  try {
-    return await import('smol-toml');
-  } catch (cause) {
-    throw missing('TOML', 'smol-toml', cause);
-  }
-}
-
-function missing(format: string, name: string, cause: unknown): QuorateError {
-  const remedy = `install it beside quorate: npm install ${name}`;
-  return new QuorateError('missing-package', `files in ${format} need the package ${name}; ${remedy}`, { cause });
+export function loadToml(): Promise<typeof Toml> {
+  return loadOptional('smol-toml', 'a file in TOML', () => import('smol-toml'));
 }

@@ -1,16 +1,20 @@
 import {
   checkClock,
   checkNodeId,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
   InvalidOptionError,
   OverloadedError,
   QuorateError,
   reasonOf,
+  reporter,
+  toLog,
 } from '../../core/index.js';
-import type { Channel, Clock, NodeId } from '../../core/index.js';
+import type { Channel, Clock, Log, NodeId, Report, ReportOptions, Transport } from '../../core/index.js';
 import { Driver, tell, tellFailure } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
+import { deferred, whileHeld } from '../../waiting/index.js';
 import type {
   HeartbeatCommand,
   HeartbeatOutput,
@@ -21,11 +25,37 @@ import type {
   PeerSuspected,
   PeerTrusted,
 } from './commands.js';
-import type { HeartbeatsLogger, HeartbeatsOptions } from './heartbeats-options.js';
 import { HeartbeatMachine } from './machine.js';
 import { checkLoad, checkMetadata, parseMessage, type HeartbeatMessage } from './messages.js';
+import type { HeartbeatOptions } from './options.js';
 import { initialState, type HeartbeatCounters, type HeartbeatState } from './state.js';
 import type { HeartbeatPeer } from './status.js';
+
+/** Options of {@link Heartbeats}. `log` also gets a line for each event. */
+export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {
+  /**
+   * Carries the heartbeats, and tells which connections were lost. Take the one that carries the work: then heartbeats vouch
+   * for the very connection that matters. Stays open when heartbeats are closed.
+   */
+  readonly transport: Pick<Transport, 'channel'> & Partial<Pick<Transport, 'id'>>;
+  /** The channel of the transport, the same at both ends. @defaultValue `'heartbeats'` */
+  readonly channelName?: string;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Gets a sentence for each event. @deprecated use `log` */
+  readonly logger?: HeartbeatsLogger;
+}
+
+/** Takes lines for people to read: the type of the deprecated option `logger`. */
+export interface HeartbeatsLogger {
+  /** A peer came, came back, or stopped. */
+  info(line: string): void;
+  /** Something is wrong, here or there. */
+  warn(line: string): void;
+}
+
+const KEYS = `gpid intervalMs progressTimeoutMs detector firstHeartbeatMs watchAll maxPeers suspectOnDisconnect
+  pauseToleranceMs transport channelName clock logger log onError`;
 
 /** What {@link Heartbeats} tell, with the arguments of their listeners. */
 export interface HeartbeatsEvents {
@@ -40,9 +70,13 @@ export interface HeartbeatsEvents {
   /** This process itself stood still. Nobody is suspected for what was missed meanwhile. */
   paused: [pause: Paused];
   /**
-   * With code `overloaded`: a peer is neither watched nor beaten to, because `maxPeers` are. With code `heartbeats-failed`: it
-   * is all over, because something threw that must not, such as the `detector` of the options. Where nobody listens, that
-   * surfaces as an uncaught error.
+   * Heartbeats have ended, because something threw that must not, such as the option `detector`. Code `heartbeats-failed`.
+   * Without a listener for this event or for `error`, it is an uncaught error.
+   */
+  failed: [error: QuorateError];
+  /**
+   * With code `overloaded`: a peer is neither watched nor beaten to, because `maxPeers` are. `onError` or `log` get it too; without
+   * them and a listener, it is a warning. The error of `failed` comes here too.
    */
   error: [error: QuorateError];
 }
@@ -69,6 +103,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #self: NodeId | undefined;
   readonly #channel: Channel;
   readonly #logger: HeartbeatsLogger | undefined;
+  readonly #log: Log | undefined;
+  readonly #report: Report;
+  /** Whether the program has said who gets failures. */
+  readonly #hasReporter: boolean;
   readonly #machine: HeartbeatMachine;
   readonly #driver: Driver<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
   readonly #stopListening: () => void;
@@ -77,7 +115,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   #progressAt = -Infinity;
   #malformed = 0;
   #dropped = 0;
-  #leaving: (() => void)[] = [];
+  readonly #left = deferred();
   /** Whether this run was told to stop: others are lost then because it closes its connections. */
   #isStopping = false;
   #over = false;
@@ -95,11 +133,15 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       logger,
       progressTimeoutMs,
     } = checkOptions('options', options, 'an object with a gpid and a transport');
+    checkOptionKeys('Heartbeats', options, KEYS);
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const clock = checkClock(options.clock);
     this.#clock = clock;
     this.#logger = logger;
+    this.#log = options.log && toLog(options.log);
+    this.#report = reporter(options, 'heartbeats have failed');
+    this.#hasReporter = (options.onError ?? options.log) !== undefined;
     this.#machine = new HeartbeatMachine(options, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
     this.#self = transport.id;
@@ -197,9 +239,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   async stop(): Promise<void> {
     if (this.#over) return;
     this.#isStopping = true;
-    const left = new Promise<void>((resolve) => this.#leaving.push(resolve));
     this.#command({ type: 'stop' });
-    return left;
+    return whileHeld(this.#clock, this.#left.promise);
   }
 
   /** Ends it at once, without a word: others will suspect this process, unless it was stopped. Closing twice is harmless. */
@@ -222,13 +263,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#over = true;
     this.#stopListening();
     this.#driver.close();
-    this.#left();
-  }
-
-  #left(): void {
-    const leaving = this.#leaving;
-    this.#leaving = [];
-    for (const resolve of leaving) resolve();
+    this.#left.resolve();
   }
 
   #fail(cause: unknown): void {
@@ -237,7 +272,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     const error = new QuorateError('heartbeats-failed', message, { cause });
     this.#failed = error;
     this.#logger?.warn(message);
-    tellFailure(error, () => this.emit('error', error));
+    if (this.#hasReporter) this.#report(error);
+    tellFailure(error, () => [this.emit('failed', error), this.emit('error', error)].includes(true));
   }
 
   #send(to: NodeId, message: HeartbeatMessage): void {
@@ -253,30 +289,47 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   #deliver(output: HeartbeatOutput): void {
     switch (output.type) {
       case 'trusted':
-        this.#logger?.info(`${output.peer} is trusted, run ${output.run}`);
+        this.#write('info', 'peer trusted', output, `${output.peer} is trusted, run ${output.run}`);
         return tell(() => this.emit('trusted', output));
       case 'suspected':
         if (this.#isStopping) return;
-        this.#logger?.warn(`${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`);
+        this.#write(
+          'warn',
+          'peer suspected',
+          output,
+          `${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`,
+        );
         return tell(() => this.emit('suspected', output));
       case 'restarted':
-        this.#logger?.info(`${output.peer} was restarted as run ${output.run}, before that ${output.previous}`);
+        this.#write(
+          'info',
+          'peer restarted',
+          output,
+          `${output.peer} was restarted as run ${output.run}, before that ${output.previous}`,
+        );
         return tell(() => this.emit('restarted', output));
       case 'stopped':
-        this.#logger?.info(`${output.peer} has stopped, run ${output.run}`);
+        this.#write('info', 'peer stopped', output, `${output.peer} has stopped, run ${output.run}`);
         return tell(() => this.emit('stopped', output));
       case 'paused':
-        this.#logger?.warn(`this process stood still for ${Math.round(output.ms)} ms`);
+        this.#write('warn', 'process paused', output, `this process stood still for ${Math.round(output.ms)} ms`);
         return tell(() => this.emit('paused', output));
       case 'refused':
         return this.#error(new OverloadedError(`heartbeats with ${output.peer}: the number of peers`, output.limit));
       case 'left':
-        return this.#left();
+        return this.#left.resolve();
     }
+  }
+
+  #write(level: 'info' | 'warn', event: string, { type: _, ...fields }: HeartbeatOutput, sentence: string): void {
+    this.#logger?.[level](sentence);
+    tell(() => this.#log?.(level, event, fields));
   }
 
   #error(error: QuorateError): void {
     this.#logger?.warn(error.message);
+    const isHeard = this.listenerCount('error') > 0 || this.#logger !== undefined;
+    if (this.#hasReporter || !isHeard) this.#report(error);
     tell(() => this.emit('error', error));
   }
 }

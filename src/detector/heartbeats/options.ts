@@ -1,4 +1,11 @@
-import { checkNumber, checkOptions, InvalidOptionError, type NodeId } from '../../core/index.js';
+import {
+  checkBoolean,
+  checkFunction,
+  checkNumber,
+  checkOptions,
+  InvalidOptionError,
+  type NodeId,
+} from '../../core/index.js';
 import { formatGpid, type Gpid } from '../../id/index.js';
 import type { FailureDetector } from '../failure-detector.js';
 import { FixedTimeout } from '../fixed-timeout.js';
@@ -90,8 +97,7 @@ export function resolveOptions(options: HeartbeatOptions): ResolvedHeartbeatOpti
   const { detector = fiveIntervals(10 * intervalMs) } = options;
   const duration = { min: 0.001, integer: false };
   if (typeof gpid !== 'object' || gpid === null) throw new InvalidOptionError('gpid', gpid, 'a Gpid');
-  if (typeof detector !== 'function')
-    throw new InvalidOptionError('detector', detector, 'a function that makes a failure detector');
+  checkFunction('detector', detector, 'a function that makes a failure detector');
   return {
     run: formatGpid(gpid),
     intervalMs,
@@ -115,9 +121,4 @@ function checkDetector(made: FailureDetector): FailureDetector {
 
 function fiveIntervals(longestMs: number): ResolvedHeartbeatOptions['detector'] {
   return (_peer, intervalMs) => new FixedTimeout({ timeoutMs: 5 * Math.min(intervalMs, longestMs) });
-}
-
-function checkBoolean(name: string, value: unknown): boolean {
-  if (typeof value === 'boolean') return value;
-  throw new InvalidOptionError(name, value, 'true or false');
 }

@@ -1,21 +1,24 @@
 import {
   checkClock,
+  checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   QuorateError,
   reasonOf,
+  reporter,
   systemRandom,
 } from '../../core/index.js';
-import type { Cancel, Clock } from '../../core/index.js';
-import { onAbort } from '../../waiting/index.js';
+import type { Cancel, Clock, LogOptions, Report } from '../../core/index.js';
+import { Feed } from '../../waiting/index.js';
 import type { Endpoint } from '../endpoint.js';
 import { checkHostName, mergeEndpoints, type DnsQuestion, type DnsResolver } from './dns-records.js';
 import { askRound, ownResolver, type DnsOutcome, type DnsRoundOptions } from './dns-round.js';
 import { checkWaits, waitAfterAnswer, waitAfterFailure, type DnsWaits } from './dns-waits.js';
 
 /** Options of {@link dnsEndpoints}. */
-export interface DnsEndpointsOptions {
+export interface DnsEndpointsOptions extends LogOptions {
   /**
    * The full host name in ASCII, such as
    * `api.default.svc.cluster.local`; for SRV with service and protocol, such as `_http._tcp.example.com`. Search domains
@@ -58,9 +61,9 @@ export interface DnsEndpointsOptions {
   /** How many records an answer may have; one with more has failed. @defaultValue 4096 */
   readonly maxNodes?: number;
   /**
-   * Called for each query that failed, and for SRV records that were left out. Errors that it throws are ignored.
+   * Called for each query that failed, and for SRV records that were left out. What it throws goes to `log`.
    *
-   * @defaultValue none
+   * @defaultValue `log` gets it
    */
   readonly onError?: (error: DnsError) => void;
   /** Ends everything; a pending `next` rejects with the reason. @defaultValue none */
@@ -74,6 +77,9 @@ export interface DnsEndpointsOptions {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
+
+const KEYS = `name type port minIntervalMs maxIntervalMs retryMs timeoutMs maxNodes onError log signal servers resolver
+  random clock`;
 
 /** A DNS query has failed: no answer in time, no records, or invalid ones. Code `dns-failed`. */
 export class DnsError extends QuorateError {
@@ -95,11 +101,10 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   readonly #waits: DnsWaits;
   readonly #clock: Clock;
   readonly #random: () => number;
-  readonly #onError: ((error: DnsError) => void) | undefined;
-  readonly #signal: AbortSignal | undefined;
-  readonly #unwatch: (() => void) | undefined;
+  readonly #report: Report;
+  readonly #feed: Feed<readonly Endpoint[]>;
 
-  #state: 'new' | 'waiting' | 'asking' | 'closed' | 'aborted' = 'new';
+  #state: 'new' | 'waiting' | 'asking' | 'over' = 'new';
   /** Ends what the state says is under way. */
   #cancel: Cancel = () => {};
   #wakeAt = Infinity;
@@ -109,14 +114,13 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   #failures = 0;
   /** The last good answer to each question. */
   readonly #answers = new Map<DnsQuestion, readonly Endpoint[]>();
-  #newest: readonly Endpoint[] = [];
-  /** As text, since answers are compared by what is in them. */
-  #given = '[]';
-  #asked: Asked | undefined;
+  #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
+  #newest: readonly Endpoint[] | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: DnsEndpointsOptions) {
     const { servers, resolver, timeoutMs = 5000, signal } = checkOptions('options', options, 'an object with a name');
+    checkOptionKeys('dnsEndpoints', options, KEYS);
     const clock = checkClock(options.clock);
     this.#name = checkHostName('name', options.name);
     this.#questions = questionsOf(options, this.#name);
@@ -126,12 +130,17 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
     checkServers(this.#round);
     this.#clock = clock;
     this.#random = options.random ?? systemRandom;
-    if (options.onError !== undefined && typeof options.onError !== 'function')
-      throw new InvalidOptionError('onError', options.onError, 'a function');
-    this.#onError = options.onError;
-    this.#signal = signal;
-    this.#unwatch = signal && onAbort(signal, () => this.#end(true));
-    if (signal?.aborted) this.#end(true);
+    this.#report = dnsReporter(options);
+    const isAborted = signal?.aborted === true; // then `next` rejects, and this does not throw
+    this.#feed = new Feed({
+      newest: () => this.#newest,
+      stop: () => {
+        this.#state = 'over';
+        this.#cancel();
+      },
+      signal: isAborted ? undefined : signal,
+    });
+    if (isAborted) this.#feed.fail(signal.reason);
   }
 
   /**
@@ -140,18 +149,14 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
    * @throws the reason of the signal
    */
   next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    if (this.#state === 'aborted') return Promise.reject(this.#signal?.reason);
-    if (this.#state === 'closed') return Promise.resolve({ done: true, value: undefined });
     if (this.#state === 'new') this.#ask();
-    const { promise } = (this.#asked ??= newAsked());
-    this.#give();
-    return promise;
+    // Shared, so that a call which its caller no longer awaits takes no list away from the next one.
+    return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
   }
 
   /** Closes it: `break` in a `for await` does this. */
   return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    this.#end(false);
-    return Promise.resolve({ done: true, value: undefined });
+    return this.#feed.return();
   }
 
   /** Itself. */
@@ -171,7 +176,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
 
   /** Ends all queries and timers. May be called twice. */
   close(): Promise<void> {
-    this.#end(false);
+    this.#feed.end();
     return Promise.resolve();
   }
 
@@ -214,7 +219,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
       this.#keep(outcomes);
     } else {
       this.#failures++;
-      const hasAnswer = this.#newest.length > 0;
+      const hasAnswer = this.#newest !== undefined;
       this.#notBefore = now + waitAfterFailure(this.#failures, hasAnswer, this.#waits, this.#random);
       this.#askAt(this.#notBefore);
     }
@@ -227,35 +232,22 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
       if (!('error' in outcome)) this.#answers.set(this.#questions[i]!, outcome.endpoints);
     });
     this.#newest = mergeEndpoints(this.#answers.values());
-    this.#give();
+    this.#feed.changed();
   }
+}
 
-  /** Gives the newest list to who waits for one, if it is another than the last. */
-  #give(): void {
-    const text = JSON.stringify(this.#newest);
-    if (this.#asked === undefined || text === this.#given) return;
-    this.#given = text;
-    this.#asked.resolve({ done: false, value: this.#newest });
-    this.#asked = undefined;
-  }
-
-  #report(error: DnsError): void {
+/** An `onError` that throws must not end the process. */
+function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
+  const report = reporter(options, 'a DNS query failed');
+  if (onError === undefined) return report;
+  checkFunction('onError', onError);
+  return (error) => {
     try {
-      this.#onError?.(error);
-    } catch {
-      // as its docs say
+      onError(error as DnsError);
+    } catch (thrown) {
+      report(thrown);
     }
-  }
-
-  #end(aborted: boolean): void {
-    if (this.#state === 'closed' || this.#state === 'aborted') return;
-    this.#state = aborted ? 'aborted' : 'closed';
-    this.#cancel();
-    this.#unwatch?.();
-    if (aborted) this.#asked?.reject(this.#signal?.reason);
-    else this.#asked?.resolve({ done: true, value: undefined });
-    this.#asked = undefined;
-  }
+  };
 }
 
 /**
@@ -274,19 +266,6 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
  */
 export function dnsEndpoints(options: DnsEndpointsOptions): DnsEndpoints {
   return new DnsEndpoints(options);
-}
-
-interface Asked {
-  readonly promise: Promise<IteratorResult<readonly Endpoint[], undefined>>;
-  readonly resolve: (result: IteratorResult<readonly Endpoint[], undefined>) => void;
-  readonly reject: (reason: unknown) => void;
-}
-
-function newAsked(): Asked {
-  let resolve!: Asked['resolve'];
-  let reject!: Asked['reject'];
-  const promise: Asked['promise'] = new Promise((...both) => ([resolve, reject] = both));
-  return { promise, resolve, reject };
 }
 
 const TYPES = { A: ['A'], AAAA: ['AAAA'], both: ['A', 'AAAA'], SRV: ['SRV'] } as const;

@@ -1,4 +1,5 @@
 import { checkNumber, InvalidOptionError } from '../../core/index.js';
+import { backOffMs } from '../../waiting/index.js';
 
 /** When it is asked again. */
 export interface DnsWaits {
@@ -36,6 +37,5 @@ export function waitAfterAnswer(ttlMs: number, waits: DnsWaits, random: () => nu
  */
 export function waitAfterFailure(failures: number, hasAnswer: boolean, waits: DnsWaits, random: () => number): number {
   const least = hasAnswer ? waits.minIntervalMs : waits.retryMs;
-  const ms = Math.min(least * 2 ** (failures - 1), waits.maxIntervalMs / 2) * (1 + random());
-  return Math.max(ms, least);
+  return Math.max(least, backOffMs({ backoffMs: 2 * least, maxBackoffMs: waits.maxIntervalMs }, failures, random));
 }

@@ -1,6 +1,13 @@
 import { request as requestHttp, validateHeaderName, validateHeaderValue, type IncomingMessage } from 'node:http';
 import { request as requestHttps, type RequestOptions } from 'node:https';
-import { checkOptions, checkRecord, InvalidOptionError, reasonOf, type HostPort } from '../../core/index.js';
+import {
+  checkOptionKeys,
+  checkOptions,
+  checkRecord,
+  InvalidOptionError,
+  reasonOf,
+  type HostPort,
+} from '../../core/index.js';
 import type { HealthCheck } from '../health-checks.js';
 import { HealthCheckError } from './health-check-error.js';
 import { httpExpectation, type HttpExpectation } from './http-expectation.js';
@@ -34,6 +41,7 @@ export interface HttpCheckOptions extends HttpExpectation {
  */
 export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
   const { path = '/', method = 'GET', headers = {}, tls, address } = checkOptions('options', options);
+  checkOptionKeys('httpCheck', options, 'path method headers tls address expectedStatus bodyMatch maxBodyBytes');
   const target = targetOf(address);
   checkRequest(method, path, headers);
   const expect = httpExpectation(options);
@@ -72,7 +80,7 @@ function checkRequest(method: string, path: string, headers: Readonly<Record<str
       validateHeaderName(name);
       validateHeaderValue(name, value);
     } catch {
-      throw new InvalidOptionError(`headers.${name}`, value, 'a header that HTTP allows');
+      throw new InvalidOptionError(`headers.${name}`, '…', 'a header that HTTP allows'); // the value may be a secret
     }
   }
 }

@@ -1,4 +1,4 @@
-import { InvalidOptionError, parseAddress, type HostPort } from '../../core/index.js';
+import { checkFunction, parseAddress, type HostPort } from '../../core/index.js';
 
 /** Where a check connects to, with options of its socket. */
 export interface Target extends HostPort {
@@ -17,8 +17,8 @@ const ATTEMPT_MS = 1000;
  * @throws InvalidOptionError, at once and for each node
  */
 export function targetOf(address: ((node: string) => HostPort) | undefined): (node: string) => Target {
-  if (address !== undefined && typeof address !== 'function')
-    throw new InvalidOptionError('address', address, 'a function that returns { host, port } for the name of a server');
+  if (address !== undefined)
+    checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
   return (node) => {
     const { host, port } = address?.(node) ?? parseAddress('node', node);
     return { host, port, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
-import { checkOptions, reasonOf, type HostPort } from '../../core/index.js';
+import { checkOptionKeys, checkOptions, reasonOf, type HostPort } from '../../core/index.js';
+import { onAbort } from '../../waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 import { targetOf } from './target-of.js';
 import { HealthCheckError } from './health-check-error.js';
@@ -20,16 +21,17 @@ export interface TcpCheckOptions {
  */
 export function tcpCheck(options: TcpCheckOptions = {}): HealthCheck {
   const target = targetOf(checkOptions('options', options).address);
+  checkOptionKeys('tcpCheck', options, 'address');
   return (node, { signal }) =>
     new Promise<void>((resolve, reject) => {
       signal.throwIfAborted();
       const socket = connect(target(node));
-      const abort = (): void => {
+      // The option `signal` of sockets leaves its listener there for ever.
+      const unwatch = onAbort(signal, () => {
         reject(signal.reason);
         socket.destroy();
-      };
-      signal.addEventListener('abort', abort); // the option `signal` of sockets leaves its listener there for ever
-      socket.on('close', () => signal.removeEventListener('abort', abort));
+      });
+      socket.on('close', unwatch);
       socket.on('error', (cause) =>
         reject(new HealthCheckError(`cannot connect to ${node}: ${reasonOf(cause)}`, { cause })),
       );

@@ -1,5 +1,5 @@
 import type { solve } from 'yalps';
-import { QuorateError } from '../../core/index.js';
+import { loadOptional } from '../../core/index.js';
 
 /** The package `yalps`, as far as it is used. */
 export interface Yalps {
@@ -11,11 +11,6 @@ export interface Yalps {
  *
  * @throws QuorateError with code `missing-package`
  */
-export async function loadYalps(): Promise<Yalps> {
-  try {
-    return await import('yalps');
-  } catch (cause) {
-    const remedy = 'install it beside quorate: npm install yalps';
-    throw new QuorateError('missing-package', `Optimal strategies need the package yalps; ${remedy}`, { cause });
-  }
+export function loadYalps(): Promise<Yalps> {
+  return loadOptional('yalps', 'an optimal strategy', () => import('yalps'));
 }

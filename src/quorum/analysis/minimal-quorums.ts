@@ -1,4 +1,4 @@
-import { checkNumber, type NodeId } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, type NodeId } from '../../core/index.js';
 import { hasReached } from '../reached.js';
 import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.js';
 import { resilientSets } from './resilient-sets.js';
@@ -24,6 +24,7 @@ export interface MinimalQuorumsOptions {
  */
 export function minimalQuorums(system: QuorumSystem, options: MinimalQuorumsOptions = {}): NodeId[][] {
   checkSystem('system', system);
+  checkOptionKeys('minimalQuorums', options, 'resilience limit');
   const { members } = system;
   const range = { min: 0, max: Math.max(1, members.length) };
   const failures = checkNumber('resilience', options.resilience ?? 0, range);

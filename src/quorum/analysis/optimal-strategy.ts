@@ -1,4 +1,4 @@
-import { checkNumber, checkRecord, InvalidOptionError, type NodeId } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkRecord, InvalidOptionError, type NodeId } from '../../core/index.js';
 import { isPair, type ReadWriteSystem } from '../pairs.js';
 import type { QuorumSystem } from '../system.js';
 import { checkCapacity, checkLatencyMs, type MembersFigures } from './members.js';
@@ -50,6 +50,7 @@ export interface OptimalStrategyOptions {
  * no result can be proved
  */
 export async function optimalStrategy(options: OptimalStrategyOptions): Promise<Strategy> {
+  checkOptionKeys('optimalStrategy', options, 'system readFraction optimize limits resilience members maxQuorums');
   const problem = checkProblem(options);
   const { optimize = 'load' } = options;
   const strategy = await findStrategy(problem, optimize, problem.limits);
@@ -76,6 +77,7 @@ const MEASURES: readonly Measure[] = ['load', 'network', 'latencyMs'];
 
 function checkProblem(options: OptimalStrategyOptions): Problem {
   const { system, optimize = 'load', limits = {}, members = {}, readFraction = isPair(system) ? NaN : 0.5 } = options;
+  checkOptionKeys('limits', limits, 'load network latencyMs');
   checkRecord('members', members, 'figures by member');
   if (!MEASURES.includes(optimize)) throw new InvalidOptionError('optimize', optimize, `one of ${MEASURES.join(', ')}`);
   for (const measure of MEASURES) {

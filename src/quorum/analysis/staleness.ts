@@ -1,4 +1,4 @@
-import { checkNumber } from '../../core/index.js';
+import { checkNumber, checkOptionKeys } from '../../core/index.js';
 import { exponential, mixture, pareto, type Distribution } from './distributions.js';
 
 /** A replicated register: each write and each read goes to all members and waits for some. */
@@ -33,6 +33,7 @@ function checkCounts({ members, read, write }: PartialQuorums): void {
  * @throws InvalidOptionError
  */
 export function staleProbability(options: PartialQuorums & { readonly versions?: number }): number {
+  checkOptionKeys('staleProbability', options, 'members read write versions');
   checkCounts(options);
   const { members, read, write } = options;
   const versions = checkNumber('versions', options.versions ?? 1, { min: 1 });
@@ -85,6 +86,7 @@ export interface Staleness {
  * @throws InvalidOptionError
  */
 export function sampleStaleness(options: StalenessOptions): Staleness {
+  checkOptionKeys('sampleStaleness', options, 'members read write delays random trials');
   checkCounts(options);
   const trials = checkNumber('trials', options.trials ?? 100_000, { min: 1, max: 100_000_000 });
   checkNumber('trials times members', trials * options.members, { min: 1, max: MAX_DRAWN });

@@ -1,4 +1,4 @@
-import { checkNumber, checkRecord, InvalidOptionError, type NodeId } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkRecord, InvalidOptionError, type NodeId } from '../../core/index.js';
 import { isQuorum } from '../decide.js';
 import { isPair, type ReadWriteSystem } from '../pairs.js';
 import type { QuorumSystem } from '../system.js';
@@ -44,7 +44,8 @@ export class Strategy {
   readonly #isPair: boolean;
 
   /** @throws InvalidOptionError for anything but quorums, a weight below 0, and when all weights are 0 */
-  constructor({ system, reads, writes, members = {} }: StrategyOptions) {
+  constructor(options: StrategyOptions) {
+    const { system, reads, writes, members = {} } = checkOptionKeys('Strategy', options, 'system reads writes members');
     this.#isPair = isPair(system);
     this.system = isPair(system) ? system : { read: system, write: system };
     checkRecord('members', members, 'figures by member');

@@ -1,3 +1,4 @@
+import { checkOptionKeys, pickOptions } from '../../core/index.js';
 import { isPair, type ReadWriteSystem } from '../pairs.js';
 import type { QuorumSystem } from '../system.js';
 import type { MembersFigures } from './members.js';
@@ -19,9 +20,11 @@ export interface UniformStrategyOptions extends MinimalQuorumsOptions {
  * @throws InvalidOptionError; {@link NoStrategyError} when no quorum is that resilient; QuorateError with code
  * `quorums-too-many`
  */
-export function uniformStrategy({ system, members = {}, ...options }: UniformStrategyOptions): Strategy {
+export function uniformStrategy(options: UniformStrategyOptions): Strategy {
+  const { system, members = {} } = checkOptionKeys('uniformStrategy', options, 'system members resilience limit');
+  const search = pickOptions(options, 'resilience limit');
   requireResilience(system, options.resilience ?? 0);
-  const all = (of: QuorumSystem): WeightedQuorums => minimalQuorums(of, options).map((quorum) => [quorum, 1]);
+  const all = (of: QuorumSystem): WeightedQuorums => minimalQuorums(of, search).map((quorum) => [quorum, 1]);
   if (isPair(system)) return new Strategy({ system, reads: all(system.read), writes: all(system.write), members });
   return new Strategy({ system, reads: all(system), members });
 }

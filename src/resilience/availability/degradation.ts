@@ -3,14 +3,14 @@ import {
   checkFunction,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   checkRecord,
   InvalidOptionError,
   tell,
   type Clock,
 } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 
 /** A part of a program that can be left out under load. */
@@ -65,11 +65,13 @@ export class Degradation implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: DegradationOptions) {
     checkOptions('options', options, 'an object with levels and features');
+    checkOptionKeys('Degradation', options, 'levels features calmMs onLevelChange clock');
     this.#levels = checkList('levels', options.levels, 'numbers').map((load, i, all) =>
       checkNumber(`levels[${i}]`, load, { min: i === 0 ? 0 : all[i - 1]!, integer: false }),
     );
     const features = checkRecord('features', options.features, 'an object with a feature for each name');
-    for (const [name, { offFrom, fallback }] of features) {
+    for (const [name, feature] of features) {
+      const { offFrom, fallback } = checkOptionKeys(`the feature ${name}`, feature, 'offFrom fallback');
       checkNumber(`offFrom of ${name}`, offFrom, { min: 1, max: Math.max(1, this.#levels.length) });
       if (fallback !== undefined) checkFunction(`fallback of ${name}`, fallback);
     }
@@ -119,8 +121,9 @@ export class Degradation implements Policy {
    *
    * @throws RefusedError with code `switched-off`; what the task throws; InvalidOptionError for an unknown feature
    */
-  async run<T>(task: Task<T>, { signal, key = '' }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
     if (this.isOn(key)) return await task(signal);
     const { fallback } = this.#featureOf(key);
     if (fallback === undefined) throw new RefusedError('switched-off', `${key} is switched off`);

@@ -1,4 +1,4 @@
-import { checkFunction, checkList, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
+import { checkFunction, checkList, checkOptionKeys, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
 import { checkSignal } from '../../waiting/index.js';
 import { CircuitBreaker } from '../breaker/circuit-breaker.js';
 import type { BreakerState, CircuitBreakerOptions } from '../breaker/options.js';
@@ -46,6 +46,7 @@ export class Failover {
   /** @throws InvalidOptionError */
   constructor(options: FailoverOptions) {
     checkOptions('options', options, 'an object with targets');
+    checkOptionKeys('Failover', options, 'idempotent wasNotDone targets mode failback breaker onSwitch');
     const { mode = 'standby', failback = 'automatic', onSwitch } = options;
     this.#targets = [...new Set(checkList('targets', options.targets, 'names'))];
     if (this.#targets.length === 0)

@@ -1,6 +1,6 @@
 import { checkClock, InvalidOptionError, tell, type Clock } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import { doubled } from '../../waiting/index.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import type { Verdict } from '../verdict.js';
 import { checkBreaker, type BreakerSettings, type BreakerState, type CircuitBreakerOptions } from './options.js';
@@ -92,9 +92,9 @@ export class CircuitBreaker implements Policy {
    *
    * @throws RefusedError with code `circuit-open`; what the task throws
    */
-  run<T>(task: Task<T>, options: CallOptions = {}): Promise<T> {
+  run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     try {
-      return this.#begin(task, options.signal);
+      return this.#begin(task, signalOf(options));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -102,7 +102,6 @@ export class CircuitBreaker implements Policy {
 
   /** Without `await`, which makes a call a fifth dearer. */
   #begin<T>(task: Task<T>, signal: AbortSignal | undefined): Promise<T> {
-    if (signal !== undefined) checkSignal(signal);
     const pass = this.enter();
     if (pass === 0)
       throw new RefusedError('circuit-open', 'the circuit breaker is open', this.#untilProbe(this.#clock.now()));
@@ -198,7 +197,7 @@ export class CircuitBreaker implements Policy {
 
   #open(now: number): void {
     const { openMs, maxOpenMs, random } = this.#settings;
-    const ms = Math.min(maxOpenMs, openMs * 2 ** this.#openings++);
+    const ms = doubled(openMs, this.#openings++, maxOpenMs);
     this.#opensUntil = now + ms * (1 - SPREAD * random());
     this.#enterState('open');
   }

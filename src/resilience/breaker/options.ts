@@ -1,6 +1,7 @@
 import {
   checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   systemRandom,
@@ -35,7 +36,7 @@ export interface CircuitBreakerOptions {
   /**
    * Says what an error means: `failed`, or `ignored` when it says nothing of what was called.
    *
-   * @defaultValue ignored are calls that the caller gave up, limits of this side, and wrong values; all others failed
+   * @defaultValue `ignored` if the caller gave up, is at fault, or got a valid no such as `not-found`; else `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Called after each change. */
@@ -51,9 +52,13 @@ export type BreakerSettings = Required<
 > &
   Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow };
 
+const KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes probeTimeoutMs slowCallMs judge
+  onStateChange random clock`;
+
 /** @throws InvalidOptionError */
 export function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   checkOptions('options', options);
+  checkOptionKeys('CircuitBreaker', options, KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
   if (windowMs !== undefined && windowCalls !== undefined)
     throw new InvalidOptionError('windowCalls', windowCalls, 'left out when there is windowMs');

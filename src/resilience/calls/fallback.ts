@@ -1,7 +1,5 @@
-import { checkFunction, checkNumber, checkOptions, OverloadedError } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
-import { RefusedError } from '../refused-error.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, meaningOf } from '../../core/index.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isSameEverywhere } from '../verdict.js';
 
 /** Gives what a call returns instead of failing. */
@@ -39,6 +37,7 @@ export class Fallback<Result> implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: FallbackOptions<Result>) {
     const { use, useWhenRefused = use } = checkOptions('options', options, 'an object with use');
+    checkOptionKeys('Fallback', options, 'use useWhenRefused applies maxConcurrent');
     this.#use = checkFunction('use', use);
     this.#useWhenRefused = checkFunction('useWhenRefused', useWhenRefused);
     this.#applies = checkFunction('applies', options.applies ?? ((error) => !isSameEverywhere(error)));
@@ -50,13 +49,14 @@ export class Fallback<Result> implements Policy {
    *
    * @throws what the task throws when there is no fallback for it; what the fallback throws
    */
-  async run<T>(task: Task<T>, { signal }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
     try {
       return await task(signal);
     } catch (error) {
       if (signal?.aborted === true || this.#inFlight >= this.#maxConcurrent || !this.#applies(error)) throw error;
-      const isRefused = error instanceof RefusedError || error instanceof OverloadedError;
+      const { fault, duration, outcome } = meaningOf(error);
+      const isRefused = fault === 'caller' && duration === 'temporary' && outcome === 'failed';
       this.#inFlight++;
       try {
         // That the types are the same only the user can say: a policy runs tasks of any type.

@@ -1,5 +1,5 @@
-import { checkClock, isQuorateError, systemRandom, type Clock } from '../../core/index.js';
-import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
+import { causesOf, checkClock, isQuorateError, systemRandom, type Clock } from '../../core/index.js';
+import { checkSignal, pause } from '../../waiting/index.js';
 import { isSameEverywhere } from '../verdict.js';
 
 /** What decides whether a request may be sent again. */
@@ -20,7 +20,9 @@ export interface RepeatRules {
 /** Whether a request that failed so may be sent again. */
 export function isSafeToRepeat(error: unknown, { idempotent = false, wasNotDone }: RepeatRules): boolean {
   if (isSameEverywhere(error)) return false;
-  return idempotent || (isQuorateError(error) && error.outcome === 'failed') || wasNotDone?.(error) === true;
+  // A refused connection alone is not enough: the task may have sent other requests before.
+  const own = causesOf(error).find((cause) => isQuorateError(cause));
+  return idempotent || own?.outcome === 'failed' || wasNotDone?.(error) === true;
 }
 
 /** What {@link backOff} needs besides the time. */
@@ -38,17 +40,10 @@ export interface BackOffOptions {
  *
  * @param leastMs - waits for this at least
  * @throws the reason of the signal
+ * @deprecated use `Retry`, whose pauses double and are never close to 0
  */
 export async function backOff(ms: number, options: BackOffOptions, leastMs = 0): Promise<void> {
   const { signal, random = systemRandom } = options;
   checkSignal(signal);
-  if (ms === 0 && leastMs === 0) return;
-  const clock = checkClock(options.clock);
-  const releaseProcess = holdProcess(clock); // nothing else may be open between two attempts
-  try {
-    await pauseInBackground(clock, leastMs + ms * random(), signal);
-  } finally {
-    releaseProcess();
-  }
-  checkSignal(signal);
+  if (ms !== 0 || leastMs !== 0) await pause(checkClock(options.clock), leastMs + ms * random(), signal);
 }

@@ -1,9 +1,19 @@
-import { checkClock, checkFunction, checkNumber, checkOptions, systemRandom, type Clock } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import {
+  causesOf,
+  checkClock,
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  systemRandom,
+  type Clock,
+} from '../../core/index.js';
+import { backOffMs, noteError, pause, type BackOff } from '../../waiting/index.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import { RetryBudget } from '../retry-budget.js';
-import { backOff, isSafeToRepeat, type RepeatRules } from './repeating.js';
+import { isWorthRepeating } from '../verdict.js';
+import { isSafeToRepeat, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
@@ -11,9 +21,9 @@ export interface RetryOptions extends RepeatRules {
   readonly maxAttempts?: number;
   /** Limits the retries of all calls together. @defaultValue one with the defaults of `RetryBudget` */
   readonly budget?: RetryBudget;
-  /** Returns false for errors that would come again. @defaultValue always true */
+  /** Returns false for errors that would come again. @defaultValue false for final errors, such as `not-found` */
   readonly isRetryable?: (error: unknown) => boolean;
-  /** Waits a random part of this before the second attempt, and of twice as much before each further one. @defaultValue 100 */
+  /** Waits half to all of this before the second attempt; each further wait doubles. @defaultValue 100 */
   readonly backoffMs?: number;
   /** The longest such wait. When a policy inside says to wait for longer, the call fails at once. @defaultValue 2000 */
   readonly maxBackoffMs?: number;
@@ -22,6 +32,8 @@ export interface RetryOptions extends RepeatRules {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
+
+const KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs random clock';
 
 /** What {@link Retry.status} returns. */
 export interface RetryStatus {
@@ -40,21 +52,25 @@ export class Retry implements Policy {
   readonly #maxAttempts: number;
   readonly #budget: RetryBudget;
   readonly #isRetryable: (error: unknown) => boolean;
-  readonly #backoffMs: number;
-  readonly #maxBackoffMs: number;
-  readonly #wait: { readonly clock: Clock; readonly random: () => number };
+  readonly #backOff: BackOff;
+  readonly #random: () => number;
+  readonly #clock: Clock;
   #retries = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
     this.#rules = checkOptions('options', options);
+    checkOptionKeys('Retry', options, KEYS);
     const clock = checkClock(options.clock);
     this.#maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.#budget = options.budget ?? new RetryBudget({ now: () => clock.now() });
-    this.#isRetryable = checkFunction('isRetryable', options.isRetryable ?? (() => true));
-    this.#backoffMs = checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false });
-    this.#maxBackoffMs = checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false });
-    this.#wait = { clock, random: checkFunction('random', options.random ?? systemRandom) };
+    this.#isRetryable = checkFunction('isRetryable', options.isRetryable ?? isWorthRepeating);
+    this.#backOff = {
+      backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
+      maxBackoffMs: checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false }),
+    };
+    this.#random = checkFunction('random', options.random ?? systemRandom);
+    this.#clock = clock;
   }
 
   /**
@@ -62,23 +78,26 @@ export class Retry implements Policy {
    *
    * @throws what the last attempt throws; the reason of the signal
    */
-  async run<T>(task: Task<T>, { signal }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
     this.#budget.deposit();
     for (let attempt = 1; ; attempt++) {
       let leastMs = 0;
       try {
-        return await task(signal);
+        const result = await task(signal);
+        noteError(signal);
+        return result;
       } catch (error) {
         signal?.throwIfAborted();
-        leastMs = error instanceof RefusedError ? (error.retryAfterMs ?? 0) : 0;
-        const isPossible = attempt < this.#maxAttempts && leastMs <= this.#maxBackoffMs;
+        leastMs = causesOf(error).find((cause) => cause instanceof RefusedError)?.retryAfterMs ?? 0;
+        const isPossible = attempt < this.#maxAttempts && leastMs <= this.#backOff.maxBackoffMs;
         if (!isPossible || !isSafeToRepeat(error, this.#rules) || !this.#isRetryable(error)) throw error;
         if (!this.#budget.withdraw()) throw error;
+        noteError(signal, error);
       }
       this.#retries++;
-      const ms = Math.min(this.#maxBackoffMs, this.#backoffMs * 2 ** (attempt - 1));
-      await backOff(ms, { ...this.#wait, signal }, leastMs);
+      const ms = leastMs + backOffMs(this.#backOff, attempt, this.#random);
+      if (ms > 0) await pause(this.#clock, ms, signal);
     }
   }
 

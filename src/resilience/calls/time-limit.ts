@@ -1,14 +1,15 @@
 import {
   checkClock,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   TimeoutError,
   type Clock,
 } from '../../core/index.js';
-import { checkSignal, holdProcess, onAbort, onDeadline } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
-import { shareTimer } from '../shared-timer.js';
+import { Deadlines, deferred, watchLimit } from '../../waiting/index.js';
+import { keepLastError } from '../../waiting/signals.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** Options of {@link TimeLimit}. */
 export interface TimeLimitOptions {
@@ -34,53 +35,56 @@ export class TimeLimit implements Policy {
   readonly kind: 'attempt-time-limit' | 'total-time-limit';
   readonly #timeoutMs: number;
   readonly #clock: Clock;
-  readonly #timer: Clock;
+  readonly #deadlines: Deadlines<{ expire: (() => void) | null }>;
   #inFlight = 0;
   #timedOut = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: TimeLimitOptions) {
     const { timeoutMs, scope = 'attempt' } = checkOptions('options', options, 'an object with timeoutMs');
+    checkOptionKeys('TimeLimit', options, 'timeoutMs scope clock');
     if (scope !== 'attempt' && scope !== 'total') throw new InvalidOptionError('scope', scope, "'attempt' or 'total'");
     this.kind = `${scope}-time-limit`;
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#clock = checkClock(options.clock);
-    this.#timer = shareTimer(this.#clock);
+    this.#deadlines = new Deadlines({
+      clock: this.#clock,
+      count: () => this.#inFlight,
+      isOpen: ({ expire }) => expire !== null,
+      expire: ({ expire }) => expire!(),
+    });
   }
 
   /**
    * Runs a task.
    *
-   * @throws TimeoutError with outcome `unknown`; the reason of the signal; what the task throws
+   * @throws TimeoutError with outcome `unknown`, which names the last error of a `Retry` inside; the reason of the signal; what the task throws
    */
-  async run<T>(task: Task<T>, { signal }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
     const controller = new AbortController();
-    const release = holdProcess(this.#clock);
-    let cancel = (): void => {};
+    const last = keepLastError(controller.signal, signal);
+    const { promise, resolve, reject } = deferred<T>();
+    const giveUp = (reason: unknown): void => {
+      reject(reason); // first, since the task may reject because of the signal
+      controller.abort(reason);
+    };
+    const call: { expire: (() => void) | null } = {
+      expire: () => {
+        this.#timedOut++;
+        giveUp(new TimeoutError('the call', this.#timeoutMs, { cause: last.error }));
+      },
+    };
+    const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, giveUp);
     this.#inFlight++;
+    this.#deadlines.add(call, this.#clock.now() + this.#timeoutMs);
+    new Promise<T>((begin) => begin(task(controller.signal))).then(resolve, reject);
     try {
-      return await new Promise<T>((resolve, reject) => {
-        const giveUp = (reason: unknown): void => {
-          reject(reason); // first, since the task may reject because of the signal
-          controller.abort(reason);
-        };
-        const stopTimer = onDeadline(this.#timer, this.#timeoutMs, () => {
-          this.#timedOut++;
-          giveUp(new TimeoutError('the call', this.#timeoutMs));
-        });
-        const unwatch = signal && onAbort(signal, () => giveUp(signal.reason));
-        cancel = () => {
-          stopTimer();
-          unwatch?.();
-        };
-        const begin = async (): Promise<T> => task(controller.signal);
-        begin().then(resolve, reject);
-      });
+      return await promise;
     } finally {
       this.#inFlight--;
-      cancel();
-      release();
+      call.expire = null;
+      unwatch();
     }
   }
 

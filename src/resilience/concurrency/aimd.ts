@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
 import { checkRange, isIdle, type ConcurrencyAlgorithm, type LimitRange } from './algorithm.js';
 
 /** Options of {@link aimd}. */
@@ -13,6 +13,7 @@ export interface AimdOptions extends LimitRange {
  */
 export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
+  checkOptionKeys('aimd', options, 'initial min max timeoutMs');
   const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false });
   let limit = initial;
   return {

@@ -1,6 +1,5 @@
-import { checkNumber, checkOptions, OverloadedError } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import { checkNumber, checkOptionKeys, checkOptions, OverloadedError } from '../../core/index.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** Options of {@link Bulkhead}. */
 export interface BulkheadOptions {
@@ -36,6 +35,7 @@ export class Bulkhead implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: BulkheadOptions) {
     checkOptions('options', options, 'an object with maxConcurrent');
+    checkOptionKeys('Bulkhead', options, 'maxConcurrent maxPerKey');
     const { maxConcurrent, maxPerKey = maxConcurrent } = options;
     this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
     this.#maxPerKey = checkNumber('maxPerKey', maxPerKey, { min: 1 });
@@ -67,8 +67,9 @@ export class Bulkhead implements Policy {
    *
    * @throws OverloadedError; what the task throws
    */
-  async run<T>(task: Task<T>, { signal, key = '' }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
     if (!this.enter(key)) {
       const isFull = this.#inFlight >= this.#maxConcurrent;
       throw new OverloadedError(

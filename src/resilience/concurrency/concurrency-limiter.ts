@@ -2,14 +2,14 @@ import {
   checkClock,
   checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
-  isQuorateError,
+  meaningOf,
   OverloadedError,
   type Clock,
 } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
 import type { ConcurrencyAlgorithm } from './algorithm.js';
 import { gradient2 } from './gradient2.js';
@@ -66,6 +66,7 @@ export class ConcurrencyLimiter implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: ConcurrencyLimiterOptions = {}) {
     checkOptions('options', options);
+    checkOptionKeys('ConcurrencyLimiter', options, 'algorithm windowMs minCalls isDrop clock');
     this.#algorithm = options.algorithm ?? gradient2();
     if (typeof (this.#algorithm as Partial<ConcurrencyAlgorithm>).update !== 'function')
       throw new InvalidOptionError('algorithm', this.#algorithm, 'what aimd(), vegas() or gradient2() returns');
@@ -107,8 +108,8 @@ export class ConcurrencyLimiter implements Policy {
    *
    * @throws OverloadedError; what the task throws
    */
-  async run<T>(task: Task<T>, { signal }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
     if (!this.enter()) throw new OverloadedError('the concurrency limiter', Math.floor(this.#algorithm.limit));
     const begunAt = this.#clock.now();
     let result: 'succeeded' | 'dropped' | 'ignored' = 'ignored';
@@ -139,7 +140,10 @@ export class ConcurrencyLimiter implements Policy {
   }
 }
 
+const [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED] = [4, 8];
+
 function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
   if (signal?.aborted === true) return isOutOfTime(signal);
-  return isQuorateError(error, 'timeout') || isQuorateError(error, 'overloaded');
+  const { kind, grpc } = meaningOf(error);
+  return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED);
 }

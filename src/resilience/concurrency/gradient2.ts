@@ -1,4 +1,4 @@
-import { checkOptions } from '../../core/index.js';
+import { checkOptionKeys, checkOptions } from '../../core/index.js';
 import { checkRange, isIdle, type ConcurrencyAlgorithm, type LimitRange } from './algorithm.js';
 
 /** Options of {@link gradient2}. */
@@ -12,6 +12,7 @@ const LONG = 600;
  */
 export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options));
+  checkOptionKeys('gradient2', options, 'initial min max');
   let limit = initial;
   let longMs = 0;
   let windows = 0;

@@ -1,4 +1,4 @@
-import { checkFunction, checkOptions, systemRandom } from '../../core/index.js';
+import { checkFunction, checkOptionKeys, checkOptions, systemRandom } from '../../core/index.js';
 import { checkRange, isIdle, type ConcurrencyAlgorithm, type LimitRange } from './algorithm.js';
 
 /** Options of {@link vegas}. */
@@ -19,6 +19,7 @@ const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
  */
 export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   const { initial, min, max } = checkRange(checkOptions('options', options), 1000);
+  checkOptionKeys('vegas', options, 'initial min max random');
   const random = checkFunction('random', options.random ?? systemRandom);
   let limit = initial;
   let shortestMs = Infinity;

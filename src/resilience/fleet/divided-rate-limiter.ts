@@ -1,4 +1,13 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  pickOptions,
+  reporter,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import type { LimitAlgorithm, RateRule } from '../limits/algorithm.js';
 import { gcraWithDebt } from '../limits/gcra.js';
 import {
@@ -10,12 +19,14 @@ import {
 import type { CallOptions, Policy, Task } from '../policy.js';
 
 /** Options of {@link DividedRateLimiter}. */
-export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'> {
+export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'>, ReportOptions {
   /** How many members share the limit, until `setMembers` says another number. @defaultValue 1 */
   readonly members?: number;
   /** How many there are at most. @defaultValue 1000 */
   readonly maxMembers?: number;
 }
+
+export const DIVIDED_KEYS = 'limit windowMs burst maxKeys clock members maxMembers onError log';
 
 /**
  * A limit for a fleet, of which each member allows its share. Costs no request, and works while all else is down. For calls that a load
@@ -32,21 +43,31 @@ export class DividedRateLimiter implements Policy {
   readonly kind = 'rate-limit';
   readonly #limiter: RateLimiter;
   readonly #maxMembers: number;
+  readonly #report: Report;
   #rule: RateRule | undefined;
   #share: LimitAlgorithm;
 
   /** @throws InvalidOptionError */
   constructor(options: DividedRateLimiterOptions) {
     checkOptions('options', options, 'an object with limit and windowMs');
-    const { members = 1, maxMembers = 1000, ...rest } = options;
+    checkOptionKeys('DividedRateLimiter', options, DIVIDED_KEYS);
+    const { members = 1, maxMembers = 1000 } = options;
     this.#maxMembers = checkNumber('maxMembers', maxMembers, { min: 1 });
-    this.#limiter = new RateLimiter({ ...rest, algorithm: (rule) => this.#shared(rule) });
+    this.#report = reporter(options, 'a shared rate limit keeps its last share');
+    const own = pickOptions(options, 'limit windowMs burst maxKeys clock');
+    this.#limiter = new RateLimiter({ ...own, algorithm: (rule) => this.#shared(rule) });
     this.#share = this.#shareOf(members);
   }
 
-  /** Says how many members there are now. What each key has used up stays so. */
+  /**
+   * Says how many members there are now. What each key has used up stays so. A registry lists 0 members after an outage:
+   * that is reported, and the last count applies.
+   *
+   * @throws InvalidOptionError
+   */
   setMembers(count: number): void {
-    this.#share = this.#shareOf(count);
+    if (count === 0) this.#report(new InvalidOptionError('members', count, 'at least 1; check the registry'));
+    else this.#share = this.#shareOf(count);
   }
 
   /** Whether a call may pass here; if so it is counted. As `RateLimiter.allow`. */

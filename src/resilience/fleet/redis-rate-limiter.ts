@@ -1,10 +1,19 @@
-import { checkClock, checkNumber, checkOptions, InvalidOptionError, type Clock } from '../../core/index.js';
-import { checkSignal, onDeadline } from '../../waiting/index.js';
+import {
+  checkClock,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  pickOptions,
+  reporter,
+  type Clock,
+  type Report,
+} from '../../core/index.js';
+import { Deadlines, deferred, waitAtMost, type Deferred } from '../../waiting/index.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
-import { shareTimer } from '../shared-timer.js';
-import { DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
+import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
 
 /** What is needed of a client of Redis; `ioredis` has it. */
 export interface ScriptClient {
@@ -29,6 +38,8 @@ export interface RedisRateLimiterOptions extends DividedRateLimiterOptions {
    */
   readonly whenAway?: 'share' | 'allow' | 'refuse';
 }
+
+const KEYS = `${DIVIDED_KEYS} redis keyPrefix timeoutMs retryMs whenAway` as const;
 
 /** What {@link RedisRateLimiter.status} returns. */
 export interface RedisRateLimiterStatus {
@@ -59,7 +70,7 @@ return 0`;
  * are remembered here, and refused without asking.
  *
  * While Redis is away each member allows its share as `DividedRateLimiter`: with `members` right, the fleet allows the limit, and in the
- * window in which Redis goes up to twice of it, since members do not know what it had counted.
+ * window in which Redis goes up to twice of it, since members do not know what it had counted. The start of each outage is reported.
  */
 export class RedisRateLimiter implements Policy {
   readonly kind = 'rate-limit';
@@ -74,7 +85,10 @@ export class RedisRateLimiter implements Policy {
   /** Until when Redis refuses a key. */
   readonly #refusedUntil: KeyedNumbers;
   readonly #clock: Clock;
-  readonly #timer: Clock;
+  /** The questions that Redis has not answered. */
+  readonly #open = new Set<Deferred<unknown>>();
+  readonly #deadlines: Deadlines<Deferred<unknown>>;
+  readonly #report: Report;
   #awayUntil = -Infinity;
   #isAway = false;
   #lastError: unknown;
@@ -84,30 +98,31 @@ export class RedisRateLimiter implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: RedisRateLimiterOptions) {
     checkOptions('options', options, 'an object with redis, limit and windowMs');
-    const {
-      redis,
-      keyPrefix = 'quorate:limit:',
-      timeoutMs = 50,
-      retryMs = 1000,
-      whenAway = 'share',
-      ...rest
-    } = options;
+    checkOptionKeys('RedisRateLimiter', options, KEYS);
+    const { redis, keyPrefix = 'quorate:limit:', timeoutMs = 50, retryMs = 1000, whenAway = 'share' } = options;
     if (typeof (redis as Partial<ScriptClient> | undefined)?.eval !== 'function')
       throw new InvalidOptionError('redis', redis, 'a client of Redis with eval, such as that of ioredis');
     if (!['share', 'allow', 'refuse'].includes(whenAway))
       throw new InvalidOptionError('whenAway', whenAway, "'share', 'allow' or 'refuse'");
     if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a text');
-    this.#standIn = new DividedRateLimiter(rest);
+    this.#standIn = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
     this.#redis = redis;
     this.#keyPrefix = keyPrefix;
-    this.#paceMs = rest.windowMs / rest.limit;
-    this.#burst = rest.burst ?? rest.limit;
+    this.#paceMs = options.windowMs / options.limit;
+    this.#burst = options.burst ?? options.limit;
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#retryMs = checkNumber('retryMs', retryMs, { min: 0, integer: false });
     this.#whenAway = whenAway;
-    this.#refusedUntil = new KeyedNumbers(1, this.#burst * this.#paceMs, rest.maxKeys ?? 1_000_000);
-    this.#clock = checkClock(rest.clock);
-    this.#timer = shareTimer(this.#clock);
+    this.#refusedUntil = new KeyedNumbers(1, this.#burst * this.#paceMs, options.maxKeys ?? 1_000_000);
+    this.#clock = checkClock(options.clock);
+    this.#report = reporter(options, `Redis is away, and its rate limit applies whenAway: '${whenAway}'`);
+    this.#deadlines = new Deadlines({
+      clock: this.#clock,
+      count: () => this.#open.size,
+      isOpen: (answer) => this.#open.has(answer),
+      expire: ({ reject }) =>
+        reject(new RefusedError('limit-unavailable', `Redis had no answer within ${timeoutMs} ms`)),
+    });
   }
 
   /** Says how many members share the limit while Redis is away. */
@@ -129,11 +144,12 @@ export class RedisRateLimiter implements Policy {
    *
    * @throws RefusedError with code `rate-limited`, and as {@link RedisRateLimiter.allow}; what the task throws
    */
-  async run<T>(task: Task<T>, { signal, key = '' }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
-    const waitMs = await this.#waitMs(key, 1);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
+    const waitMs = await this.#waitMs(key, 1, signal);
     if (waitMs > 0) throw new RefusedError('rate-limited', 'there are too many calls', waitMs);
-    checkSignal(signal);
+    signal?.throwIfAborted();
     return await task(signal);
   }
 
@@ -143,9 +159,9 @@ export class RedisRateLimiter implements Policy {
     return { allowed, refused, isAway, lastError };
   }
 
-  async #waitMs(key: string, calls: number): Promise<number> {
+  async #waitMs(key: string, calls: number, signal?: AbortSignal): Promise<number> {
     checkNumber('calls', calls, { min: 0, max: this.#burst });
-    const waitMs = this.#knownWaitMs(key) || ((await this.#ask(key, calls)) ?? this.#standInWaitMs(key, calls));
+    const waitMs = this.#knownWaitMs(key) || ((await this.#ask(key, calls, signal)) ?? this.#standInWaitMs(key, calls));
     if (waitMs > 0) this.#refused++;
     else this.#allowed++;
     return waitMs;
@@ -157,11 +173,12 @@ export class RedisRateLimiter implements Policy {
   }
 
   /** How long to wait by Redis; undefined while it is away. */
-  async #ask(key: string, calls: number): Promise<number | undefined> {
+  async #ask(key: string, calls: number, signal: AbortSignal | undefined): Promise<number | undefined> {
     if (this.#clock.now() < this.#awayUntil) return undefined;
     try {
       const answer = await this.#inTime(
         this.#redis.eval(SCRIPT, 1, this.#keyPrefix + key, this.#paceMs * 1000, this.#burst, calls),
+        signal,
       );
       const waitMs = checkNumber('the answer of Redis', Number(answer), { min: 0 }) / 1000;
       this.#isAway = false;
@@ -170,6 +187,8 @@ export class RedisRateLimiter implements Policy {
       if (waitMs > 0 && calls === 1) this.#refusedUntil.numbers[this.#refusedUntil.placeOf(key, now)] = now + waitMs;
       return waitMs;
     } catch (error) {
+      signal?.throwIfAborted();
+      if (!this.#isAway) this.#report(error);
       this.#lastError = error;
       this.#isAway = true;
       this.#awayUntil = this.#clock.now() + this.#retryMs;
@@ -177,13 +196,16 @@ export class RedisRateLimiter implements Policy {
     }
   }
 
-  #inTime<T>(answer: Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const cancel = onDeadline(this.#timer, this.#timeoutMs, () =>
-        reject(new RefusedError('limit-unavailable', `Redis had no answer within ${this.#timeoutMs} ms`)),
-      );
-      answer.finally(cancel).then(resolve, reject);
-    });
+  async #inTime(asked: Promise<unknown>, signal: AbortSignal | undefined): Promise<unknown> {
+    const answer = deferred<unknown>();
+    asked.then(answer.resolve, answer.reject);
+    this.#open.add(answer);
+    this.#deadlines.add(answer, this.#clock.now() + this.#timeoutMs);
+    try {
+      return await waitAtMost({ clock: this.#clock, signal }, answer.promise);
+    } finally {
+      this.#open.delete(answer);
+    }
   }
 
   #standInWaitMs(key: string, calls: number): number {

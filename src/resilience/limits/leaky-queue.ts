@@ -1,16 +1,16 @@
 import {
   checkClock,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
   LinkedMap,
   OverloadedError,
   type Clock,
 } from '../../core/index.js';
-import { checkSignal, holdProcess, onAbort } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import { Deadlines, deferred, watchLimit, type Deferred } from '../../waiting/index.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
-import { shareTimer } from '../shared-timer.js';
 import { KeyedNumbers } from './keyed-numbers.js';
 
 /** Options of {@link LeakyQueue}. */
@@ -35,11 +35,6 @@ export interface LeakyQueueStatus {
   readonly refused: number;
 }
 
-interface Waiter {
-  readonly go: () => void;
-  readonly refuse: (error: unknown) => void;
-}
-
 /**
  * A leaky bucket as a queue: calls of a key pass at an even pace, and wait for it. For what must not get bursts, such as another company's
  * API. Answers come later, so use `RateLimiter` where the caller can try again.
@@ -52,11 +47,12 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   readonly #maxWaitMs: number;
   readonly #maxQueued: number;
   readonly #clock: Clock;
-  readonly #timer: Clock;
+  /** The next turn of each key that has a line. */
+  readonly #turns: Deadlines<string>;
   /** When the next call of a key may pass. */
   readonly #nextAt: KeyedNumbers;
   /** The calls that wait, by key, each in the order of arrival. */
-  readonly #lines = new Map<string, LinkedMap<Waiter, Waiter>>();
+  readonly #lines = new Map<string, LinkedMap<Deferred, Deferred>>();
   #queued = 0;
   #passed = 0;
   #refused = 0;
@@ -65,6 +61,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: LeakyQueueOptions) {
     checkOptions('options', options, 'an object with limit, windowMs and maxWaitMs');
+    checkOptionKeys('LeakyQueue', options, 'limit windowMs maxWaitMs maxQueued maxKeys clock');
     const limit = checkNumber('limit', options.limit, { min: 1 });
     this.#paceMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false }) / limit;
     this.#maxWaitMs = checkNumber('maxWaitMs', options.maxWaitMs, { min: 0, integer: false });
@@ -72,7 +69,12 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1 });
     this.#nextAt = new KeyedNumbers(1, this.#paceMs, maxKeys);
     this.#clock = checkClock(options.clock);
-    this.#timer = shareTimer(this.#clock);
+    this.#turns = new Deadlines({
+      clock: this.#clock,
+      count: () => this.#lines.size,
+      isOpen: () => true,
+      expire: (key) => this.#letPass(key),
+    });
   }
 
   /**
@@ -81,8 +83,9 @@ export class LeakyQueue implements Policy, AsyncDisposable {
    * @throws RefusedError with code `rate-limited` when it would wait for too long; OverloadedError, ClosedError, the reason of the signal;
    * what the task throws
    */
-  async run<T>(task: Task<T>, { signal, key = '' }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
     if (this.#closed) throw new ClosedError('the leaky queue');
     if (!this.#passAtOnce(key)) await this.#wait(key, signal);
     this.#passed++;
@@ -97,8 +100,9 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   /** Refuses all calls that wait. May be called twice. */
   close(): Promise<void> {
     this.#closed = true;
+    this.#turns.close();
     for (const line of this.#lines.values())
-      for (const { refuse } of line.values()) refuse(new ClosedError('the leaky queue'));
+      for (const { reject } of line.values()) reject(new ClosedError('the leaky queue'));
     return Promise.resolve();
   }
 
@@ -116,29 +120,25 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   }
 
   async #wait(key: string, signal: AbortSignal | undefined): Promise<void> {
-    const line = this.#lines.get(key) ?? new LinkedMap<Waiter, Waiter>();
+    const line = this.#lines.get(key) ?? new LinkedMap<Deferred, Deferred>();
     const waitMs = this.#untilNext(key) + line.size * this.#paceMs;
     if (waitMs > this.#maxWaitMs || this.#queued >= this.#maxQueued) {
       this.#refused++;
       if (waitMs <= this.#maxWaitMs) throw new OverloadedError('the leaky queue', this.#maxQueued);
       throw new RefusedError('rate-limited', 'too many calls wait', waitMs - this.#maxWaitMs);
     }
-    const release = holdProcess(this.#clock);
+    const waiter = deferred();
+    const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, waiter.reject);
     this.#queued++;
-    let waiter: Waiter | undefined;
-    let unwatch: (() => void) | undefined;
+    line.set(waiter, waiter);
+    if (!this.#lines.has(key)) this.#turns.add(key, this.#clock.now() + this.#untilNext(key));
+    this.#lines.set(key, line);
     try {
-      await new Promise<void>((go, refuse) => {
-        waiter = { go, refuse };
-        line.set(waiter, waiter);
-        if (line.size === 1) this.#open(key, line);
-        unwatch = signal && onAbort(signal, () => refuse(signal.reason));
-      });
+      await waiter.promise;
     } finally {
       this.#queued--;
-      line.delete(waiter!); // who gives up makes room for the others
-      unwatch?.();
-      release();
+      line.delete(waiter); // a call that gives up makes room for the others
+      unwatch();
     }
   }
 
@@ -147,21 +147,17 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     return Math.max(0, this.#nextAt.numbers[this.#nextAt.placeOf(key, now)]! - now);
   }
 
-  /** Lets the calls of a line pass one by one until there are none. */
-  #open(key: string, line: LinkedMap<Waiter, Waiter>): void {
-    if (this.#lines.has(key)) return;
-    this.#lines.set(key, line);
-    const letPass = (): void => {
-      const waiter = line.first;
-      if (waiter === undefined) return void this.#lines.delete(key);
-      const now = this.#clock.now();
-      const at = this.#nextAt.placeOf(key, now);
-      // A timer that is late makes the next one earlier, but after a long stall calls must not pass together.
-      this.#nextAt.numbers[at] = Math.max(this.#nextAt.numbers[at]! + this.#paceMs, now + this.#paceMs / 2);
-      line.delete(waiter);
-      waiter.go();
-      this.#timer.after(this.#untilNext(key), letPass);
-    };
-    this.#timer.after(this.#untilNext(key), letPass);
+  /** Lets the first call of a line pass, or ends a line that is empty. */
+  #letPass(key: string): void {
+    const line = this.#lines.get(key)!;
+    const waiter = line.first;
+    if (waiter === undefined) return void this.#lines.delete(key);
+    const now = this.#clock.now();
+    const at = this.#nextAt.placeOf(key, now);
+    // A timer that is late makes the next one earlier, but after a long stall calls must not pass together.
+    this.#nextAt.numbers[at] = Math.max(this.#nextAt.numbers[at]! + this.#paceMs, now + this.#paceMs / 2);
+    line.delete(waiter);
+    waiter.resolve();
+    this.#turns.add(key, this.#nextAt.numbers[at]);
   }
 }

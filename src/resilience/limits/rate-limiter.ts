@@ -1,6 +1,5 @@
-import { checkClock, checkFunction, checkNumber, checkOptions, type Clock } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import type { CallOptions, Policy, Task } from '../policy.js';
+import { checkClock, checkFunction, checkNumber, checkOptionKeys, checkOptions, type Clock } from '../../core/index.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import type { LimitAlgorithm, RateRule } from './algorithm.js';
 import { gcra } from './gcra.js';
@@ -69,6 +68,7 @@ export class RateLimiter implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: RateLimiterOptions) {
+    checkOptionKeys('RateLimiter', options, 'limit windowMs burst algorithm maxKeys clock');
     this.#rule = ruleOf(options);
     const { algorithm = gcra, maxKeys = 1_000_000 } = options;
     this.#algorithmOf = checkFunction('algorithm', algorithm);
@@ -87,6 +87,7 @@ export class RateLimiter implements Policy {
    * @throws InvalidOptionError, and then changes nothing
    */
   setLimit(options: Pick<RateLimiterOptions, 'limit' | 'windowMs' | 'burst'>): void {
+    checkOptionKeys('setLimit', options, 'limit windowMs burst');
     const rule = ruleOf(options);
     const { limit, windowMs, burst } = this.#rule;
     if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;
@@ -147,8 +148,9 @@ export class RateLimiter implements Policy {
    *
    * @throws RefusedError with code `rate-limited`; what the task throws
    */
-  async run<T>(task: Task<T>, { signal, key = '' }: CallOptions = {}): Promise<T> {
-    checkSignal(signal);
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
     const now = this.#clock.now();
     if (this.allow(key, 1, now)) return await task(signal);
     throw new RefusedError('rate-limited', 'there are too many calls', this.look(key, now).retryAfterMs);

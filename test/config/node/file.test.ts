@@ -164,7 +164,7 @@ describe('a file', () => {
 
   it('that is no file of settings, by its size, is refused', async () => {
     const large = `{"port": 1}${' '.repeat(1_048_566)}`;
-    expect(await refusal('large.json', large)).toContain('large.json: the file has 1048577 bytes');
+    expect(await refusal('large.json', large)).toContain('large.json: the file has more than 1048576 bytes');
     expect(await refusal('large.json', large.slice(0, -1))).toContain('debug');
   });
 

@@ -246,7 +246,7 @@ describe('a check by HTTP', () => {
     ['path', '/\r\nx: y', 'path is "/'],
     ['method', 'get', 'method is "get"'],
     ['method', 'CONNECT', 'method is "CONNECT"'],
-    ['headers', { 'a b': 'c' }, 'headers.a b is "c"; it must be a header that HTTP allows'],
+    ['headers', { 'a b': 'c' }, 'headers.a b is "…"; it must be a header that HTTP allows'],
     ['headers', { a: 'b\r\nc: d' }, 'headers.a is'],
     ['expectedStatus', [], 'expectedStatus is "[]"; it must be statuses from 100 to 599, or ranges'],
     ['expectedStatus', [99], 'expectedStatus is "[99]"'],

@@ -22,27 +22,27 @@ describe('Retry', () => {
   const unknown = new TimeoutError('it', 1);
 
   it('runs a task again when nothing has happened, and waits for twice as long each time', async () => {
-    expect(await attempts([failed, failed])).toEqual([[0, 50, 150], 'done']);
-    expect(await attempts([failed, failed, failed])).toEqual([[0, 50, 150], failed]);
+    expect(await attempts([failed, failed])).toEqual([[0, 75, 225], 'done']);
+    expect(await attempts([failed, failed, failed])).toEqual([[0, 75, 225], failed]);
   });
 
   it('does not repeat what may have happened, unless that does no harm', async () => {
     expect(await attempts([unknown])).toEqual([[0], unknown]);
-    expect(await attempts([unknown], { idempotent: true })).toEqual([[0, 50], 'done']);
-    expect(await attempts([unknown], { wasNotDone: (error) => error === unknown })).toEqual([[0, 50], 'done']);
+    expect(await attempts([unknown], { idempotent: true })).toEqual([[0, 75], 'done']);
+    expect(await attempts([unknown], { wasNotDone: (error) => error === unknown })).toEqual([[0, 75], 'done']);
     expect(await attempts([failed], { isRetryable: () => false })).toEqual([[0], failed]);
   });
 
   it('makes no more retries than the budget allows', async () => {
     const budget = new RetryBudget({ minPerSecond: 0.1, ratio: 0, now: () => 0 });
-    expect(await attempts([failed, failed], { budget })).toEqual([[0, 50], failed]);
+    expect(await attempts([failed, failed], { budget })).toEqual([[0, 75], failed]);
   });
 
   it('waits for as long as a limit inside says, and gives up at once when that is too long', async () => {
     const clock = new VirtualClock();
     const retry = new Retry({ random: () => 0, clock });
     for (const [windowMs, result] of [
-      [1500, 'done at 1500'],
+      [1500, 'done at 1550'],
       [3000, 'there are too many calls; try again after 3000 ms'],
     ] as const) {
       const limiter = new RateLimiter({ limit: 1, windowMs, clock });

@@ -39,7 +39,7 @@ describe('vegas', () => {
     expect(usual(settle(algorithm, 30, 3000))).toBeLessThan(40);
   });
 
-  it('trap 10: its shortest time does not drift up with its own queue', () => {
+  it('its shortest time does not drift up with its own queue', () => {
     const limits = settle(vegas({ random: () => 0.5 }), 100, 50_000);
     expect(Math.max(...limits)).toBeLessThan(125);
   });
@@ -63,7 +63,7 @@ describe('gradient2', () => {
     expect(algorithm.limit).toBeGreaterThan(100);
   });
 
-  it('trap 10: it learns from drops', () => {
+  it('it learns from drops', () => {
     const algorithm = gradient2({ initial: 100 });
     algorithm.update({ rttMs: 10, inFlight: 100, dropped: true });
     expect(algorithm.limit).toBe(90);

@@ -31,7 +31,7 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter with Redis', () => {
     });
   });
 
-  it('trap 9: a counter always has an expiry, and one that lost it blocks no caller', async () => {
+  it('a counter always has an expiry, and one that lost it blocks no caller', async () => {
     const limiter = make({ keyPrefix: 'expiry:', limit: 1, windowMs: 1_000_000 });
     await limiter.allow('a');
     const left = await redis.pttl('expiry:a');

@@ -74,7 +74,7 @@ describe('LeakyQueue', () => {
     await expect(queue.run(() => {})).rejects.toThrow(ClosedError);
   });
 
-  it('trap 15: callers who give up leave their places to others', async () => {
+  it('callers who give up leave their places to others', async () => {
     const { clock, queue } = make();
     const controller = new AbortController();
     const { signal } = controller;
