@@ -10,6 +10,7 @@ export default {
         'examples/*/main.ts',
         'test/commands/*.ts',
         'test/browser/page.ts',
+        'test/loader/*.js',
         'test/{process/{file-journal-writer,stopping-member,store-waiter},id/print-gpid,transport/cluster-workers,supervisor/upgrading-agent}.ts',
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],

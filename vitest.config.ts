@@ -2,9 +2,15 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
+import { missingEngines } from './test/engines/installed.js';
 import { filesOf, suiteOf } from './test/suites.js';
 
 const suite = suiteOf(process.env['TEST_SUITE']);
+const untested = suite === 'quick' ? null : missingEngines();
+if (untested !== null) process.once('exit', () => console.log(untested));
+// Node.js loads the modules itself, by test/loader. Vite takes much longer to load them, and turns each use of an import into a
+// call of a getter. But only Vite can measure coverage and watch files.
+const needsVite = !process.argv.includes('run') || process.argv.some((argument) => argument.startsWith('--coverage'));
 
 export default defineConfig({
   resolve: {
@@ -16,10 +22,12 @@ export default defineConfig({
   },
   test: {
     include: filesOf(suite),
-    ...(suite === 'quick' ? { env: { TEST_SERVERS: 'hidden' } } : { globalSetup: ['test/engines/report.ts'] }),
+    env: { TEST_SERVERS: suite === 'quick' ? 'hidden' : 'visible' },
     // A file may have one test for each server that is installed, and so none.
     passWithNoTests: true,
-    setupFiles: ['test/setup.ts'],
+    experimental: { viteModuleRunner: needsVite, nodeLoader: false },
+    setupFiles: [...(needsVite ? [] : ['test/loader/setup.js']), 'test/setup.ts'],
+    sequence: { setupFiles: 'list' },
     // Tests let many things fail to which nobody listens. Those that are about warnings catch them before Node.js prints them.
     execArgv: ['--disable-warning=QuorateWarning'],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.

@@ -1,11 +1,14 @@
 /**
  * Builds the package unless it is built already: nothing that the build reads has changed since. Ends as the build does.
  * As `prepare` of npm it makes a git dependency usable, and does nothing where an installation left out what builds.
+ *
+ * The type declarations take ten times as long as the code. `--code` leaves them out, and so does `npm ci` in this checkout:
+ * they are built when the package is packed, and by `npm run build`.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { entries } from './entries.js';
 
@@ -13,6 +16,9 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'tsup.config.ts'];
 /** Has the process that builds now: others wait for it, and find the package built. */
 const lock = join(tmpdir(), `quorate-build-${root.replaceAll(/\W+/g, '-')}`);
+const { npm_lifecycle_event: event, npm_command: command, npm_config_local_prefix: project } = process.env;
+const isCleanInstall = event === 'prepare' && command === 'ci' && project === resolve(root);
+const isCodeEnough = isCleanInstall || process.argv.includes('--code');
 
 /** @param {string} path @returns {number} when it was changed last; 0 when it is not there */
 function changedAt(path) {
@@ -22,7 +28,7 @@ function changedAt(path) {
 function isBuilt() {
   // Folders count too: they show that a file is gone.
   const sources = readdirSync(`${root}/src`, { recursive: true, encoding: 'utf8' }).map((path) => `src/${path}`);
-  const outputs = entries.flatMap(({ output }) => [output, output.replace(/\.js$/, '.d.ts')]);
+  const outputs = entries.flatMap(({ output }) => (isCodeEnough ? output : [output, output.replace(/\.js$/, '.d.ts')]));
   const changed = Math.max(...[...settings, 'scripts/entries.js', 'src', ...sources].map(changedAt));
   return Math.min(...outputs.map(changedAt)) > changed;
 }
@@ -54,11 +60,12 @@ function build() {
   }
   try {
     if (isBuilt()) return 0;
-    return spawnSync('npm', ['run', '--silent', 'build'], { cwd: root, stdio: 'inherit' }).status ?? 1;
+    const script = isCodeEnough ? 'build:code' : 'build';
+    return spawnSync('npm', ['run', '--silent', script], { cwd: root, stdio: 'inherit' }).status ?? 1;
   } finally {
     rmSync(lock, { force: true });
   }
 }
 
-const cannotBuild = process.env.npm_lifecycle_event === 'prepare' && !existsSync(`${root}/node_modules/tsup`);
+const cannotBuild = event === 'prepare' && !existsSync(`${root}/node_modules/tsup`);
 if (!cannotBuild && !isBuilt()) process.exitCode = build();

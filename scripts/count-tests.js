@@ -1,6 +1,7 @@
 /**
  * Prints how many tests passed and failed, from the JSON report of vitest named on the command line. A report that is not
- * there counts as one test that failed. Exits with 1 when any failed, or none passed.
+ * there counts as one test that failed. A second argument says how many steps of the gate failed; no fewer failures are printed.
+ * Exits with 1 when any failed, or none passed.
  */
 import { countTests, readReport } from './test-report.js';
 
@@ -14,6 +15,7 @@ function count() {
   }
 }
 
-const { passed, failed } = count();
+const { passed, failed: failedTests } = count();
+const failed = Math.max(failedTests, Number(process.argv[3] ?? 0));
 process.stdout.write(`${passed} passed, ${failed} failed\n`);
 process.exitCode = passed > 0 && failed === 0 ? 0 : 1;

@@ -117,7 +117,12 @@ class Entry {
     const ended = await children.run(this.#found.path, ['node_modules/vitest/vitest.mjs', 'run', ...reporters], {
       cwd: checkout,
       timeoutMs: TESTS_MS,
-      env: { TMPDIR, NO_COLOR: '1', PATH: `${this.#found.folder}${delimiter}${process.env.PATH ?? ''}` },
+      env: {
+        TMPDIR,
+        TEST_SUITE: 'all',
+        NO_COLOR: '1',
+        PATH: `${this.#found.folder}${delimiter}${process.env.PATH ?? ''}`,
+      },
       onLine: (line) => void (/^ [✓❯] \S+\.test\.ts/.test(line) && this.#bench.tested(++files)),
     });
     return this.#testCount(report, ended);

@@ -14,8 +14,8 @@ export function parseOptions(): Options {
   const names = runtimes.map(({ name }) => name).join(', ');
   const command = new Command('npm run matrix --')
     .description(
-      'Runs the tests on several versions of Node. In each, and in bun and deno, loads the packed tarball\n' +
-        'by import and by require and tries it out.',
+      'Runs the tests on several versions of Node. In each, in the oldest and newest Node that engines allows,\n' +
+        'and in bun and deno, loads the packed tarball by import and by require and tries it out.',
     )
     .option('--only <names>', `some of: ${names} (a comma between two)`, chosen, runtimes)
     .option('--quick', 'leave the tests out', false)

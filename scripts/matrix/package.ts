@@ -29,7 +29,7 @@ export async function makeProject(checkout: string, project: string, children: C
   };
   const installed = join(project, 'node_modules/quorate');
   mkdirSync(installed, { recursive: true });
-  await tool(checkout, 'npm', 'run', '--silent', 'build');
+  await tool(checkout, 'npm', 'run', '--silent', 'build:code');
   await tool(checkout, 'npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', project);
   const tarball = readdirSync(project).find((file) => file.endsWith('.tgz'))!;
   const manifest = { private: true, dependencies: { quorate: `file:${tarball}` } }; // deno resolves nothing that it lacks

@@ -1,10 +1,12 @@
-import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Children, Ended } from './children.js';
 
 /** Something that the package is to work in. */
 export interface Runtime {
   readonly name: string;
+  /** The usual name of its program. */
+  readonly program: string;
   /** The environment variable that may name its program. */
   readonly variable: string;
   /** The package of the npm registry that brings it along, or names the packages that do. */
@@ -13,7 +15,7 @@ export interface Runtime {
   readonly major?: number;
   /** Arguments in front of the file of a program. */
   readonly args: readonly string[];
-  /** Whether the tests run in it: bun and deno get the package only. */
+  /** Whether the tests run in it: the others get the package only. */
   readonly runsTests: boolean;
 }
 
@@ -33,17 +35,31 @@ export interface Missing {
 const INSTALL_MS = 300_000;
 const VERSION_MS = 20_000;
 
+const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+/** The least version that `engines` allows, such as `20.19.0`. */
+const oldest = `${(JSON.parse(manifest) as { engines: { node: string } }).engines.node.replace(/^>=(\d+\.\d+)$/, '$1')}.0`;
+
 export const runtimes: readonly Runtime[] = [
-  ...[20, 22, 24, 26].map(nodeRuntime),
-  { name: 'bun', variable: 'BUN', npmPackage: 'bun', args: [], runsTests: false },
-  { name: 'deno', variable: 'DENO', npmPackage: 'deno', args: ['run', '--allow-all', '--quiet'], runsTests: false },
+  { ...nodeRuntime('oldest', oldest), runsTests: false },
+  ...[20, 22, 24, 26].map((major) => ({ ...nodeRuntime(`node${major}`, `${major}`), major })),
+  { ...nodeRuntime('newest', 'latest'), runsTests: false },
+  { name: 'bun', program: 'bun', variable: 'BUN', npmPackage: 'bun', args: [], runsTests: false },
+  {
+    name: 'deno',
+    program: 'deno',
+    variable: 'DENO',
+    npmPackage: 'deno',
+    args: ['run', '--allow-all', '--quiet'],
+    runsTests: false,
+  },
 ];
 
-function nodeRuntime(major: number): Runtime {
+function nodeRuntime(name: string, version: string): Runtime {
   // Of Macs with ARM there were none yet when these packages got their names, and one name was taken since.
   const prefix = process.platform === 'darwin' && process.arch === 'arm64' ? 'node-bin' : 'node';
-  const npmPackage = `${prefix}-${process.platform}-${process.arch}@${major}`;
-  return { name: `node${major}`, variable: `NODE${major}`, npmPackage, major, args: [], runsTests: true };
+  const npmPackage = `${prefix}-${process.platform}-${process.arch}@${version}`;
+  const variable = (name.startsWith('node') ? name : `node_${name}`).toUpperCase();
+  return { name, program: 'node', variable, npmPackage, args: [], runsTests: true };
 }
 
 /**
@@ -95,7 +111,7 @@ async function tryProgram(
     return missing(runtime, `${path} is version ${version[0]}`);
   const bin = join(folder, `bin-${runtime.name}`);
   mkdirSync(bin);
-  symlinkSync(path, join(bin, runtime.name.replace(/\d+$/, '')));
+  symlinkSync(path, join(bin, runtime.program));
   return { path, version: version[0], folder: bin };
 }
 

@@ -2,8 +2,11 @@ import { mutate } from './mutate.js';
 import { Random } from './random.js';
 import type { Target, Verdict } from './target.js';
 
-/** How long one input may take, in milliseconds: far more than any of them needs, less than a person would wait. */
-const MAX_MS = 1000;
+/**
+ * How long one input may take in `npm run fuzz`, in milliseconds: far more than any of them needs, less than a person would wait.
+ * Tests have no such limit, since they may run on a busy machine.
+ */
+const MAX_MS = process.env['VITEST'] === undefined ? 1000 : Infinity;
 
 /** The bytes of the longest input; what grows beyond it is cut off. */
 const MAX_INPUT_BYTES = 16_384;

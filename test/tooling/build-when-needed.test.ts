@@ -1,6 +1,17 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -36,7 +47,8 @@ function write(path: string, at: number, text = ''): void {
 
 function writeManifest(build: string): void {
   const exports = { '.': { default: './dist/index.js' } };
-  write('package.json', WRITTEN, JSON.stringify({ name: 'p', type: 'module', bin: {}, scripts: { build }, exports }));
+  const scripts = { build, 'build:code': 'touch ran-for-code' };
+  write('package.json', WRITTEN, JSON.stringify({ name: 'p', type: 'module', bin: {}, scripts, exports }));
 }
 
 /** Runs the script; returns its exit code and whether it built. */
@@ -71,6 +83,23 @@ describe('building when needed', () => {
     expect(run('prepare')).toEqual([0, false]);
     mkdirSync(join(project, 'node_modules/tsup'), { recursive: true });
     expect(run('prepare')).toEqual([0, true]);
+  });
+
+  it.each([
+    ['npm ci', { npm_command: 'ci' }, 'ran-for-code'],
+    ['npm ci in a project that depends on it', { npm_command: 'ci', npm_config_local_prefix: tmpdir() }, 'ran'],
+    ['npm pack', { npm_command: 'pack' }, 'ran'],
+  ])('leaves the declarations out only for its own npm ci: %s', (_, variables, trace) => {
+    rmSync(join(project, 'dist/index.js'));
+    mkdirSync(join(project, 'node_modules/tsup'), { recursive: true });
+    const env = {
+      ...process.env,
+      npm_lifecycle_event: 'prepare',
+      npm_config_local_prefix: realpathSync(project),
+      ...variables,
+    };
+    spawnSync(process.execPath, ['scripts/build-when-needed.js'], { cwd: project, env });
+    expect(readdirSync(project).filter((file) => file.startsWith('ran'))).toEqual([trace]);
   });
 
   it('builds once when two ask for it at a time', async () => {

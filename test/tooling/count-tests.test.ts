@@ -27,8 +27,8 @@ function count(passed: number, failed: number, files: readonly (readonly [string
   return outcome(join(folder, 'report.json'));
 }
 
-function outcome(file: string): unknown {
-  const { stdout, status } = spawnSync(process.execPath, ['scripts/count-tests.js', file], { encoding: 'utf8' });
+function outcome(...args: readonly string[]): unknown {
+  const { stdout, status } = spawnSync(process.execPath, ['scripts/count-tests.js', ...args], { encoding: 'utf8' });
   return [stdout, status];
 }
 
@@ -51,6 +51,11 @@ describe('the count of tests', () => {
         files.map(([status, tests]) => [status, [...tests]]),
       ),
     ).toEqual(['1 passed, 2 failed\n', 1]);
+  });
+
+  it('has the steps of the gate that failed while no test did', () => {
+    count(3, 0, []);
+    expect(outcome(join(folder, 'report.json'), '2')).toEqual(['3 passed, 2 failed\n', 1]);
   });
 
   it('is a failure when there is no report or no test', () => {

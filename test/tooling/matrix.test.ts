@@ -185,7 +185,11 @@ describe('npm run matrix', () => {
 
   it('exits with 2 on a call that is wrong, and says what there is', { timeout: TIMEOUT_MS }, async () => {
     const unknown = await start('--only', 'node18').ended;
-    expect(unknown).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining('node26, bun, deno') });
+    expect(unknown).toMatchObject({
+      code: 2,
+      stdout: '',
+      stderr: expect.stringContaining('node26, newest, bun, deno'),
+    });
   });
 
   it.runIf(isThorough)('exits with 2 on an option that there is not', { timeout: TIMEOUT_MS }, async () => {

@@ -1,0 +1,2 @@
+// Vitest runs this before each test file; what it imports runs once in each worker.
+import './register.js';
