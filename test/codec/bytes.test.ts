@@ -83,3 +83,28 @@ describe('bytes of a protocol', () => {
     expect([huge > 5 << 20, writer.written().buffer.byteLength]).toEqual([true, 4096]);
   });
 });
+
+describe('counts and pieces', () => {
+  it('are read as they were written, also when the memory must grow for them', () => {
+    const counts = [0, 127, 128, 2 ** 31, 2 ** 32 + 1, Number.MAX_SAFE_INTEGER];
+    const pieces = [0, 1, 128, 70_000].map((length) => Buffer.alloc(length, length));
+    const writer = new ByteWriter();
+    writer.begin();
+    for (let i = 0; i < 1000; i++) for (const count of counts) writer.count(count);
+    for (const piece of pieces) writer.piece(piece);
+    const reader = new ByteReader(writer.written());
+    const read = Array.from({ length: 1000 }, () => counts.map(() => reader.count()).join());
+    expect(new Set(read)).toEqual(new Set([counts.join()]));
+    expect(pieces.map((piece) => piece.equals(reader.piece()))).toEqual(pieces.map(() => true));
+  });
+
+  it.each([
+    ['count', []],
+    ['count', [0x80]],
+    ['count', [...Array<number>(8).fill(0xff), 1]],
+    ['piece', [2, 1]],
+    ['text', [0, 0, 0, 1, 0xff]],
+  ] as const)('a %s that is cut off or invalid is refused: %j', (part, bytes) => {
+    expect(() => new ByteReader(Uint8Array.from(bytes))[part]()).toThrow(MalformedError);
+  });
+});

@@ -19,6 +19,7 @@ test.each([
     'ECONNREFUSED',
   ],
   ['the name when there is not even a code', new TypeError(), 'TypeError'],
+  ['a few words for an object without a prototype', Object.create(null), 'an object'],
 ])('a reason is %s', (_, error, reason) => {
   expect(reasonOf(error)).toBe(reason);
 });

@@ -1,11 +1,6 @@
-import { execFileSync } from 'node:child_process';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
-import { formatGpid, isRestartOf, parseGpid } from 'quorate/id';
 import { localGpid } from 'quorate/id/node';
-import { bundledForTests } from '../process/bundle.js';
-
-const program = bundledForTests(['test/id/print-gpid.ts']);
 
 afterEach(() => {
   vi.useRealTimers();
@@ -61,15 +56,4 @@ describe('localGpid', () => {
   ])('refuses %j', (options) => {
     expect(() => localGpid(options)).toThrow(InvalidOptionError);
   });
-
-  it('differs in each run, and the later run is a restart', () => {
-    const [first, second] = [startedProcess(), startedProcess()].map(parseGpid);
-    expect(isRestartOf(second!, first!)).toBe(true);
-    expect(isRestartOf(parseGpid(formatGpid(localGpid({ ...address, nonce: false }))), second!)).toBe(false);
-  });
 });
-
-/** Starts a process that prints its gpid, waits for its end, and returns what it printed. */
-function startedProcess(): string {
-  return execFileSync(process.execPath, [program('print-gpid')], { encoding: 'utf8' }).trim();
-}

@@ -240,4 +240,32 @@ export const storageMutants: readonly Mutant[] = [
     find: 'batch.finish(mayBeStored ? failure : refusal)',
     replace: 'batch.finish(failure)',
   },
+  {
+    name: 'a superseded checkpoint stays when it is listed last',
+    suite: 'test/storage/restoring.test.ts',
+    file: 'storage/file/recovery.ts',
+    find: 'isNewer ? other?.name : name',
+    replace: 'isNewer ? other?.name : undefined',
+  },
+  {
+    name: 'a checkpoint may count on an entry that is missing',
+    suite: 'test/storage/restoring.test.ts',
+    file: 'storage/file/recovery.ts',
+    find: 'if (missing >= 0) throw',
+    replace: 'if (missing < -1) throw',
+  },
+  {
+    name: 'an encrypted checkpoint is read on after it was replaced',
+    suite: 'test/storage/restoring.test.ts',
+    file: 'storage/encrypted/checkpoint-cipher.ts',
+    find: ' || piece.sequence !== sequence',
+    replace: '',
+  },
+  {
+    name: 'an encrypted checkpoint without frames has a size',
+    suite: 'test/storage/restoring.test.ts',
+    file: 'storage/encrypted/checkpoint-cipher.ts',
+    find: 'frames === 0 || size < 0',
+    replace: 'size < 0',
+  },
 ];

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { backUpRegularly, inspectFileJournal, type RegularBackupsOptions } from '../../src/storage/file.js';
 import { VirtualClock } from '../../src/testing/index.js';
+import { processHolds } from '../../src/waiting/process-hold.js';
 import { entry } from './records.js';
 import { openForTest, temporaryDirectory } from './temporary-place.js';
 
@@ -131,6 +132,15 @@ describe('regular backups', () => {
     await after.next();
     await after.end();
     expect(await after.names()).toEqual(['2026-01-01T00-00-00.000Z']);
+  });
+
+  it('keep the process alive until the signal aborts, and try again after they have reported to onError', async () => {
+    const [root, holds, controller] = [await temporaryDirectory(), processHolds(), new AbortController()];
+    const seen: number[] = [];
+    const onError = (): void => void (seen.push(processHolds()) === 2 && controller.abort());
+    const places = { directory: join(root, 'missing'), target: join(root, 'backups') };
+    await backUpRegularly({ ...places, everyMs: 1, signal: controller.signal, onError });
+    expect([seen, processHolds()]).toEqual([[holds + 1, holds + 1], holds]);
   });
 
   it('reject at once when the target cannot be made', async () => {

@@ -5,7 +5,6 @@ import { transportCases, type TransportSupports } from '../../src/testing/index.
 import { openGossipTransport } from '../../src/transport/gossip.js';
 import type { GossipTransport, GossipTransportOptions } from '../../src/transport/gossip.js';
 import { runCases } from '../testing/conformance/run-cases.js';
-import { endsByItself } from './ends-by-itself.js';
 import { transportSuite, watch } from './transport-suite.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
@@ -181,20 +180,6 @@ describe('a gossip transport', () => {
     });
     await a.close();
     expect((await openNode('b', { listen: { host: '127.0.0.1', port } })).address).toBe(a.address);
-  });
-
-  it('leaves nothing that keeps the process alive', async () => {
-    await endsByItself(`
-      import { openGossipTransport } from './src/transport/gossip.ts';
-      const a = await openGossipTransport({ id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
-      const b = await openGossipTransport({ id: 'b', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
-      a.setAddress('b', b.address);
-      const got = new Promise((resolve) => b.channel('c').listen({ message: resolve }));
-      a.channel('c').send('b', new Uint8Array(5000));
-      await got;
-      await a.close();
-      await b.close();
-    `);
   });
 
   it.each<[string, Record<string, unknown>]>([

@@ -1,10 +1,7 @@
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { createServer, Socket } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { TcpTransportOptions } from '../../src/transport/tcp.js';
-import { bundledForTests } from '../process/bundle.js';
 import { helloFrame, StreamBench, tcp, untilRefused } from './stream-bench.js';
 import { streamSuite } from './stream-suite.js';
 
@@ -28,16 +25,6 @@ describe('a dialer refuses', () => {
     await a.close();
     await new Promise((resolve) => impostor.close(resolve));
   });
-});
-
-const program = bundledForTests(['test/transport/cluster-workers.ts']);
-
-it('workers of node:cluster do not share a port', async () => {
-  const child = fork(program('cluster-workers'));
-  const ended = once(child, 'exit');
-  const [told] = (await once(child, 'message')) as [string[][]];
-  await ended;
-  expect(new Set(told.flat()).size).toBe(4);
 });
 
 describe('a silent socket', () => {

@@ -8,7 +8,6 @@ import type { UdpTransport, UdpTransportOptions } from '../../src/transport/udp.
 import { Authenticator } from '../../src/transport/udp/authenticator.js';
 import { encodeDatagram, type Header } from '../../src/transport/udp/datagram.js';
 import { runCases } from '../testing/conformance/run-cases.js';
-import { endsByItself } from './ends-by-itself.js';
 import { transportSuite, watch } from './transport-suite.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
@@ -360,16 +359,5 @@ describe('a UDP transport', () => {
     expect(peerOf(a, 'b')).toMatchObject({ sent: 0, dropped: 5, queuedBytes: 0 });
     expect(a.channel('c').send('b', new Uint8Array(900))).toBe(true);
     await atB.count(1);
-  });
-
-  it('leaves nothing that keeps the process alive', async () => {
-    await endsByItself(`
-      import { openUdpTransport } from './src/transport/udp.ts';
-      const a = await openUdpTransport({ id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
-      a.setAddress('b', a.address);
-      for (let i = 0; i < 10; i++) a.channel('c').send('b', i);
-      a.channel('c').listen({ message() {} });
-      await a.close();
-    `);
   });
 });

@@ -58,6 +58,7 @@ export class CheckpointCipher {
     if (!this.#needsKey(group, head)) return read(offset, maxBytes);
     const frames = Math.ceil((sealedSize - HEAD_BYTES) / SEALED_FRAME_BYTES);
     const size = sealedSize - HEAD_BYTES - frames * TAG_BYTES;
+    if (frames === 0 || size < 0) throw damaged(`checkpoint of group ${group}`);
     const from = Math.min(offset, size);
     const to = Math.min(from + maxBytes, size);
     const first = Math.min(Math.floor(from / FRAME_BYTES), frames - 1);

@@ -1,12 +1,14 @@
+import { messageIds } from '../../../src/id/index.js';
+import { localGpid } from '../../../src/id/node.js';
 import type { Tables } from '../table.js';
 
 export default {
   'quorate/id': {
     plain: `canonicalIp compareGpids compareMessageIds formatGpid formatMessageId isRestartOf parseGpid parseMessageId`,
-    rows: {},
+    rows: { messageIds: { make: (more) => messageIds(localGpid({ ip: '10.0.0.1' }), more) } },
   },
   'quorate/id/node': {
     plain: ``,
-    rows: {},
+    rows: { localGpid: { make: (more) => localGpid({ ip: '10.0.0.1', ...more }) } },
   },
 } satisfies Tables;

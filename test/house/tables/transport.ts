@@ -1,36 +1,103 @@
-import type { Tables } from '../table.js';
+import { MessageChannel } from 'node:worker_threads';
+import { WebSocket } from 'ws';
+import { createTransport } from '../../../src/transport/custom.js';
+import { openGossipTransport } from '../../../src/transport/gossip.js';
+import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { openTcpTransport, type StreamTransport } from '../../../src/transport/tcp.js';
+import { openUdpTransport } from '../../../src/transport/udp.js';
+import { openWebSocketTransport as openBrowserTransport } from '../../../src/transport/websocket.js';
+import { openWebSocketTransport } from '../../../src/transport/websocket/node.js';
+import { openPortTransport } from '../../../src/transport/worker.js';
+import type { Row, Scene, Tables } from '../table.js';
+
+type Open<Made> = (more: object) => Made | Promise<Made>;
+type Connecting = Pick<StreamTransport, 'connected' | 'close'>;
+
+const client = { id: 'a', cluster: 'test' };
+const server = { ...client, listen: { host: '127.0.0.1', port: 0 } };
+const tcp = (more: object) => openTcpTransport({ ...server, ...more });
+const ws = (more: object) => openWebSocketTransport({ ...server, ...more });
+const browser = (more: object) => openBrowserTransport({ ...client, WebSocket: WebSocket as never, ...more });
+const udp = (more: object) => openUdpTransport({ ...server, ...more });
+const gossip = (more: object) => openGossipTransport({ ...server, ...more });
+const ports = (more: object) => openPortTransport({ ...client, ...more });
+const custom = (more: object) => createTransport({ id: 'a', send: () => Promise.reject(new Error('broken')), ...more });
+
+const connected = (open: Open<Connecting>): NonNullable<Row['waits']> => ({
+  connected: {
+    async prepare({ keep }) {
+      const transport = keep(await open({}));
+      return { call: (options) => transport.connected('nobody', options) };
+    },
+  },
+});
+
+/** It fails by dialing a node of another cluster. */
+const stream = (open: Open<StreamTransport>, openPeer: Open<StreamTransport>, ...protects: string[]): Row => ({
+  make: open,
+  protects,
+  waits: connected(open),
+  async fails(options, { keep }) {
+    const peer = keep(await openPeer({ id: 'b', cluster: 'another' }));
+    keep(await open({ addresses: { b: peer.address }, ...options }));
+  },
+});
+
+/** It fails by an address that its socket cannot reach. */
+const datagram = (open: typeof udp): Row => ({
+  make: open,
+  protects: ['secret'],
+  fails: async (options, { keep }) => keep(await open({ addresses: { b: '[::1]:1' }, ...options })),
+});
+
+async function unanswered({ keep }: Scene) {
+  const [transport, other] = [keep(await gossip({})), keep(await gossip({ id: 'b', cluster: 'another' }))];
+  return { call: (options: object) => transport.identify(other.address, options) };
+}
 
 export default {
   'quorate/transport/memory': {
     plain: ``,
-    rows: {},
+    rows: { MemoryNetwork: { make: (more) => new MemoryNetwork(more).transport('a') } },
   },
   'quorate/transport/tcp': {
     plain: `ConnectionRefusedError`,
-    rows: {},
+    rows: { openTcpTransport: stream(tcp, tcp, 'secret', 'tls') },
   },
   'quorate/transport/websocket': {
     plain: ``,
-    rows: {},
+    rows: { openWebSocketTransport: stream(browser, ws, 'secret') },
   },
   'quorate/transport/websocket/node': {
     plain: ``,
-    rows: {},
+    rows: { openWebSocketTransport: stream(ws, ws, 'secret', 'tls') },
   },
   'quorate/transport/udp': {
     plain: ``,
-    rows: {},
+    rows: { openUdpTransport: datagram(udp) },
   },
   'quorate/transport/gossip': {
     plain: ``,
-    rows: {},
+    rows: { openGossipTransport: { ...datagram(gossip), waits: { identify: { prepare: unanswered } } } },
   },
   'quorate/transport/custom': {
     plain: ``,
-    rows: {},
+    rows: {
+      createTransport: { make: custom, fails: (options, { keep }) => keep(custom(options)).channel('c').send('b', 1) },
+    },
   },
   'quorate/transport/worker': {
     plain: ``,
-    rows: {},
+    rows: {
+      openPortTransport: {
+        make: ports,
+        waits: connected(ports),
+        fails(options, { keep }) {
+          const { port1, port2 } = new MessageChannel();
+          keep(ports({ id: 'b', cluster: 'another', ports: { a: port2 }, onConnectionProblem() {} }));
+          keep(ports({ ports: { b: port1 }, ...options }));
+        },
+      },
+    },
   },
 } satisfies Tables;

@@ -1,0 +1,5 @@
+/** Writes the guide to errors: `npm run docs:errors`. */
+import { writeFileSync } from 'node:fs';
+import { errorsPage, PAGE } from './errors-page.js';
+
+writeFileSync(PAGE, await errorsPage());

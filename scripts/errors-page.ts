@@ -1,0 +1,75 @@
+/** Makes the guide to errors from the table of errors and the comments in its source. */
+import { readFileSync } from 'node:fs';
+import { format, resolveConfig } from 'prettier';
+import { ERRORS, type ErrorCode } from '../src/core/error-table.js';
+import { httpStatusOf, QuorateError } from '../src/core/index.js';
+
+/** Where the page is kept. */
+export const PAGE = new URL('../docs/guide/errors.md', import.meta.url);
+
+const KIND = /\/\*\* (.+) \*\/\n.*kindOf\('(.+)', '.+', '(.+)', '(.+)', \d+\)/g;
+const HEADING = /^ {2}\/\/ ## (.+)$/m;
+const ROW = /^ {2}'?([a-z-]+)'?: .*, \/\/ (.+)$/gm;
+
+const INTRODUCTION = `---
+title: Errors
+---
+
+<!-- Written by npm run docs:errors. Edit src/core/error-table.ts or scripts/errors-page.ts instead. -->
+
+# Errors: what each code means
+
+Errors of this library are \`QuorateError\`s. Compare their \`code\`, which is stable across versions. Messages may change.
+
+\`\`\`ts
+import { isQuorateError, isTemporary, meaningOf, TimeoutError } from 'quorate/core';
+
+const error: unknown = new TimeoutError('the store', 500);
+console.log(isQuorateError(error, 'timeout')); // true
+console.log(isTemporary(error)); // true
+console.log(meaningOf(error).outcome); // unknown
+\`\`\`
+
+Before you repeat a call, ask two questions:
+
+1. **Is it safe?** The \`outcome\` \`failed\` means that the call had no effect. After \`unknown\`, it may have happened, or may still happen. Then repeat only idempotent calls.
+2. **Can it help?** \`isTemporary(error)\` says that the same call may succeed later. \`isFinal(error)\` says that it will fail again. Both are false when neither is known, as for a \`TypeError\` or a code of your own.
+
+| Function of \`quorate/core\` | What it returns |
+| --- | --- |
+| \`meaningOf(error)\` | \`kind\`, \`outcome\`, \`duration\`, \`fault\` and the \`grpc\` status |
+| \`httpStatusOf(error)\` | the status with which an RPC server answers over HTTP; for your own codes, 422 if the outcome is \`failed\`, and 500 otherwise |
+| \`wasNotSent(error)\` | whether the error proves that no request left: a refused connection, a failed DNS lookup or a failed TLS handshake |
+
+\`meaningOf\`, \`isTemporary\`, \`isFinal\` and \`wasNotSent\` also read wrapped errors through \`cause\`, and know the network errors of Node.js and \`fetch\`. The type \`ErrorCode\` lists all codes.
+
+## Kinds
+
+Each code has a kind. Only errors that are the fault of the server say something about its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the fault of the caller.
+
+`;
+
+const OUTCOMES =
+  'The tables below give the usual outcome of each code. Always trust the `outcome` of the error itself: any call that follows an unanswered attempt can end as `unknown`.';
+
+function table(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
+  return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}
+
+function rowOf([, code, meaning]: RegExpExecArray): unknown[] {
+  const { kind, outcome, grpc } = ERRORS[code as ErrorCode];
+  return [`\`${code}\``, meaning, kind, outcome, httpStatusOf(new QuorateError(code!, '', { outcome })), grpc];
+}
+
+/** The page as it should be. */
+export async function errorsPage(): Promise<string> {
+  const source = readFileSync(new URL('../src/core/error-table.ts', import.meta.url), 'utf8');
+  const kinds = [...source.matchAll(KIND)].map(([, meaning, kind, ...more]) => [kind, meaning, ...more]);
+  const parts = [INTRODUCTION + table(['Kind', 'Meaning', 'Duration', 'Fault'], kinds), OUTCOMES];
+  const sections = source.split(HEADING);
+  for (let i = 1; i < sections.length; i += 2) {
+    const rows = [...sections[i + 1]!.matchAll(ROW)].map(rowOf);
+    parts.push(`## ${sections[i]}`, table(['Code', 'Meaning and remedy', 'Kind', 'Outcome', 'HTTP', 'gRPC'], rows));
+  }
+  return format(parts.join('\n\n'), { ...(await resolveConfig(PAGE)), parser: 'markdown' });
+}
