@@ -7,7 +7,7 @@ export { knownJournal, noteAnswer } from './admission.js';
 export type { Identities, Introduction, IntroductionReply } from './admission.js';
 export { bytes, count, identity, nodeId, parseFields, parseKind, parseList, truth } from './fields.js';
 export type { Fields, Kinds, Parse } from './fields.js';
-export { ENTRY_OVERHEAD_BYTES, fittingOf, payloadBytes } from './fitting.js';
+export { ENTRY_OVERHEAD_BYTES, fittingOf, payloadBytes } from './entry-size.js';
 export { decodeEntryData, encodeEntryData, kindOfEntry, LogCodec, typeOfEntry } from './log-codec.js';
 export { honourOldLease, leaseHolds, noteRound } from './lease.js';
 export type { AskedRead, PendingRead, ReadingState, SentRound } from './reading.js';

@@ -1,10 +1,10 @@
 import { checkBytes, compactBytes, type Clock, type QuorateError } from '../core/index.js';
 import { soon } from '../waiting/index.js';
+import type { CallOptions } from './call-options.js';
 import { applyError, tooLargeError } from './log-errors.js';
 import { PendingReads } from './pending-reads.js';
 import { PendingRequests, type ChangeCommand } from './pending-requests.js';
 import { Proposals } from './proposals.js';
-import type { CallOptions } from './replicated-log.js';
 import { Serial } from './serial.js';
 import { trace, traced } from './traced.js';
 import { applyTo, checkBy, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';

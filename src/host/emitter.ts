@@ -39,7 +39,10 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
   }
 }
 
-/** Moves the last listener of an event before the others. A call that is under way has the list as it was. */
+/**
+ * Moves the last listener of an event before the others. A call that is under way has the list as it was. The public
+ * methods cannot do this: `listeners` does not say which were added by `once`, or with which `this`.
+ */
 function putFirst<Self>(emitter: Self, event: PropertyKey): Self {
   const { _events: events } = emitter as { readonly _events: Record<PropertyKey, unknown[] | undefined> };
   const listeners = events[event];

@@ -7,6 +7,7 @@
 export { appendRecords } from './append-records.js';
 export { AppliedLog } from './applied-log.js';
 export type { AnyEntry, AppliedLogOptions, LogCommand } from './applied-log.js';
+export type { CallOptions } from './call-options.js';
 export { ChannelDriver } from './channel-driver.js';
 export type { ChannelDriverOptions, NodeStatus } from './channel-driver.js';
 export { checkpoint, checkpointUnderWay } from './checkpoint.js';
@@ -50,7 +51,6 @@ export type { MemberProblem, MemberProblemReason } from './problems.js';
 export { NotReadyError } from './ready.js';
 export type { ReadyOptions } from './ready.js';
 export type {
-  CallOptions,
   Member,
   MembershipChange,
   MembershipRequest,

@@ -1,5 +1,6 @@
 /** What only the folders above this one need of it: no entry of the package. */
 export { blocksIn, encodeBlock } from './blocks.js';
+export { checkCallOptions, isRoutine } from './call-options.js';
 export { checkMethods } from './check-methods.js';
 export { commitRoleOf } from './commit-notices.js';
 export { notOwn, requireOwn } from './group.js';
@@ -10,15 +11,17 @@ export type { ProtocolStanding } from './problems.js';
 export { isPromise } from './is-promise.js';
 export { FRACTION, resolveLogMachineOptions } from './log-machine-options.js';
 export type { LogMachineOptions } from './log-machine-options.js';
+export { LOG_NODE_KEYS, LOG_TUNING_KEYS } from './log-options.js';
 export type { Founding } from './log-options.js';
 export { nextMembers, parseMembers, parseMembership } from './members.js';
-export { resolveNodeOptions } from './node-options.js';
+export { checkReporting, resolveNodeOptions } from './node-options.js';
 export { ChannelRequests } from './request.js';
 export type { Waiter } from './request.js';
 export { roundNumber } from './round-trips.js';
 export { recordChunks, RecordCheckpoints } from './record-checkpoints.js';
 export { refuseSealed, refuseSealedChunks } from './sealed.js';
 export { recoverLog, replayGroup } from './replay-group.js';
+export { unsent } from './serve.js';
 export { Batcher } from './sessions/batcher.js';
 export { CommandRequests } from './sessions/command-requests.js';
 export { noBatches } from './sessions/leader-route.js';

@@ -60,7 +60,7 @@ export function changingError(): QuorateError {
   return new QuorateError('change-in-progress', 'another change of members is under way; wait until it ends');
 }
 
-/** There can be no such members. Code `invalid-change`. */
+/** The requested list of members is invalid. Code `invalid-change`. */
 export function invalidChangeError(): QuorateError {
   return new QuorateError(
     'invalid-change',

@@ -1,14 +1,18 @@
 import {
   checkBytes,
   copyBytes,
+  QuorateError,
+  reporter,
   trySend,
   type HistogramStatus,
   type JournalRecord,
   type NodeId,
+  type Report,
 } from '../core/index.js';
-import { pauseInBackground } from '../waiting/index.js';
+import { pauseInBackground, whileHeld } from '../waiting/index.js';
 import { appendRecords } from './append-records.js';
 import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
+import { checkCallOptions, isRoutine, type CallOptions } from './call-options.js';
 import { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from './channel-driver.js';
 import { checkpointChunks } from './checkpoint-chunks.js';
 import { CommitNotices, type CommitRole } from './commit-notices.js';
@@ -28,7 +32,7 @@ import {
   type ProtocolStanding,
 } from './problems.js';
 import { untilReady, type ReadyOptions } from './ready.js';
-import type { CallOptions, Member, MembershipRequest, ReplicatedLogStatus } from './replicated-log.js';
+import type { Member, MembershipRequest, ReplicatedLogStatus } from './replicated-log.js';
 import { RoundTrips, type RoundsOf } from './round-trips.js';
 import { openSnapshot } from './snapshot-header.js';
 import {
@@ -44,19 +48,23 @@ import { restoreFrom } from './state-machine.js';
 export interface LogNodeEvents {
   /**
    * Leaders: an entry is too large for a message to a member that lacks it, since that takes smaller ones than others did. The
-   * member lags until it gets a snapshot that covers the entry, which is taken at once.
+   * member lags until it gets a snapshot that covers the entry, which is taken at once. Without a listener it is
+   * reported: see `onError`.
    */
   tooLarge: [entry: { readonly member: NodeId; readonly index: number }];
   /** A snapshot of this node is durable; the log before it may be gone. */
   snapshot: [index: number];
   /**
    * A snapshot of this node failed: its state machine threw, or the journal had no room for it. The log before it stays, and the
-   * next one is taken when it would have been due in any case.
+   * next one is taken when it would have been due in any case. Without a listener or a caller it is reported.
    */
   snapshotFailed: [error: unknown];
   /** A snapshot of another member replaced the state machine's state. */
   installed: [index: number];
-  /** The node is over: its journal or its state machine failed. Open it anew. Without a listener the error is uncaught. */
+  /**
+   * The node has stopped: its journal or its state machine failed. Open it again. Without a listener `onError` gets the
+   * error, and without that it is uncaught.
+   */
   failed: [error: unknown];
 }
 
@@ -177,12 +185,16 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly #firstCommand: Uint8Array | null;
   readonly #over = new AbortController();
   readonly #limits: LogLimits;
+  readonly #report: Report;
+  /** Callers of `snapshot`, who learn of a failure themselves. */
+  #snapshotCalls = 0;
 
   /** @throws what the transport throws: then the node does not take part */
   constructor(options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>) {
     const { machine, journal, group, channel, transport, stateMachine, encode, events } = options;
     const state = machine.state();
     this.#options = options;
+    this.#report = reporter(options, `a task of the log ${group} failed`);
     this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
     const memberIds = (): NodeId[] => options.currentMembers().map(({ id }) => id);
     this.log = new AppliedLog<Command, Entry, Result>({
@@ -208,7 +220,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       isOver: () => this.driver.over !== null,
       run: (job) => this.log.run(job),
       submit: (index) => this.driver.command({ type: 'snapshot', index }),
-      failed: (error) => tell(() => events.emit('snapshotFailed', error)),
+      failed: (error) =>
+        tell(() => events.emit('snapshotFailed', error) || this.#snapshotCalls > 0 || this.#report(error)),
       fail: (error) => this.driver.fail(error),
     });
     const { clock, commitRoleOf: roleOf } = options;
@@ -222,7 +235,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       store: (writes, stored) => appendRecords(journal, encode(group, writes), stored),
       peerChanged: () => this.#offerFirstCommand(),
       ended: (reason) => this.#ended(reason),
-      failed: (error) => tellFailure(error, () => events.emit('failed', error)),
+      failed: (error) => tellFailure(error, () => events.emit('failed', error), options.onError),
     });
     this.addresses = new MemberAddresses(transport);
     try {
@@ -270,12 +283,34 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       case 'readLog':
         return this.#readLog(output);
       case 'tooLarge':
-        return tell(() => this.#options.events.emit('tooLarge', { member: output.peer, index: output.index }));
+        return this.#tooLarge(output);
       case 'snapshotNeeded':
         return void this.snapshots.take().catch(() => this.#snapshotNotTaken());
       case 'denied':
         return this.driver.fail(journalLostError(this.#options.transport.id, output.by));
     }
+  }
+
+  #tooLarge({ peer: member, index }: LogMachineOutput<Entry> & { type: 'tooLarge' }): void {
+    const remedy = 'it gets a snapshot instead; give all members the same maxFrameBytes';
+    const error = new QuorateError(
+      'too-large',
+      `entry ${index} does not fit into a message to ${member}, so ${remedy}`,
+    );
+    tell(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
+  }
+
+  /** Takes a snapshot for a caller. */
+  async snapshot(): Promise<number> {
+    this.driver.requireOpen();
+    this.#snapshotCalls++;
+    return whileHeld(this.#options.clock, this.snapshots.take()).finally(() => this.#snapshotCalls--);
+  }
+
+  /** The snapshot of another member did not arrive, or was not stored. The machine asks for it again. */
+  installFailed(error: unknown): void {
+    if (this.driver.over === null && !isRoutine(error)) this.#report(error);
+    this.snapshots.checkJournal();
   }
 
   /** An event has said why. The machine will ask for another one, but not without a pause. */
@@ -349,6 +384,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   /** Changes the members. @throws what {@link checkChange} throws, and what {@link changeMembers} does */
   async changeMembers(change: MembershipRequest, options?: CallOptions): Promise<void> {
+    checkCallOptions('changeMembers', options);
     const { requests } = this.requireOpen();
     const { clock, transport, callTimeoutMs: timeoutMs, standing } = this.#options;
     const node = {

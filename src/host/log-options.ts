@@ -1,7 +1,7 @@
-import { checkBoolean, checkNumber, type NodeId } from '../core/index.js';
+import { checkBoolean, checkNumber, type NodeId, type ReportOptions } from '../core/index.js';
 import { checkStateMachine } from './check-methods.js';
 import { newIdentity } from './group.js';
-import { resolveNodeOptions, type NodeOptions } from './node-options.js';
+import { checkReporting, resolveNodeOptions, type NodeOptions } from './node-options.js';
 import type { Member } from './replicated-log.js';
 import type { StateMachine } from './state-machine.js';
 
@@ -9,7 +9,7 @@ import type { StateMachine } from './state-machine.js';
 export const ELECTION_TIMEOUT_MS = 1000;
 
 /** What every node of a replicated log is opened with. */
-export interface LogNodeOptions<Result = unknown> extends NodeOptions {
+export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOptions {
   /** What the log drives. */
   readonly stateMachine: StateMachine<Result>;
   /**
@@ -47,8 +47,16 @@ export interface LogNodeOptions<Result = unknown> extends NodeOptions {
   readonly snapshotEveryBytes?: number;
 }
 
+/** The options of a log that replicas and members pass on to their node. */
+export const LOG_TUNING_KEYS = `members newCluster snapshotEveryEntries snapshotEveryBytes electionTimeoutMs
+  heartbeatIntervalMs leaseReads maxClockDrift maxApplyBytes maxPendingReads logMemoryBytes trailingEntries
+  maxTrailingEntries stalledWriteMs seed`;
+
+/** The other options of the node of any log. */
+export const LOG_NODE_KEYS = 'transport journal stateMachine clock group callTimeoutMs incarnation onError log';
+
 /** {@link LogNodeOptions}, checked and complete. */
-export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions> {
+export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, ReportOptions {
   readonly members: readonly Member[];
   readonly stateMachine: StateMachine<Result>;
   readonly newCluster: boolean;
@@ -80,6 +88,7 @@ export function resolveLogNodeOptions<Result>(
   const electionTimeoutMs = checkNumber('electionTimeoutMs', options.electionTimeoutMs ?? ELECTION_TIMEOUT_MS, hour);
   return {
     ...node,
+    ...checkReporting(options),
     stateMachine,
     newCluster: checkBoolean('newCluster', options.newCluster ?? false),
     identity: newIdentity(node.transport.id),

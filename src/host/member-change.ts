@@ -1,9 +1,10 @@
 import { QuorateError, type Clock, type NodeId } from '../core/index.js';
-import { checkSignal, holdProcess, onAbort } from '../waiting/index.js';
+import { checkSignal, linkAbort, onDeadline, whileHeld } from '../waiting/index.js';
+import type { CallOptions } from './call-options.js';
 import { idsOf, targetOf } from './members.js';
 import type { PendingRequests } from './pending-requests.js';
 import type { MemberProblem } from './problems.js';
-import type { CallOptions, MembershipChange } from './replicated-log.js';
+import type { MembershipChange } from './replicated-log.js';
 
 /** How often silence is looked at, within the time that it may last. */
 const LOOKS = 10;
@@ -35,22 +36,19 @@ export async function changeMembers(
   const { clock, timeoutMs, requests } = node;
   const wanted = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
   const end = new AbortController();
-  const signal = checkSignal(options.signal);
-  const unwatch = signal && onAbort(signal, () => end.abort(signal.reason));
+  const unlink = linkAbort(end, [checkSignal(options.signal)]);
   const look = (): void => {
     const voters = node.voters();
     const silent = node.silent().find((id) => wanted.includes(id) && !voters.includes(id));
-    if (silent === undefined) cancel = clock.after(timeoutMs / LOOKS, look);
+    if (silent === undefined) cancel = onDeadline(clock, timeoutMs / LOOKS, look);
     else end.abort(silentError(silent, timeoutMs, node.problems()));
   };
-  let cancel = clock.after(timeoutMs, look);
-  const release = holdProcess(clock);
+  let cancel = onDeadline(clock, timeoutMs, look);
   try {
-    await requests.change(change, { signal: end.signal });
+    await whileHeld(clock, requests.change(change, { signal: end.signal }));
   } finally {
-    release();
     cancel();
-    unwatch?.();
+    unlink();
   }
 }
 

@@ -2,10 +2,12 @@ import { isQuorateError, QuorateError, tell } from '../core/index.js';
 
 export { tell };
 
-/** Tells that a node has failed. Where nobody listens, the error surfaces as uncaught: a node must not be over in silence. */
-export function tellFailure(error: unknown, emit: () => boolean): void {
+/** Emits that a node has failed. Without a listener `onError` gets the error, and without that it is uncaught. */
+export function tellFailure(error: unknown, emit: () => boolean, onError?: (error: unknown) => void): void {
   tell(() => {
-    if (!emit()) throw error;
+    if (emit()) return;
+    if (onError === undefined) throw error;
+    onError(error);
   });
 }
 

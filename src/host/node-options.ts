@@ -1,4 +1,14 @@
-import { checkClock, checkOptions, type Clock, type Journal, type NodeId, type Transport } from '../core/index.js';
+import {
+  checkClock,
+  checkFunction,
+  checkOptions,
+  toLog,
+  type Clock,
+  type Journal,
+  type NodeId,
+  type ReportOptions,
+  type Transport,
+} from '../core/index.js';
 import { checkMethods } from './check-methods.js';
 import { checkGroup } from './group.js';
 import { checkMembers } from './members.js';
@@ -45,4 +55,11 @@ export function resolveNodeOptions(
     group: checkGroup(group),
     members: checkMembers(members, transport.id, transport),
   };
+}
+
+/** Those of `onError` and `log` that are given, checked before anything is opened. @throws InvalidOptionError */
+export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
+  if (onError !== undefined) checkFunction('onError', onError);
+  if (log !== undefined) toLog(log);
+  return { ...(onError && { onError }), ...(log && { log }) };
 }

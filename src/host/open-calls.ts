@@ -1,6 +1,6 @@
 import { TimeoutError, type Clock } from '../core/index.js';
-import { checkSignal, Deadlines, holdProcess, onAbort } from '../waiting/index.js';
-import type { CallOptions } from './replicated-log.js';
+import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../waiting/index.js';
+import type { CallOptions } from './call-options.js';
 
 /** A promise that somebody waits for, with the means to settle it. */
 export interface OpenCall<Result> {
@@ -18,8 +18,8 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #deadlines: Deadlines<Key>;
-  /** Called when no call is left. */
-  #waiting: (() => void)[] = [];
+  /** Resolves when no call is left. */
+  #drained: Deferred | null = null;
 
   /** @param what - names the calls in the error of those that time out */
   constructor(clock: Clock, what: string, timeoutMs: number) {
@@ -82,12 +82,13 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
 
   /** Resolves when no call waits: each has its answer, or was given up. */
   async drained(): Promise<void> {
-    if (this.#calls.size > 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (this.#calls.size > 0) await (this.#drained ??= deferred()).promise;
   }
 
   #tellIfEmpty(): void {
-    if (this.#calls.size > 0 || this.#waiting.length === 0) return;
-    for (const resolve of this.#waiting.splice(0)) resolve();
+    if (this.#calls.size > 0) return;
+    this.#drained?.resolve();
+    this.#drained = null;
   }
 
   /** Stops the timer; the calls that are left must have been rejected. */

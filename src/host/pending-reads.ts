@@ -1,6 +1,6 @@
 import { EventQueue, OverloadedError, type Clock, type QuorateError } from '../core/index.js';
+import type { CallOptions } from './call-options.js';
 import { openCall, OpenCalls, type OpenCall } from './open-calls.js';
-import type { CallOptions } from './replicated-log.js';
 
 /** What {@link PendingReads} are made with. */
 export interface PendingReadsOptions {
@@ -45,12 +45,13 @@ export class PendingReads {
 
   /** Resolves when the state machine has applied everything up to `index`. */
   reached(index: number, appliedIndex: number, options?: CallOptions): Promise<void> {
-    return openCall<void>(this.#open.deadline(), options, (call) => {
+    const begin = (call: OpenCall<void>): void => {
       if (index <= appliedIndex) return call.resolve();
       const id = this.#options.nextId();
       this.#open.add(id, call);
       this.#holdBack(id, index);
-    });
+    };
+    return openCall(this.#open.deadline(), options, begin, this.#options.clock);
   }
 
   /** The machine confirmed a read at an index, of which `appliedIndex` is applied. */

@@ -1,7 +1,8 @@
 import type { QuorateError } from '../core/index.js';
-import { checkSignal } from '../waiting/index.js';
+import { checkSignal, onAbort } from '../waiting/index.js';
+import type { CallOptions } from './call-options.js';
 import { openCall, type OpenCall } from './open-calls.js';
-import type { CallOptions, MembershipChange } from './replicated-log.js';
+import type { MembershipChange } from './replicated-log.js';
 
 /** Changes of members, as every machine of a replicated log takes them. */
 export type ChangeCommand =
@@ -27,12 +28,11 @@ export class PendingRequests<Command> {
   async change(change: MembershipChange, options?: CallOptions): Promise<void> {
     const signal = checkSignal(options?.signal);
     let id = 0;
-    const cancel = (): void => this.#submit({ type: 'cancelChange', id });
-    signal?.addEventListener('abort', cancel, { once: true });
+    const unwatch = signal && onAbort(signal, () => this.#submit({ type: 'cancelChange', id }));
     try {
       await this.ask<number>((asked) => ({ type: 'changeMembers', id: (id = asked), change }), options);
     } finally {
-      signal?.removeEventListener('abort', cancel);
+      unwatch?.();
     }
   }
 

@@ -1,7 +1,7 @@
 import { copyBytes, doubling, Histogram, OverloadedError, type Clock, type QuorateError } from '../core/index.js';
+import type { CallOptions } from './call-options.js';
 import { lostError, replacedError } from './log-errors.js';
 import { openCall, OpenCalls, type OpenCall } from './open-calls.js';
-import type { CallOptions } from './replicated-log.js';
 
 interface Proposal<Result> extends OpenCall<Result> {
   /** The term of its entry, or the round of its ballot: what tells it from what another leader puts in its place. */

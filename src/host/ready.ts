@@ -6,9 +6,9 @@ import {
   type NodeId,
   type QuorateErrorOptions,
 } from '../core/index.js';
-import { checkSignal, holdProcess, onAbort } from '../waiting/index.js';
+import { checkSignal, watchLimit } from '../waiting/index.js';
+import { checkCallOptions, type CallOptions } from './call-options.js';
 import type { MemberProblem } from './problems.js';
-import type { CallOptions } from './replicated-log.js';
 
 /** Members that are started together are up within seconds of each other, and an election takes two more. */
 const TIMEOUT_MS = 30_000;
@@ -67,11 +67,11 @@ export interface ReadyNode {
 export async function untilReady(node: ReadyNode, options: ReadyOptions = {}): Promise<void> {
   const { timeoutMs = TIMEOUT_MS } = checkOptions('options', options);
   if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+  checkCallOptions('ready', options, 'signal timeoutMs');
   const signal = checkSignal(options.signal);
   const end = new AbortController();
-  const release = holdProcess(node.clock);
-  const cancel = timeoutMs === Infinity ? () => {} : node.clock.after(timeoutMs, () => end.abort());
-  const unwatch = signal && onAbort(signal, () => end.abort());
+  const giveUp = (): void => end.abort();
+  const unwatch = watchLimit({ clock: node.clock, timeoutMs, signal }, giveUp, giveUp);
   try {
     while (!end.signal.aborted) {
       if (await node.takesPart({ signal: end.signal })) return;
@@ -83,8 +83,6 @@ export async function untilReady(node: ReadyNode, options: ReadyOptions = {}): P
     signal?.throwIfAborted();
     throw new NotReadyError(`${node.id} is not ready after ${timeoutMs} ms`, node.problems());
   } finally {
-    release();
-    cancel();
-    unwatch?.();
+    unwatch();
   }
 }

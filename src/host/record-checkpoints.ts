@@ -1,5 +1,6 @@
-import { joinBytes, type Journal, type JournalRecord } from '../core/index.js';
+import { joinBytes, reporter, type Journal, type JournalRecord, type Report } from '../core/index.js';
 import { encodeBlock } from './blocks.js';
+import { isRoutine } from './call-options.js';
 import { checkpoint } from './checkpoint.js';
 
 /** How much of a checkpoint is handed over at a time: little enough that messages do not wait for long. */
@@ -29,17 +30,21 @@ export interface RecordCheckpointsOptions {
   readonly everyBytes: number;
   /** The present state, for a checkpoint. */
   readonly chunks: () => AsyncIterable<Uint8Array>;
+  /** Gets the error of a checkpoint that failed: the journal grows meanwhile. Default: a warning of the process. */
+  readonly report?: Report;
 }
 
 /** Keeps the journal of a group without a log short: replaces it by a checkpoint of the state from time to time. */
 export class RecordCheckpoints {
   readonly #options: RecordCheckpointsOptions;
+  readonly #report: Report;
   #bytesSince = 0;
   #bytesOfLast = 0;
   #isWriting = false;
 
   constructor(options: RecordCheckpointsOptions) {
     this.#options = options;
+    this.#report = options.report ?? reporter({}, 'a checkpoint of the journal failed');
   }
 
   /** Records were handed to the journal, and the state has them: begins a checkpoint when it is time for one. */
@@ -49,11 +54,12 @@ export class RecordCheckpoints {
     if (this.#isWriting || this.#bytesSince < Math.max(everyBytes, this.#bytesOfLast)) return;
     this.#isWriting = true;
     this.#bytesSince = 0;
-    const end = (): void => {
+    const end = (error?: unknown): void => {
       this.#isWriting = false;
+      if (error !== undefined && !isRoutine(error)) this.#report(error);
     };
     // One that fails leaves the journal as it is, or ends it: then the next append says so.
-    checkpoint(journal, group, this.#chunks(), { keepFrom: Infinity, carry: [] }).then(end, end);
+    checkpoint(journal, group, this.#chunks(), { keepFrom: Infinity, carry: [] }).then(() => end(), end);
   }
 
   async *#chunks(): AsyncGenerator<Uint8Array> {

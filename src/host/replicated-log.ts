@@ -1,12 +1,7 @@
 import type { NodeId } from '../core/index.js';
+import type { CallOptions } from './call-options.js';
 import type { MemberProblem } from './problems.js';
 import type { ReadyOptions } from './ready.js';
-
-/** How a single call may be given up. */
-export interface CallOptions {
-  /** Rejects with `signal.reason` when it aborts. What was sent by then may still happen. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 /** A member of a cluster and where it is reached. */
 export interface Member {

@@ -1,19 +1,23 @@
 import {
   checkClock,
+  checkFunction,
   checkNodeId,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
-  InvalidOptionError,
   NumberMap,
   OverloadedError,
   QuorateError,
+  reporter,
   systemRandom,
   TimeoutError,
   trySend,
+  type LogOptions,
 } from '../core/index.js';
 import type { Cancel, Channel, Clock, DropReason, NodeId, QuorateErrorOptions } from '../core/index.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../waiting/index.js';
+import { checkCallOptions } from './call-options.js';
 import { parseEnvelope } from './request-envelope.js';
 import type { Envelope, ErrorEnvelope } from './request-envelope.js';
 import { Server } from './serve.js';
@@ -21,7 +25,7 @@ import type { RequestContext, RequestHandler } from './serve.js';
 import { trace, traced, type TracedRequest } from './traced.js';
 
 /** What {@link openRequests} takes. */
-export interface RequestsOptions {
+export interface RequestsOptions extends LogOptions {
   /** Times the requests. @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** Answers the requests of others. @defaultValue none: they are told so at once, until {@link Requests.serve} gives one */
@@ -30,9 +34,9 @@ export interface RequestsOptions {
    * Told of each mistake of a handler, such as an error that is no `QuorateError`: requesters get the code `internal`, and nothing of
    * its text.
    *
-   * @defaultValue nobody is told
+   * @defaultValue `log` gets it
    */
-  readonly onError?: (error: unknown, request: RequestContext) => void;
+  readonly onError?: ((error: unknown, request: RequestContext) => void) | undefined;
   /**
    * How long to wait for an answer, in milliseconds, unless the request says otherwise.
    *
@@ -57,6 +61,8 @@ export interface RequestsOptions {
   readonly random?: () => number;
 }
 
+const KEYS = 'clock handler onError log timeoutMs maxPending maxServing maxServingPerPeer random';
+
 /** Options of one request. */
 export interface RequestOptions {
   /** Stops waiting. The request may have happened all the same. */
@@ -64,6 +70,8 @@ export interface RequestOptions {
   /** How long to wait, in milliseconds. @defaultValue that of `openRequests` */
   readonly timeoutMs?: number;
 }
+
+const NO_OPTIONS: RequestOptions = {};
 
 /** What {@link Requests} counted since it was opened, and how busy it is. */
 export interface RequestsStatus {
@@ -106,7 +114,8 @@ export class RequestError extends QuorateError {
 /** Requests and answers over one channel, in both directions. Made by {@link openRequests}. */
 export interface Requests extends AsyncDisposable {
   /**
-   * Asks a peer and waits for its answer. There are three results: the answer; an error with outcome `failed`, when it
+   * Asks a peer and waits for its answer, and keeps the process alive meanwhile.
+   * There are three results: the answer; an error with outcome `failed`, when it
    * certainly had no effect; an error with outcome `unknown`, when nobody can say.
    *
    * @throws What certainly had no effect, outcome `failed`: `unreachable` (the peer is not connected), `not-served` (it has no
@@ -138,6 +147,7 @@ export interface Requests extends AsyncDisposable {
  * @throws QuorateError with code `channel-in-use`
  */
 export function openRequests(channel: Channel, options: RequestsOptions = {}): Requests {
+  checkOptionKeys('openRequests', options, KEYS);
   return new ChannelRequests(channel, options);
 }
 
@@ -177,7 +187,7 @@ export class ChannelRequests implements Requests {
   constructor(channel: Channel, options: RequestsOptions) {
     checkOptions('options', options);
     const clock = checkClock(options.clock);
-    const { handler = null, onError = () => {}, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
+    const { handler = null, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
     const maxServing = checkNumber('maxServing', options.maxServing ?? 4096, { min: 1 });
     const { maxServingPerPeer = Math.ceil(maxServing / 2) } = options;
     this.#channel = channel;
@@ -188,7 +198,10 @@ export class ChannelRequests implements Requests {
     this.#server = new Server(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
-      onError,
+      onError: reporter(options, 'a handler of requests failed', ({ from }: RequestContext) => ({
+        channel: channel.name,
+        from,
+      })),
       maxServingPerPeer: checkNumber('maxServingPerPeer', maxServingPerPeer, { min: 1 }),
       send: (to, envelope) => (this.#closed ? 'closed' : trySend(channel, to, envelope)),
     });
@@ -204,7 +217,8 @@ export class ChannelRequests implements Requests {
     });
   }
 
-  request(to: NodeId, body: unknown, options: RequestOptions = {}): Promise<unknown> {
+  request(to: NodeId, body: unknown, options: RequestOptions = NO_OPTIONS): Promise<unknown> {
+    if (options !== NO_OPTIONS) checkCallOptions('request', options, 'signal timeoutMs');
     if (traced.request?.hasSubscribers !== true) return this.#request(to, body, options);
     const context: TracedRequest = { channel: this.#channel.name, to };
     return trace(traced.request, context, () => this.#request(to, body, options, context));
@@ -339,8 +353,7 @@ export class ChannelRequests implements Requests {
 }
 
 function checkHandler(handler: RequestHandler): RequestHandler {
-  if (typeof handler === 'function') return handler;
-  throw new InvalidOptionError('handler', handler, 'a function that answers requests');
+  return checkFunction('handler', handler, 'a function that answers requests');
 }
 
 /** Why a request was not handed over: it has certainly not happened. */

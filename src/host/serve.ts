@@ -1,7 +1,6 @@
-import { isQuorateError, QuorateError } from '../core/index.js';
+import { isQuorateError, meaningOf, QuorateError, type Report } from '../core/index.js';
 import type { DropReason, NodeId } from '../core/index.js';
 import { isPromise } from './is-promise.js';
-import { tell } from './node-events.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
 import { trace, traced, type TracedService } from './traced.js';
@@ -35,7 +34,7 @@ export interface ServerOptions {
   readonly channel: string;
   readonly maxServing: number;
   readonly maxServingPerPeer: number;
-  readonly onError: (error: unknown, request: RequestContext) => void;
+  readonly onError: Report<[request: RequestContext]>;
   /** Sends an answer, and tells why not when it was dropped at once. */
   send(to: NodeId, envelope: Envelope): DropReason | null;
 }
@@ -159,9 +158,9 @@ export class Server {
     try {
       const reason = this.#options.send(from, { type: 'reply', run, id, body });
       if (reason !== null) this.#send(from, unsent(reason, run, id));
-    } catch {
+    } catch (cause) {
       const message = 'the handler returned what the codec of the channel cannot encode; it must return plain data';
-      this.#sendError(served, new QuorateError('internal', message, { outcome: 'unknown' }));
+      this.#sendError(served, new QuorateError('internal', message, { cause, outcome: 'unknown' }));
     }
   }
 
@@ -172,7 +171,8 @@ export class Server {
   #sendError(served: Served, error: unknown): void {
     const { from, run, id } = served;
     const envelope = describe(error, run, id);
-    if (envelope.code === 'internal') tell(() => this.#options.onError(error, served));
+    const isGivenUp = served.aborted && meaningOf(error).kind === 'stopped'; // the handler followed its signal
+    if (envelope.code === 'internal' && !isGivenUp) this.#options.onError(error, served);
     if (served.aborted) return;
     try {
       const reason = this.#options.send(from, envelope);

@@ -1,5 +1,5 @@
 import type { Clock, Journal, JournalRecord } from '../core/index.js';
-import { Interruptible } from '../waiting/index.js';
+import { deferred, Interruptible } from '../waiting/index.js';
 import { checkpoint, checkpointUnderWay } from './checkpoint.js';
 import { requireChunk, snapshotOf, type StateMachine } from './state-machine.js';
 
@@ -213,18 +213,15 @@ function iteratorOf(chunks: ReturnType<StateMachine['snapshot']>): Iterator<Uint
 
 /** From the request to the durable checkpoint. */
 class OwnSnapshot {
-  readonly done: Promise<number>;
+  readonly #result = deferred<number>();
+  readonly done = this.#result.promise;
+  readonly resolve = this.#result.resolve;
+  readonly reject = this.#result.reject;
   chunks: ReturnType<StateMachine['snapshot']> = [];
   /** How many bytes of it were taken. */
   bytes = 0;
-  resolve!: (index: number) => void;
-  reject!: (reason: unknown) => void;
 
   constructor() {
-    this.done = new Promise<number>((resolve, reject) => {
-      this.resolve = resolve;
-      this.reject = reject;
-    });
     this.done.catch(() => {}); // nobody may be waiting for an automatic one
   }
 

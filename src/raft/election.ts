@@ -9,7 +9,15 @@ import { isNew, lastTerm } from './log.js';
 import type { PreVote, PreVoteReply, RequestVote, RequestVoteReply } from './messages.js';
 import { reachedByQuorum, syncPeers } from './progress.js';
 import { appendOwn } from './replication.js';
-import { becomeFollower, drawElectionTimeout, mayCampaign, memberIds, resetElectionTimer, voterIds } from './roles.js';
+import {
+  becomeFollower,
+  drawElectionTimeout,
+  isVoter,
+  mayCampaign,
+  memberIds,
+  resetElectionTimer,
+  voterIds,
+} from './roles.js';
 import { configurationIndex, currentConfiguration, type RaftState } from './state.js';
 import { transferTimeout } from './transfer.js';
 
@@ -28,11 +36,18 @@ export function electionTimeout(raft: Raft): void {
 }
 
 /** Campaigns; on a leader's behalf without asking first (thesis, section 3.10). */
-export function campaign(raft: Raft, transfer: boolean): void {
+function campaign(raft: Raft, transfer: boolean): void {
   drawElectionTimeout(raft);
   if (raft.state.currentTerm >= Number.MAX_SAFE_INTEGER) return; // only forged messages lead there: no term follows
   if (raft.options.preVote && !transfer) becomePreCandidate(raft);
   else becomeCandidate(raft, transfer);
+}
+
+/** The leader hands over: campaign at once, and without a pre-vote, since the others still hear the leader. */
+export function handleTimeoutNow(raft: Raft, from: NodeId): void {
+  const { state } = raft;
+  if (state.role === 'leader' || !isVoter(raft) || diskStalled(raft) || state.install !== null) return;
+  if (state.leader === from || state.leader === null) campaign(raft, true);
 }
 
 /** Asks whether a campaign could win, without raising the term (thesis, section 9.6). */

@@ -40,11 +40,13 @@ export class Forwarding {
 
   /** @param held - the callers here that met with an overload */
   constructor(options: ResolvedNodeOptions<unknown>, held: HeldCallers, host: ForwardingHost) {
-    const { transport, group, clock, callTimeoutMs } = options;
+    const { transport, group, clock, callTimeoutMs, onError, log } = options;
     this.#timeoutMs = callTimeoutMs;
     this.#held = held;
     this.#requests = openRequests(transport.channel(`${group}/forward`), {
       clock,
+      onError,
+      log,
       handler: (body, context) => {
         if (isBytes(body)) {
           this.#requireNew(context);
@@ -59,7 +61,7 @@ export class Forwarding {
   /** Lets the leader propose a command; resolves with its result there. */
   async propose(leader: NodeId, command: Uint8Array, options: CallOptions = {}): Promise<unknown> {
     try {
-      return await this.#requests.request(leader, command, { ...options, timeoutMs: this.#timeoutMs });
+      return await this.#requests.request(leader, command, { signal: options.signal, timeoutMs: this.#timeoutMs });
     } catch (error) {
       if (isQuorateError(error, 'overloaded')) void this.#awaitDrained(leader);
       throw asNotLeader(error) ?? error;

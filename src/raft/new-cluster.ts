@@ -1,4 +1,5 @@
 import {
+  checkOptionKeys,
   InvalidOptionError,
   isQuorateError,
   QuorateError,
@@ -57,6 +58,7 @@ export async function seedNewCluster(
   target: Journal,
   options: NewClusterOptions,
 ): Promise<SeededGroup[]> {
+  checkOptionKeys('seedNewCluster', options, 'node members');
   for await (const _ of target.replay()) throw new InvalidOptionError('target', 'a journal in use', 'an empty journal');
   const seeding = new Seeding(target, options);
   for await (const item of source.replay()) {

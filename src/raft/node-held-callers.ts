@@ -37,10 +37,7 @@ export class HeldCallers {
     if (this.#cancelTimer === null && !this.#options.isFull()) return;
     let held: OpenCall<void> | undefined;
     try {
-      await openCall<void>(Infinity, options, (call) => {
-        held = call;
-        this.#held.add(call);
-      });
+      await openCall<void>(Infinity, options, (call) => this.#held.add((held = call)), this.#options.clock);
     } finally {
       this.#held.delete(held!); // given up by its signal
     }

@@ -1,10 +1,11 @@
-import { checkBoolean, InvalidOptionError, systemSeed, type Channel } from '../core/index.js';
+import { checkBoolean, checkOptionKeys, InvalidOptionError, systemSeed, type Channel } from '../core/index.js';
 import {
   maxPayloadBytes,
   resolveLogNodeOptions,
   type LogNodeOptions,
   type ResolvedLogNodeOptions,
 } from '../host/index.js';
+import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../host/internal.js';
 import { raftCodec } from './message-codec.js';
 import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './options.js';
 
@@ -24,6 +25,10 @@ export interface RaftNodeOptions<Result = unknown> extends Omit<RaftOptions, 'id
   readonly forwardProposals?: boolean;
 }
 
+/** The options that replicas and members pass on to their node. */
+export const RAFT_TUNING_KEYS = `${LOG_TUNING_KEYS} preVote checkQuorum electionPriority maxAppendBytes
+  maxInflightAppends maxInflightBytes maxUncommittedBytes snapshotChunkBytes` as const;
+
 /** {@link RaftNodeOptions}, checked and complete. */
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
   readonly raft: ResolvedRaftOptions;
@@ -37,6 +42,7 @@ export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Resu
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveNodeOptions<Result>(options: RaftNodeOptions<Result>): ResolvedNodeOptions<Result> {
+  checkOptionKeys('RaftNode.open', options, `${RAFT_TUNING_KEYS} ${LOG_NODE_KEYS} forwardProposals`);
   const node = resolveLogNodeOptions(options, 'raft');
   const raft = resolveOptions({
     trailingEntries: Math.floor(node.snapshotEveryEntries / 10),

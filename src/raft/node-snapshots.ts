@@ -9,8 +9,8 @@ export interface SnapshotHost {
   fail(error: unknown): void;
   /** A snapshot of the leader is durable: restores the state machine from it. */
   install(index: number, configuration: Configuration): void;
-  /** A snapshot of the leader could not be stored: finds out whether the journal is over. */
-  checkJournal(): void;
+  /** A snapshot of the leader could not be stored. */
+  installFailed(error: unknown): void;
 }
 
 /** The snapshots that go from a leader to its followers, piece by piece: out of the journal of one, into that of another. */
@@ -59,11 +59,11 @@ export class SnapshotTransfers {
         this.#incoming = null;
         this.#host.install(index, configuration);
       },
-      () => {
+      (error: unknown) => {
         if (this.#incoming !== incoming) return; // it was abandoned, and the machine knows
         this.#incoming = null;
         this.#host.command({ type: 'installFailed', index });
-        this.#host.checkJournal();
+        this.#host.installFailed(error);
       },
     );
   }

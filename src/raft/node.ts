@@ -9,8 +9,8 @@ import {
   type ReplicatedLog,
 } from '../host/index.js';
 import { Emitter, type NodeEmitter } from '../host/emitter.js';
-import { commitRoleOf, LogHost, requireOwn, roundNumber } from '../host/internal.js';
-import { holdProcess } from '../waiting/index.js';
+import { checkCallOptions, commitRoleOf, LogHost, requireOwn, roundNumber } from '../host/internal.js';
+import { watchLimit, whileHeld } from '../waiting/index.js';
 import type { RaftCommand, RaftOutput, Role } from './commands.js';
 import { membersIn, memberIdsIn } from './configuration.js';
 import type { Configuration, Entry, RaftRecord } from './entry.js';
@@ -43,6 +43,8 @@ export interface RaftNodeEvents extends LogNodeEvents {
   drained: [];
 }
 
+type Host<Result> = LogHost<RaftMessage, RaftCommand, RaftOutput, RaftRecord, RaftState, Entry, Result>;
+
 /**
  * One server of a Raft cluster: runs a {@link RaftMachine} on a transport, a journal and a clock, and drives a state
  * machine. Made by {@link RaftNode.open}. Proposals work on the leader; elsewhere they are refused with a
@@ -52,7 +54,7 @@ export interface RaftNodeEvents extends LogNodeEvents {
 export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implements ReplicatedLog<Result> {
   readonly #options: ResolvedNodeOptions<Result>;
   readonly #state: RaftState;
-  readonly #host: LogHost<RaftMessage, RaftCommand, RaftOutput, RaftRecord, RaftState, Entry, Result>;
+  readonly #host: Host<Result>;
   readonly #transfers: SnapshotTransfers;
   readonly #forwarding: Forwarding | null;
   /** Whoever met with an overload, of this server or of the leader that it forwards to. */
@@ -88,10 +90,9 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
     this.#options = options;
     this.#state = state;
     this.#isMember = memberIdsIn(configurationAt(state, state.lastApplied)).includes(options.raft.id);
-    const { raft, clock } = options;
     const command = (given: RaftCommand): void => this.#host.driver.command(given);
     this.#held = new HeldCallers({
-      clock,
+      clock: options.clock,
       isFull: () => state.refusedBytes > 0 || this.#forwarding?.isFull(state.leader) === true,
       drained: () => tell(() => this.emit('drained')),
     });
@@ -99,15 +100,26 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
       command,
       fail: (error) => this.#host.driver.fail(error),
       install: (index, configuration) => this.#host.install(index, () => this.#installed(index, configuration)),
-      checkJournal: () => this.#host.snapshots.checkJournal(),
+      installFailed: (error) => this.#host.installFailed(error),
     });
     const forwarded = {
       propose: (payload: Uint8Array, given?: CallOptions) => this.#proposeHere(payload, given),
-      drained: (given?: CallOptions) => this.drained(given),
+      drained: (given: CallOptions) => this.drained({ signal: given.signal }),
     };
     this.#forwarding = options.forwardProposals ? new Forwarding(options, this.#held, forwarded) : null;
-    const drops = new DroppedMessages(options.channel, command);
-    this.#host = new LogHost({
+    try {
+      this.#host = this.#openHost();
+    } catch (error) {
+      this.#forwarding?.close();
+      throw error;
+    }
+  }
+
+  #openHost(): Host<Result> {
+    const [options, state] = [this.#options, this.#state];
+    const { raft, clock } = options;
+    const drops = new DroppedMessages(options.channel, (command) => this.#host.driver.command(command));
+    return new LogHost({
       ...options,
       ...raft,
       machine: new RaftMachine(raft, state),
@@ -151,6 +163,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    * @throws The reason of the signal: the command may be applied all the same
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    checkCallOptions('propose', options);
     const { role, leader } = this.#state;
     const elsewhere = role !== 'leader' && leader !== null && leader !== this.#options.raft.id;
     this.#requireTaking();
@@ -177,6 +190,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    * it takes a millisecond, whatever is done.
    */
   async drained(options: CallOptions = {}): Promise<void> {
+    checkCallOptions('drained', options);
     this.#host.driver.requireOpen();
     await this.#held.hold(options);
   }
@@ -189,6 +203,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    * @throws The reason of the signal
    */
   async read(options?: CallOptions): Promise<void> {
+    checkCallOptions('read', options);
     return this.#host.requireOpen().reads.read(options);
   }
 
@@ -219,8 +234,9 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    * @throws The reason of the signal
    */
   async transferLeadership(to: NodeId | null = null, options?: CallOptions): Promise<NodeId> {
+    checkCallOptions('transferLeadership', options);
     const transfer = this.#host.requireOpen().requests.ask<NodeId>((id) => ({ type: 'transfer', id, to }), options);
-    return transfer.finally(holdProcess(this.#options.clock));
+    return whileHeld(this.#options.clock, transfer);
   }
 
   /**
@@ -249,8 +265,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
    * @throws `closed`, `node-failed`
    */
   async snapshot(): Promise<number> {
-    this.#host.requireOpen();
-    return this.#host.snapshots.take();
+    return this.#host.snapshot();
   }
 
   /**
@@ -266,7 +281,8 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
     if (this.#host.driver.over !== null) return;
     const { clock, raft } = this.#options;
     const late = new AbortController();
-    const cancel = clock.after(2 * raft.electionTimeoutMs, () => late.abort());
+    const giveUp = (): void => late.abort();
+    const cancel = watchLimit({ clock, timeoutMs: 2 * raft.electionTimeoutMs }, giveUp, giveUp);
     try {
       await Promise.resolve(); // what was proposed in this turn goes first
       if (this.#state.role === 'leader') await this.#handOver(late.signal);

@@ -14,6 +14,7 @@ import {
   handlePreVoteReply,
   handleRequestVote,
   handleRequestVoteReply,
+  handleTimeoutNow,
   leaderIsAlive,
 } from './election.js';
 import { handleAppendEntries, sendAcknowledgement } from './following.js';
@@ -48,7 +49,7 @@ import {
 import { handleInstallSnapshotReply, snapshotFailed, snapshotRead } from './snapshot-sending.js';
 import { configurationIndex, currentConfiguration, type PeerState } from './state.js';
 import { giveWay, limitMessages } from './too-large.js';
-import { advanceTransfer, handleTimeoutNow, settleTransfer, transfer, transferTimeout } from './transfer.js';
+import { advanceTransfer, settleTransfer, transfer, transferTimeout } from './transfer.js';
 
 /** Rules for all servers (figure 2): first settle the term, then do what the message asks. */
 export function receive(raft: Raft, from: NodeId, message: RaftMessage): void {

@@ -1,9 +1,7 @@
 import type { NodeId } from '../core/index.js';
 import { output, send, type Raft } from './context.js';
-import { diskStalled } from './durability.js';
-import { campaign } from './election.js';
 import { isHeard, peerOf } from './progress.js';
-import { isVoter, refuse } from './roles.js';
+import { refuse } from './roles.js';
 import { currentConfiguration, type PendingTransfer } from './state.js';
 
 /*
@@ -61,11 +59,4 @@ export function transferTimeout(raft: Raft): void {
 function endTransfer({ state }: Raft): void {
   state.transfer = null;
   state.timers.transfer = Infinity;
-}
-
-/** The leader hands over: campaign at once, and without a pre-vote, since the others still hear the leader. */
-export function handleTimeoutNow(raft: Raft, from: NodeId): void {
-  const { state } = raft;
-  if (state.role === 'leader' || !isVoter(raft) || diskStalled(raft) || state.install !== null) return;
-  if (state.leader === from || state.leader === null) campaign(raft, true);
 }

@@ -6,10 +6,12 @@ import {
   QuorateError,
   TimeoutError,
   type Clock,
+  type ReportOptions,
 } from '../core/index.js';
 import { openCall, type CallOptions, type OpenCall } from '../host/index.js';
+import { checkCallOptions } from '../host/internal.js';
 import { isWorthRepeating, openSession, type LeaderRoute, type Session } from '../host/sessions.js';
-import { Deadlines, pauseInBackground } from '../waiting/index.js';
+import { backOffMs, checkSignal, Deadlines, pauseInBackground, unlessAborted } from '../waiting/index.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { encodeCall, type StateCall } from './command.js';
 import { commandRequests } from './command-requests.js';
@@ -37,6 +39,7 @@ export interface CallerOptions {
   readonly clock: Clock;
   readonly random: () => number;
   readonly callTimeoutMs: number;
+  readonly reporting: ReportOptions;
   /** Whether its session lives while it is idle. Default: no */
   readonly keepAlive?: boolean;
   /** Where queries are answered. Default: where commands go */
@@ -50,9 +53,8 @@ interface Question {
   lastFailure?: QuorateError;
 }
 
-/** The pauses between two attempts of a query, as between those of a session, in milliseconds. */
-const MIN_PAUSE_MS = 20;
-const MAX_PAUSE_MS = 1000;
+/** The pauses between the attempts of a query, as between those of a session. */
+const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
 /** Calls the functions of a state: repeats each call until there is an answer, and has each command applied once. */
 export class Caller {
@@ -78,6 +80,7 @@ export class Caller {
   /** A function for each one of the state. */
   calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
     const { signal, reads = 'linearizable' } = checkOptions('settings', settings);
+    checkCallOptions('with', settings, 'signal reads');
     if (reads !== 'linearizable' && reads !== 'local') {
       throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
     }
@@ -122,24 +125,22 @@ export class Caller {
     return this.#proposeFirst(payload, options).then(valueOf);
   }
 
-  /** Opens the session before there is a command. */
+  /** Opens the session before there is a command. If that fails, the first command tries again. */
   async open(): Promise<void> {
-    if (!this.#over.signal.aborted) await this.#opened(undefined).catch(() => {}); // the first command tries again
+    if (!this.#over.signal.aborted) await this.#opened(undefined);
   }
 
   #opened(options: CallOptions | undefined): Promise<Session<CallResult>> {
     if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
-    const session = (this.#session ??= this.#open());
-    if (options === undefined) return session;
-    return openCall(Infinity, options, ({ resolve, reject }) => void session.then(resolve, reject));
+    return unlessAborted((this.#session ??= this.#open()), checkSignal(options?.signal));
   }
 
   async #open(): Promise<Session<CallResult>> {
-    const { clock, random, callTimeoutMs, route, keepAlive = false } = this.#options;
+    const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
     try {
       const { signal } = this.#over;
       const requests = commandRequests(route, clock);
-      const session = await openSession(requests, { clock, random, callTimeoutMs, keepAlive, signal });
+      const session = await openSession(requests, { clock, random, callTimeoutMs, keepAlive, signal, ...reporting });
       if (!signal.aborted) this.#current = session;
       return session;
     } catch (error) {
@@ -181,14 +182,14 @@ export class Caller {
   async #repeat<Value>(question: Question, ask: () => Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
     const { clock, random } = this.#options;
     try {
-      for (let pauseMs = MIN_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+      for (let failures = 1; ; failures++) {
         try {
           return await ask();
         } catch (error) {
           if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
           question.lastFailure = error;
         }
-        await pauseInBackground(clock, pauseMs * (1 - random() / 2), signal ?? this.#over.signal);
+        await pauseInBackground(clock, backOffMs(BACK_OFF, failures, random), signal ?? this.#over.signal);
         signal?.throwIfAborted();
         if (!this.#questions.has(question)) throw question.lastFailure;
       }

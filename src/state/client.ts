@@ -1,15 +1,18 @@
 import {
   checkClock,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   systemRandom,
   type Cancel,
   type Clock,
   type NodeId,
+  type ReportOptions,
   type Transport,
 } from '../core/index.js';
 import { checkGroup, type RequestOptions } from '../host/index.js';
+import { checkCallOptions, checkReporting } from '../host/internal.js';
 import { LeaderRoute } from '../host/sessions.js';
 import type { CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
@@ -17,7 +20,7 @@ import type { AnyState, Calls } from './define.js';
 import { openStateRequests } from './service.js';
 
 /** What members and clients have in common. */
-export interface ClientSettings<State extends AnyState = AnyState> {
+export interface ClientSettings<State extends AnyState = AnyState> extends ReportOptions {
   /** What the members replicate, as `defineState` returned it. */
   readonly state: State;
   /** The group of the members, where it is not the usual one. @defaultValue `'raft'` */
@@ -33,6 +36,14 @@ export interface ClientSettings<State extends AnyState = AnyState> {
   /** Spreads the pauses between attempts, uniform in [0, 1). @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
+
+/** The keys of {@link ClientSettings}, without `state`. */
+export const CLIENT_KEYS = 'group callTimeoutMs clock random onError log';
+
+/** {@link ClientSettings}, checked and complete. */
+export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>> & {
+  readonly reporting: ReportOptions;
+};
 
 /** Options of {@link openClient}. */
 export interface ClientOptions<State extends AnyState = AnyState> extends ClientSettings<State> {
@@ -67,8 +78,8 @@ export interface StateClient<State extends AnyState = AnyState> extends AsyncDis
 /** How often a client that meets with no refusal asks who the members are, in milliseconds. */
 const LEARN_EVERY_MS = 60_000;
 
-/** {@link ClientSettings}, checked and complete. @throws InvalidOptionError */
-export function checkClientSettings(options: ClientSettings): Required<ClientSettings> {
+/** Checks the settings and fills in the defaults. @throws InvalidOptionError */
+export function checkClientSettings(options: ClientSettings): CheckedSettings {
   checkOptions('options', options);
   const { state, group = 'raft', callTimeoutMs = 30_000, random = systemRandom } = options;
   if (typeof (Object(state) as Partial<AnyState>).commands !== 'object') {
@@ -80,6 +91,7 @@ export function checkClientSettings(options: ClientSettings): Required<ClientSet
     callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: 2 ** 31 - 1, integer: false }),
     clock: checkClock(options.clock),
     random,
+    reporting: checkReporting(options),
   };
 }
 
@@ -91,6 +103,7 @@ export function checkClientSettings(options: ClientSettings): Required<ClientSet
  * @throws QuorateError with code `channel-in-use` when the transport has a client of this group already
  */
 export function openClient<State extends AnyState>(options: ClientOptions<State>): StateClient<State> {
+  checkOptionKeys('openClient', options, `${CLIENT_KEYS} state transport members`);
   const settings = checkClientSettings(options);
   return new Client(settings, options.transport, options.members);
 }
@@ -103,12 +116,17 @@ class Client<State extends AnyState> implements StateClient<State> {
   readonly #closeRequests: () => Promise<void>;
   #cancelLearning: Cancel = () => {};
 
-  constructor(settings: Required<ClientSettings>, transport: Transport, members: Iterable<NodeId>) {
-    const { clock, random, callTimeoutMs, state: definition } = settings;
-    const requests = openStateRequests(transport, settings.group, { clock, random });
+  constructor(settings: CheckedSettings, transport: Transport, members: Iterable<NodeId>) {
+    const { clock, random, callTimeoutMs, state: definition, reporting } = settings;
+    const requests = openStateRequests(transport, settings.group, { clock, random, ...reporting });
     this.#closeRequests = () => requests.close();
-    this.#route = new LeaderRoute({ transport, requests, members });
-    this.#caller = new Caller({ definition, route: this.#route, clock, random, callTimeoutMs });
+    try {
+      this.#route = new LeaderRoute({ transport, requests, members });
+    } catch (error) {
+      void requests.close();
+      throw error;
+    }
+    this.#caller = new Caller({ definition, route: this.#route, clock, random, callTimeoutMs, reporting });
     this.#clock = clock;
     this.state = this.#caller.calls();
     this.#learnLater();
@@ -125,8 +143,9 @@ class Client<State extends AnyState> implements StateClient<State> {
     return this.#caller.calls(settings);
   }
 
-  ask(body: unknown, { signal, timeoutMs }: RequestOptions = {}): Promise<unknown> {
-    return this.#route.ask(body, signal, timeoutMs);
+  ask(body: unknown, options: RequestOptions = {}): Promise<unknown> {
+    checkCallOptions('ask', options, 'signal timeoutMs');
+    return this.#route.ask(body, options.signal, options.timeoutMs);
   }
 
   status(): ReturnType<StateClient['status']> {

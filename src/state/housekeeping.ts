@@ -1,5 +1,6 @@
-import { isQuorateError, type Clock } from '../core/index.js';
+import type { Clock, Report } from '../core/index.js';
 import type { ReplicatedLog } from '../host/index.js';
+import { isRoutine } from '../host/internal.js';
 import { plainCommand, sessionLimits } from '../host/sessions.js';
 import { pauseInBackground } from '../waiting/index.js';
 import { encodeCall } from './command.js';
@@ -16,7 +17,8 @@ export interface HousekeepingOptions {
   /** Takes a command to the leader once. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   /** Nothing is left to say, and the limits are set. */
-  readonly done: () => void;
+  readonly done: () => Promise<void>;
+  readonly report: Report;
 }
 
 /** The pause after each proposal, in milliseconds: nobody waits for them. */
@@ -42,21 +44,15 @@ export class Housekeeping {
   async run(): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
+    const { propose, done, report } = this.#options;
+    const failed = (error: unknown): void => void (isRoutine(error) || this.#over.signal.aborted || report(error));
     for (let command = this.#due(); !this.#over.signal.aborted; command = this.#due()) {
       if (command === null && this.#isLimited()) break;
-      if (command !== null) await this.#say(command);
+      if (command !== null) await propose(command).catch(failed);
       await pauseInBackground(this.#options.clock, PAUSE_MS, this.#over.signal); // until it has been applied here, or is worth another try
     }
     this.#isRunning = false;
-    if (!this.#over.signal.aborted) this.#options.done();
-  }
-
-  async #say(command: Uint8Array): Promise<void> {
-    try {
-      await this.#options.propose(command);
-    } catch (error) {
-      if (!isQuorateError(error)) throw error;
-    }
+    if (!this.#over.signal.aborted) await done().catch(failed);
   }
 
   /** Whether the log has the limits that clients of a state need. */

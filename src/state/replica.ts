@@ -1,19 +1,25 @@
 import {
+  checkOptionKeys,
   isBytes,
   isQuorateError,
+  pickOptions,
   QuorateError,
+  reporter,
   type Clock,
   type Journal,
   type NodeId,
+  type ReportOptions,
   type Transport,
 } from '../core/index.js';
 import type { ReadyOptions, ReplicatedLog, RequestOptions, Requests, StateMachine } from '../host/index.js';
-import { isPromise } from '../host/internal.js';
+import { checkCallOptions, isPromise } from '../host/internal.js';
 import { LeaderRoute, type SessionAnswer, type SessionMachineStatus } from '../host/sessions.js';
 import { RaftNode, type RaftNodeOptions } from '../raft/index.js';
+import { RAFT_TUNING_KEYS } from '../raft/node-options.js';
+import { withLimit } from '../waiting/index.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
-import { checkClientSettings, type ClientSettings } from './client.js';
+import { checkClientSettings, CLIENT_KEYS, type CheckedSettings, type ClientSettings } from './client.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import { ClockCheck } from './clock-check.js';
 import { Comparison } from './comparison.js';
@@ -111,25 +117,25 @@ export interface Replica<
  *
  * @throws whatever `RaftNode.open` throws
  */
-export function openReplica<State extends AnyState>(options: ReplicaOptions<State>): Promise<Replica<State>> {
-  return openReplicaOf(options, async () => {});
+export async function openReplica<State extends AnyState>(options: ReplicaOptions<State>): Promise<Replica<State>> {
+  checkOptionKeys('openReplica', options, `${REPLICA_KEYS} ${STATE_KEYS}`);
+  return openLogReplica(options, (parts) => RaftNode.open({ ...pickOptions(options, NODE_KEYS), ...parts }));
 }
 
-/** As {@link openReplica}. @param closeOthers - closes what belongs to the replica, after it */
-export function openReplicaOf<State extends AnyState>(
-  options: ReplicaOptions<State>,
-  closeOthers: () => Promise<void>,
-): Promise<Replica<State>> {
-  const { callTimeoutMs: _, ...others } = options;
-  return openLogReplica(options, (parts) => RaftNode.open({ ...others, ...parts }), closeOthers);
-}
+/** The options of replicas and members that the store of `quorate/coordination` sets itself. */
+export const STATE_KEYS = 'state onRequest onWarning maxApplyDelayMs';
+/** The other keys of {@link LogReplicaOptions}. */
+export const LOG_REPLICA_KEYS = `${CLIENT_KEYS} transport journal` as const;
+const NODE_KEYS = `${RAFT_TUNING_KEYS} incarnation` as const;
+/** The other keys of {@link ReplicaOptions}. */
+export const REPLICA_KEYS = `${LOG_REPLICA_KEYS} ${NODE_KEYS}` as const;
 
 /** Options of {@link openReplicaOn}. */
 export type LogReplicaOptions<State extends AnyState = AnyState> = ClientSettings<State> &
   Pick<ReplicaOptions<State>, 'transport' | 'journal' | 'onWarning' | 'onRequest' | 'maxApplyDelayMs'>;
 
 /** What the node of a replica is opened with, besides options of its own. */
-export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'> {
+export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'>, ReportOptions {
   readonly clock: Clock;
   readonly group: string;
   readonly stateMachine: StateMachine<SessionAnswer<CallResult>>;
@@ -141,22 +147,23 @@ export interface NodeParts extends Pick<ReplicaOptions, 'transport' | 'journal'>
  *
  * @param openNode - opens the node with the parts that it gets
  */
-export function openReplicaOn<State extends AnyState, Node extends ReplicaNode>(
+export async function openReplicaOn<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
 ): Promise<Replica<State, Node>> {
-  return openLogReplica(options, openNode, async () => {});
+  checkOptionKeys('openReplicaOn', options, `${LOG_REPLICA_KEYS} ${STATE_KEYS}`);
+  return openLogReplica(options, openNode);
 }
 
 /** As {@link openReplicaOn}. @param closeOthers - closes what belongs to the replica, after it */
 export async function openLogReplica<State extends AnyState, Node extends ReplicaNode>(
   options: LogReplicaOptions<State>,
   openNode: (parts: NodeParts) => Promise<Node>,
-  closeOthers: () => Promise<void>,
+  closeOthers: () => Promise<void> = async () => {},
 ): Promise<Replica<State, Node>> {
   const settings = checkClientSettings(options);
   const { transport, journal, onWarning } = options;
-  const { clock, group } = settings;
+  const { clock, group, reporting } = settings;
   const listeners = new Set<() => void>();
   const onApplied = (): void => {
     for (const listener of listeners) listener();
@@ -167,9 +174,9 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
     ...(onWarning && { onWarning }),
   });
   // Before the node is open clients are told to ask another member.
-  const requests = openStateRequests(transport, group, { clock });
+  const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {
-    const node = await openNode({ transport, journal, clock, group, stateMachine: machine });
+    const node = await openNode({ transport, journal, clock, group, stateMachine: machine, ...reporting });
     const parts = { node, machine, listeners, requests, transport, journal, closeOthers };
     return new LogReplica<State, Node>(settings, parts, options);
   } catch (error) {
@@ -196,7 +203,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   readonly node: Node;
   readonly transport: Transport;
   readonly journal: Journal;
-  readonly #settings: Required<ClientSettings>;
+  readonly #settings: CheckedSettings;
   readonly #closeOthers: () => Promise<void>;
   readonly #machine: CollectionMachine;
   readonly #listeners: Set<() => void>;
@@ -209,11 +216,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   /** One for each transport on which clients are served. */
   readonly #served: Requests[] = [];
 
-  constructor(
-    settings: Required<ClientSettings>,
-    parts: Parts<Node>,
-    { onWarning: warn, onRequest }: LogReplicaOptions,
-  ) {
+  constructor(settings: CheckedSettings, parts: Parts<Node>, { onWarning: warn, onRequest }: LogReplicaOptions) {
     const { clock, state: definition } = settings;
     const { node, machine, requests, transport } = parts;
     this.node = node;
@@ -226,16 +229,19 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     this.local = localQueries<State>(definition, machine);
     this.#service = new StateService({ log: node, machine, clock, onRequest });
     const ask = (request: ServiceRequest, signal?: AbortSignal): Promise<unknown> => this.#service.ask(request, signal);
-    const self = async (body: unknown, signal?: AbortSignal): Promise<unknown> =>
-      isBytes(body) ? ask(body, signal) : this.#service.answerOther(body, signal);
+    const self = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
+      if (isBytes(body)) return ask(body, signal);
+      return withLimit({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => this.#service.answerOther(body, end));
+    };
     const route = new LeaderRoute<CallResult>({ transport, requests, members: [transport.id], self });
     this.#route = route;
     this.#caller = new Caller({ ...settings, definition, route, ask, keepAlive: true });
     this.state = this.#caller.calls();
     const propose = (command: Uint8Array): Promise<unknown> => route.propose(command);
     // The session of a member tells the log how time passes, so that those of clients end that are gone.
-    const done = (): void => void this.#caller.open();
-    this.#housekeeping = new Housekeeping({ log: node, machine, definition, clock, propose, done });
+    const done = (): Promise<void> => this.#caller.open();
+    const report = reporter({ clock, ...settings.reporting }, 'the upkeep of a replica failed');
+    this.#housekeeping = new Housekeeping({ log: node, machine, definition, clock, propose, done, report });
     const effectsOf = (member: NodeId): Promise<unknown> => requests.request(member, 'effects');
     const { effects } = machine;
     this.#comparison =
@@ -266,8 +272,9 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     return this.#caller.calls(settings);
   }
 
-  ask(body: unknown, { signal, timeoutMs }: RequestOptions = {}): Promise<unknown> {
-    return this.#route.ask(body, signal, timeoutMs);
+  ask(body: unknown, options: RequestOptions = {}): Promise<unknown> {
+    checkCallOptions('ask', options, 'signal timeoutMs');
+    return this.#route.ask(body, options.signal, options.timeoutMs);
   }
 
   onApplied(listener: () => void): () => void {
@@ -308,8 +315,8 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   }
 
   serve(transport: Transport): void {
-    const { clock, group } = this.#settings;
-    this.#serve(openStateRequests(transport, group, { clock }), false);
+    const { clock, group, reporting } = this.#settings;
+    this.#serve(openStateRequests(transport, group, { clock, ...reporting }), false);
   }
 
   async stop(): Promise<void> {

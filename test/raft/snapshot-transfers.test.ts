@@ -36,7 +36,7 @@ it('whether the journal is over is found out when a snapshot of the leader could
     command: () => {},
     fail: expect.unreachable,
     install: () => expect.unreachable(),
-    checkJournal: () => checks++,
+    installFailed: () => checks++,
   });
   const piece = { index: 5, term: 1, configuration, offset: 0, data: Uint8Array.of(1), done: true, carry: [] };
   transfers.receive({ type: 'receiveSnapshot', ...piece });

@@ -8,7 +8,7 @@ export const tooLargeMutants: readonly Mutant[] = [
   {
     name: 'sends a follower as much as the leader may send, whatever it takes',
     suite,
-    file: 'consensus/fitting.ts',
+    file: 'consensus/entry-size.ts',
     find: '  if (maxBytes === Infinity) return entries;\n',
     replace: '  if (maxBytes > 0) return entries;\n',
   },

@@ -1,6 +1,7 @@
-import { isQuorateError, QuorateError, TimeoutError } from '../../core/index.js';
+import { causesOf, isQuorateError, isTemporary, QuorateError, TimeoutError } from '../../core/index.js';
 import type { Cancel, Clock, Outcome } from '../../core/index.js';
-import type { CallOptions } from '../replicated-log.js';
+import { backOffMs } from '../../waiting/index.js';
+import type { CallOptions } from '../call-options.js';
 import { RequestError } from '../request.js';
 import { currentTrace } from '../traced.js';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
@@ -55,16 +56,6 @@ export type RepeatRules = Required<RepeatOptions>;
 /** How much earlier than asked for the timers of platforms may fire. */
 const EARLY_MS = 1;
 
-/** What failed without effect for a reason that passes. */
-const passing: ReadonlySet<string> = new Set([
-  'not-leader',
-  'transferring',
-  'overloaded',
-  'replaced',
-  'unreachable',
-  'not-served',
-]);
-
 /**
  * Whether it makes sense to repeat a command of a session after an error: its outcome is unknown, or it failed for a reason
  * that passes, `not-leader` and `overloaded` for instance, or because the peer that was asked has closed: another may lead
@@ -72,9 +63,9 @@ const passing: ReadonlySet<string> = new Set([
  * apply each attempt. Nor after an answer that fits into no message: the next one would not, either.
  */
 export function isWorthRepeating(error: unknown): boolean {
-  if (!isQuorateError(error) || error.code === 'malformed' || isTooLarge(error)) return false;
-  if (error.outcome === 'unknown' || passing.has(error.code)) return true;
-  return error.code === 'closed' && error instanceof RequestError;
+  const own = causesOf(error).find((cause) => isQuorateError(cause));
+  if (own === undefined || own.code === 'malformed' || isTooLarge(own)) return false;
+  return own.outcome === 'unknown' || isTemporary(own) || (own.code === 'closed' && own instanceof RequestError);
 }
 
 function isTooLarge(error: QuorateError): boolean {
@@ -209,8 +200,7 @@ export class Attempts<Call, Result> {
 
   #pauseMs(): number {
     const { minPauseMs, maxPauseMs, random } = this.#owner.rules;
-    const full = Math.min(minPauseMs * 2 ** (this.#attempts - 1), maxPauseMs);
-    return full * (1 - random() / 2);
+    return backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attempts, random);
   }
 }
 

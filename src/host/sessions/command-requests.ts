@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError, type Clock } from '../../core/index.js';
-import type { CallOptions } from '../replicated-log.js';
+import type { CallOptions } from '../call-options.js';
 import { tracesRequests } from '../traced.js';
 import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './attempts.js';

@@ -1,16 +1,20 @@
 import {
   checkList,
   checkNodeId,
+  checkOptionKeys,
   InvalidOptionError,
   isBytes,
   isQuorateError,
+  meaningOf,
   QuorateError,
   type Clock,
   type NodeId,
   type Transport,
 } from '../../core/index.js';
+import { unlessAborted } from '../../waiting/index.js';
+import { checkCallOptions, type CallOptions } from '../call-options.js';
 import { NotLeaderError } from '../log-errors.js';
-import type { CallOptions, ReplicatedLog } from '../replicated-log.js';
+import type { ReplicatedLog } from '../replicated-log.js';
 import { RequestError, type RequestOptions, type Requests } from '../request.js';
 import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './attempts.js';
@@ -40,7 +44,7 @@ export interface LeaderRouteOptions {
    *
    * @defaultValue none: this process has no member
    */
-  readonly self?: (body: unknown, signal: AbortSignal | undefined) => Promise<unknown>;
+  readonly self?: (body: unknown, signal: AbortSignal | undefined, timeoutMs?: number) => Promise<unknown>;
 }
 
 /**
@@ -102,6 +106,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
 
   /** @throws InvalidOptionError */
   constructor(options: LeaderRouteOptions) {
+    checkOptionKeys('LeaderRoute', options, 'transport requests members self');
     const members = checkList('members', options.members, 'ids').map((id) => checkNodeId('members', id));
     if (members.length === 0) throw new InvalidOptionError('members', 'empty', 'a list with at least one member');
     this.#options = options;
@@ -140,8 +145,9 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     });
   }
 
-  propose(command: Uint8Array, options: CallOptions = {}): Promise<SessionAnswer<Result>> {
-    return this.#ask(command, options) as Promise<SessionAnswer<Result>>;
+  propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>> {
+    checkCallOptions('propose', options);
+    return this.#ask(command, { signal: options?.signal }) as Promise<SessionAnswer<Result>>;
   }
 
   /**
@@ -161,8 +167,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
       return answer;
     };
     return this.#askMember(asked, body, options).then(answered, async (error: unknown) => {
-      if (!isQuorateError(error) || !elsewhere.has(error.code)) throw error;
-      if (asked === this.#leader) await this.#turnFrom(asked, error);
+      if (!isQuorateError(error) || !sendsElsewhere(error)) throw error;
+      if (asked === this.#leader) await unlessAborted(this.#turnFrom(asked, error), options.signal);
       const isSentOn = error.code === 'not-leader' && error.outcome === 'failed' && leaderIn(error) === this.#leader;
       if (!isSentOn || !follows) throw error;
       options.signal?.throwIfAborted();
@@ -172,14 +178,11 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
 
   #askMember(id: NodeId, body: unknown, options: RequestOptions): Promise<unknown> {
     const { transport, requests, self } = this.#options;
-    if (id === transport.id && self !== undefined) return self(body, options.signal);
+    if (id === transport.id && self !== undefined) return self(body, options.signal, options.timeoutMs);
     this.#sentToOthers++;
     if (this.#hasMet) return requests.request(id, body, options);
     this.#meeting ??= this.#meet(id);
-    return this.#meeting.then(() => {
-      options.signal?.throwIfAborted();
-      return requests.request(id, body, options);
-    });
+    return unlessAborted(this.#meeting, options.signal).then(() => requests.request(id, body, options));
   }
 
   /** Resolves when a member answers, if only by a refusal. What waits for it has not been sent. */
@@ -187,7 +190,7 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     try {
       await this.#learnFrom(id);
     } catch (error) {
-      const isSilent = isQuorateError(error, 'timeout') || isQuorateError(error, 'connection-lost');
+      const isSilent = meaningOf(error).kind === 'no-answer';
       if (isSilent) throw new QuorateError('unreachable', `${id} does not answer`, { cause: error });
       if (!(error instanceof RequestError)) throw error;
     }
@@ -244,16 +247,11 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   }
 }
 
-/** Errors after which another member is to be asked: this one does not lead, or does not answer. */
-const elsewhere: ReadonlySet<string> = new Set([
-  'not-leader',
-  'unreachable',
-  'connection-lost',
-  'timeout',
-  'closed',
-  'not-served',
-  'node-failed',
-]);
+/** Whether another member is to be asked after an error: this one does not lead, or does not answer. */
+function sendsElsewhere(error: QuorateError): boolean {
+  const { kind } = meaningOf(error);
+  return kind === 'not-taken' || kind === 'no-answer' || error.code === 'not-leader' || error.code === 'closed';
+}
 
 /** Where the leader is, if the member that refused has said so. */
 function leaderIn(error: unknown): unknown {

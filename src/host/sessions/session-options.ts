@@ -1,9 +1,18 @@
-import { checkClock, checkNumber, InvalidOptionError, systemRandom } from '../../core/index.js';
+import {
+  checkClock,
+  checkNumber,
+  checkOptionKeys,
+  InvalidOptionError,
+  reporter,
+  systemRandom,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import { isWorthRepeating, type RepeatOptions, type RepeatRules } from './attempts.js';
 import { isSessionId } from './session-command.js';
 
 /** Options of `openSession`. */
-export interface SessionOptions extends RepeatOptions {
+export interface SessionOptions extends RepeatOptions, ReportOptions {
   /** Gives up opening. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -41,10 +50,15 @@ export interface ResolvedOptions {
   readonly maxOutstanding: number;
   readonly maxWaiting: number;
   readonly keepAlive: boolean;
+  readonly report: Report;
 }
+
+const KEYS =
+  'clock random minPauseMs maxPauseMs callTimeoutMs repeat signal id maxOutstanding maxWaiting keepAlive onError log';
 
 /** @throws InvalidOptionError */
 export function resolveOptions(options: SessionOptions): ResolvedOptions {
+  checkOptionKeys('openSession', options, KEYS);
   const { random = systemRandom, repeat = isWorthRepeating, keepAlive = false, signal } = options;
   const { id = randomId(random) } = options;
   if (!isSessionId(id)) throw new InvalidOptionError('id', id, '1 to 128 printable ASCII characters without spaces');
@@ -55,7 +69,8 @@ export function resolveOptions(options: SessionOptions): ResolvedOptions {
   const callTimeoutMs = checkTimeout(options.callTimeoutMs);
   const clock = checkClock(options.clock);
   const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs };
-  return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive };
+  const report = reporter(options, 'a session could not be kept alive');
+  return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, report };
 }
 
 /** Clocks shorten what is longer than 2^31 - 1. */

@@ -11,10 +11,10 @@ import {
   type Cancel,
   type Clock,
 } from '../../core/index.js';
-import { checkSignal, holdProcess, onAbort } from '../../waiting/index.js';
+import { checkSignal, onAbort, withLimit } from '../../waiting/index.js';
+import { checkCallOptions, isRoutine, type CallOptions } from '../call-options.js';
 import { checkMethods } from '../check-methods.js';
 import { openCall } from '../open-calls.js';
-import type { CallOptions } from '../replicated-log.js';
 import { parseAnswer, SessionExpiredError, strange, type SessionAnswer } from './answer.js';
 import { Attempts, type CallOwner, type Proposer, type RepeatRules } from './attempts.js';
 import { OpenAttempts } from './open-attempts.js';
@@ -99,7 +99,7 @@ export async function openSession<Result>(
     return new ClientSession(proposer, resolved, await open(watched, resolved, resolved.signal));
   } catch (error) {
     const mayBeOpen = last !== undefined && !(isQuorateError(error) && error.outcome === 'failed');
-    if (mayBeOpen && options.id === undefined) void closeUnused(proposer, resolved, last!);
+    if (mayBeOpen && options.id === undefined) closeUnused(proposer, resolved, last!).catch(itExpires);
     throw error;
   }
 }
@@ -111,9 +111,9 @@ async function closeUnused(
   last: Promise<SessionAnswer>,
 ): Promise<void> {
   const late = await last.then(parseAnswer).catch(() => null);
-  const answer = late ?? (await tryOnce(proposer, { type: 'open', stampMs: stampMs(clock), id }));
-  if (answer?.type !== 'opened') return;
-  await tryOnce(proposer, { type: 'close', stampMs: stampMs(clock), session: answer.session });
+  const answer = late ?? (await proposeOnce(proposer, { type: 'open', stampMs: stampMs(clock), id }));
+  if (answer.type !== 'opened') return;
+  await proposeOnce(proposer, { type: 'close', stampMs: stampMs(clock), session: answer.session });
 }
 
 type Opened = SessionAnswer & { readonly type: 'opened' };
@@ -255,6 +255,7 @@ class ClientSession<Result> implements Session<Result> {
   propose(payload: Uint8Array, options?: CallOptions): Promise<Result> {
     return new Promise((resolve, reject) => {
       checkBytes('payload', payload);
+      checkCallOptions('propose', options);
       if (this.#closing !== null) throw new ClosedError('the session');
       if (this.#expired && !this.#opensAnew) throw new SessionExpiredError('failed');
       const signal = checkSignal(options?.signal);
@@ -424,12 +425,9 @@ class ClientSession<Result> implements Session<Result> {
     this.#owner.open.close();
     if (this.#expired) return;
     const { clock } = this.#options.rules;
-    const releaseProcess = holdProcess(clock);
-    const late = new AbortController();
-    const cancel = clock.after(CLOSE_WITHIN_MS, () => late.abort());
-    await tryOnce(this.#proposer, { type: 'close', stampMs: stampMs(clock), session: this.number }, late.signal);
-    cancel();
-    releaseProcess();
+    const command = { type: 'close', stampMs: stampMs(clock), session: this.number } as const;
+    const limit = { clock, timeoutMs: CLOSE_WITHIN_MS, what: 'the end of the session' };
+    await withLimit(limit, (signal) => proposeOnce(this.#proposer, command, signal)).catch(itExpires);
   }
 
   get #keepAliveMs(): number {
@@ -450,21 +448,18 @@ class ClientSession<Result> implements Session<Result> {
     this.#armKeepAlive();
     const session = this.number;
     const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest; // more than 1 marks the id as used
-    const answer = await tryOnce(this.#proposer, { type: 'keepAlive', stampMs: stampMs(clock), session, lowest });
+    const command = { type: 'keepAlive', stampMs: stampMs(clock), session, lowest } as const;
+    const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {
+      if (!isRoutine(error)) this.#options.report(error);
+    });
     const isOver = answer?.type === 'refused' && answer.code === 'session-expired';
     if (isOver && this.#closing === null && session === this.number) this.#expire();
   }
 }
 
-/** `null` when there was no answer: sessions do without, and expire or not. */
-async function tryOnce(
-  proposer: Proposer,
-  command: SessionCommand,
-  signal?: AbortSignal,
-): Promise<SessionAnswer | null> {
-  try {
-    return parseAnswer(await proposer.propose(encodeSessionCommand(command), signal && { signal }));
-  } catch {
-    return null;
-  }
+async function proposeOnce(proposer: Proposer, command: SessionCommand, signal?: AbortSignal): Promise<SessionAnswer> {
+  return parseAnswer(await proposer.propose(encodeSessionCommand(command), signal && { signal }));
 }
+
+/** A session that cannot be closed does no harm: the log forgets it after its timeout. */
+function itExpires(): void {}

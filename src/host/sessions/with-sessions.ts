@@ -1,5 +1,5 @@
 import { messagePackCodec } from '../../codec/index.js';
-import { checkBytes, type Codec } from '../../core/index.js';
+import { checkBytes, checkOptionKeys, type Codec } from '../../core/index.js';
 import { checkStateMachine } from '../check-methods.js';
 import {
   applyTo,
@@ -72,7 +72,7 @@ export function withSessions<Result>(
   options: WithSessionsOptions = {},
 ): SessionMachine<Result> {
   checkStateMachine(stateMachine);
-  const { resultCodec } = options;
+  const { resultCodec } = checkOptionKeys('withSessions', options, 'resultCodec');
   return new WrappedMachine(stateMachine, resultCodec ?? messagePackCodec(), {
     isSmall: (result) => resultCodec === undefined && isSmall(result),
   });

@@ -16,11 +16,13 @@ export class CheckpointTransfers {
 
   constructor(options: ResolvedNodeOptions<unknown>) {
     this.#options = options;
-    const { transport, group, clock, journal } = options;
+    const { transport, group, clock, journal, onError, log } = options;
     const channel = transport.channel(`${group}/checkpoints`);
     const most = Math.min(PIECE_BYTES, maxPayloadBytes(channel));
     this.#requests = openRequests(channel, {
       clock,
+      onError,
+      log,
       handler: (offset, { from }) => {
         if (!Number.isSafeInteger(offset))
           throw new MalformedError('a piece of a checkpoint is asked for by its offset');

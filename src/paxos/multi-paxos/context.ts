@@ -6,7 +6,14 @@ import type { MultiPaxosOutput, MultiPaxosRefusal } from './commands.js';
 import { entryBytes, type LogEntry, type MultiPaxosRecord } from './entry.js';
 import type { MultiPaxosMessage } from './messages.js';
 import type { ResolvedMultiPaxosOptions } from './options.js';
-import { currentMembership, extendAccepted, learnChosen, type MultiPaxosState, type UnstoredVotes } from './state.js';
+import {
+  currentMembership,
+  extendAccepted,
+  learnChosen,
+  type MultiPaxosState,
+  type PeerState,
+  type UnstoredVotes,
+} from './state.js';
 import { vote, votesFrom } from './vote-log.js';
 
 /** What the rules work on: one node, at one moment. */
@@ -176,4 +183,9 @@ export function stored({ state, turn, now }: Node, upTo: number): void {
 export function diskStalled({ state, options, now, voters }: Node): boolean {
   const oldest = state.unstored[0];
   return oldest !== undefined && now - oldest.at >= options.stalledWriteMs && voters.length > 1;
+}
+
+/** Whether a member has answered lately. */
+export function isHeard({ options, now }: Node, { heardAt }: PeerState): boolean {
+  return now - heardAt < options.electionTimeoutMs;
 }

@@ -1,10 +1,10 @@
 import type { NodeId } from '../../core/index.js';
 import { idsOf, isReachable, targetOf, type Membership, type MembershipChange } from '../../host/index.js';
 import { nextMembers } from '../../host/internal.js';
-import { accept, output, quorumsOf, refuse, type Node } from './context.js';
+import { accept, isHeard, output, quorumsOf, refuse, type Node } from './context.js';
 import { prepare } from './election.js';
 import { entryBytes } from './entry.js';
-import { isChangingMembers, isHeard, reachedByQuorum } from './proposer.js';
+import { isChangingMembers, reachedByQuorum } from './proposer.js';
 import { becomeFollower, isVoter } from './roles.js';
 import { currentMembership, type PendingChange } from './state.js';
 

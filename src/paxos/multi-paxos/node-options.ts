@@ -1,10 +1,11 @@
-import { InvalidOptionError, systemSeed, type Channel } from '../../core/index.js';
+import { checkOptionKeys, InvalidOptionError, systemSeed, type Channel } from '../../core/index.js';
 import {
   maxPayloadBytes,
   resolveLogNodeOptions,
   type LogNodeOptions,
   type ResolvedLogNodeOptions,
 } from '../../host/index.js';
+import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../../host/internal.js';
 import { flexible } from '../../quorum/index.js';
 import { multiPaxosCodec } from './message-codec.js';
 import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.js';
@@ -18,6 +19,8 @@ export interface MultiPaxosNodeOptions<Result = unknown> extends Omit<MultiPaxos
   readonly trailingEntries?: number;
 }
 
+const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
+
 /** {@link MultiPaxosNodeOptions}, checked and complete. */
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
   readonly paxos: ResolvedMultiPaxosOptions;
@@ -30,6 +33,7 @@ export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Resu
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveNodeOptions<Result>(options: MultiPaxosNodeOptions<Result>): ResolvedNodeOptions<Result> {
+  checkOptionKeys('MultiPaxosNode.open', options, KEYS);
   const node = resolveLogNodeOptions(options, 'multi-paxos');
   const paxos = resolveOptions({
     trailingEntries: Math.floor(node.snapshotEveryEntries / 10),

@@ -13,7 +13,7 @@ import {
   type ReplicatedLog,
 } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { commitRoleOf, LogHost, requireOwn, roundNumber } from '../../host/internal.js';
+import { checkCallOptions, commitRoleOf, LogHost, requireOwn, roundNumber } from '../../host/internal.js';
 import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';
 import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
@@ -38,6 +38,16 @@ export interface MultiPaxosNodeEvents extends LogNodeEvents {
   members: [members: Membership];
 }
 
+type Host<Result> = LogHost<
+  MultiPaxosMessage,
+  MultiPaxosCommand,
+  MultiPaxosOutput,
+  MultiPaxosRecord,
+  MultiPaxosState,
+  LogEntry,
+  Result
+>;
+
 /**
  * One node of a replicated log on Multi-Paxos: runs a {@link MultiPaxosMachine} on a transport, a journal and a clock, and
  * drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and changes of members work on the leader; elsewhere
@@ -46,15 +56,7 @@ export interface MultiPaxosNodeEvents extends LogNodeEvents {
 export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEvents> implements ReplicatedLog<Result> {
   readonly #options: ResolvedNodeOptions<Result>;
   readonly #state: MultiPaxosState;
-  readonly #host: LogHost<
-    MultiPaxosMessage,
-    MultiPaxosCommand,
-    MultiPaxosOutput,
-    MultiPaxosRecord,
-    MultiPaxosState,
-    LogEntry,
-    Result
-  >;
+  readonly #host: Host<Result>;
   readonly #transfers: CheckpointTransfers;
   #leader: NodeId | null = null;
 
@@ -81,9 +83,19 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     super();
     this.#options = options;
     this.#state = state;
-    const { paxos } = options;
     this.#transfers = new CheckpointTransfers(options);
-    this.#host = new LogHost({
+    try {
+      this.#host = this.#openHost();
+    } catch (error) {
+      this.#transfers.close();
+      throw error;
+    }
+  }
+
+  #openHost(): Host<Result> {
+    const [options, state] = [this.#options, this.#state];
+    const { paxos } = options;
+    return new LogHost({
       ...options,
       ...paxos,
       machine: new MultiPaxosMachine(paxos, state),
@@ -124,6 +136,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws The reason of the signal: the command may be applied all the same
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    checkCallOptions('propose', options);
     return this.#host.requireOpen().propose(command, options);
   }
 
@@ -135,6 +148,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws The reason of the signal
    */
   async read(options?: CallOptions): Promise<void> {
+    checkCallOptions('read', options);
     return this.#host.requireOpen().reads.read(options);
   }
 
@@ -170,8 +184,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws `closed`, `node-failed`
    */
   async snapshot(): Promise<number> {
-    this.#host.requireOpen();
-    return this.#host.snapshots.take();
+    return this.#host.snapshot();
   }
 
   async close(): Promise<void> {
@@ -225,14 +238,14 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   #fetchCheckpoint(output: MultiPaxosOutput & { type: 'fetchCheckpoint' }): void {
-    const { driver, snapshots } = this.#host;
+    const { driver } = this.#host;
     this.#transfers.fetch(output).then(
       ({ index, membership }) => {
         this.#host.install(index, () => driver.command({ type: 'installed', index, membership }));
       },
-      () => {
+      (error: unknown) => {
         driver.command({ type: 'installFailed' });
-        snapshots.checkJournal();
+        this.#host.installFailed(error);
       },
     );
   }

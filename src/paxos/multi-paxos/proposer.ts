@@ -4,6 +4,7 @@ import {
   castVote,
   coverVotes,
   diskStalled,
+  isHeard,
   learn,
   output,
   readVotes,
@@ -199,9 +200,4 @@ export function checkQuorum(node: Node): void {
   state.timers.quorum = now + options.electionTimeoutMs;
   const heard = state.peers.filter((peer) => isHeard(node, peer)).map(({ id }) => id);
   if (diskStalled(node) || !isQuorum(node.quorums!.phase2, [...heard, options.id])) becomeFollower(node, null);
-}
-
-/** Whether a member has answered lately. */
-export function isHeard({ options, now }: Node, { heardAt }: PeerState): boolean {
-  return now - heardAt < options.electionTimeoutMs;
 }

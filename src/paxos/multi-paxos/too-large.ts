@@ -1,9 +1,8 @@
 import type { NodeId } from '../../core/index.js';
 import { fittingOf } from '../../consensus/index.js';
 import { isQuorum } from '../../quorum/index.js';
-import { output, type Node } from './context.js';
+import { isHeard, output, type Node } from './context.js';
 import { entryBytes, type LogEntry } from './entry.js';
-import { isHeard } from './proposer.js';
 import { becomeFollower } from './roles.js';
 import type { PeerState } from './state.js';
 

@@ -1,6 +1,14 @@
-import { checkNumber, InvalidOptionError, systemSeed, type Channel, type NodeId } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  InvalidOptionError,
+  systemSeed,
+  type Channel,
+  type NodeId,
+  type ReportOptions,
+} from '../../core/index.js';
 import { maxPayloadBytes, setAddresses, type NodeOptions } from '../../host/index.js';
-import { resolveNodeOptions } from '../../host/internal.js';
+import { checkReporting, resolveNodeOptions } from '../../host/internal.js';
 import {
   MAX_MS,
   resolveRegisterOptions,
@@ -11,7 +19,7 @@ import {
 
 /** Options of a {@link RegisterNode}. */
 export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFunctions>
-  extends NodeOptions, Omit<RegisterOptions, 'id' | 'members' | 'changes' | 'changeTimeoutMs'> {
+  extends NodeOptions, ReportOptions, Omit<RegisterOptions, 'id' | 'members' | 'changes' | 'changeTimeoutMs'> {
   /**
    * All nodes that hold the registers, by id, with the addresses at which the others reach them (`null` when the transport
    * knows them already). The same on each, for good.
@@ -37,8 +45,12 @@ export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFun
   readonly checkpointEveryBytes?: number;
 }
 
+const KEYS = `transport journal clock group onError log members changes callTimeoutMs changeTimeoutMs
+  checkpointEveryBytes quorums repeatMs backoffMs backOffMs collectEveryMs maxRegisters maxValueBytes maxClients
+  maxPendingChanges maxMessageBytes maxUnstoredBytes seed`;
+
 /** {@link RegisterNodeOptions}, checked and complete. */
-export interface ResolvedRegisterNodeOptions extends Required<NodeOptions> {
+export interface ResolvedRegisterNodeOptions extends Required<NodeOptions>, ReportOptions {
   readonly registers: ResolvedRegisterOptions;
   readonly channel: Channel;
   readonly checkpointEveryBytes: number;
@@ -51,6 +63,7 @@ export interface ResolvedRegisterNodeOptions extends Required<NodeOptions> {
  * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no member in common
  */
 export function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegisterNodeOptions {
+  checkOptionKeys('RegisterNode.open', options, KEYS);
   const node = resolveNodeOptions(options, 'registers');
   const { transport, members } = node;
   const { callTimeoutMs } = options;
@@ -68,7 +81,7 @@ export function resolveRegisterNodeOptions(options: RegisterNodeOptions): Resolv
   const checkpointEveryBytes = checkNumber('checkpointEveryBytes', options.checkpointEveryBytes ?? 16 * 1024 * 1024, {
     min: 1,
   });
-  return { ...node, registers, channel, checkpointEveryBytes };
+  return { ...node, ...checkReporting(options), registers, channel, checkpointEveryBytes };
 }
 
 /** What the last change of a client or a member takes in a message. */

@@ -1,4 +1,4 @@
-import { ClosedError, InvalidOptionError, isNodeId, type NodeId } from '../../core/index.js';
+import { ClosedError, InvalidOptionError, isNodeId, reporter, type NodeId } from '../../core/index.js';
 import {
   ChannelDriver,
   maxPayloadBytes,
@@ -11,7 +11,7 @@ import {
   type OpenCall,
 } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { RecordCheckpoints } from '../../host/internal.js';
+import { checkCallOptions, RecordCheckpoints } from '../../host/internal.js';
 import type { Once, RegisterCommand, RegisterOutput } from './commands.js';
 import { callError, type CallType } from './errors.js';
 import { checkpointOf, encodeRecords, recoverRegisters } from './journal.js';
@@ -33,7 +33,7 @@ type OpenRegisterCall = OpenCall<unknown> & { readonly type: CallType };
 export interface RegisterNodeEvents {
   /** It takes part: once in the life of its journal. Calls that were made before begin now. */
   admitted: [];
-  /** The node is over: its journal failed. Open it anew. Without a listener the error is uncaught. */
+  /** The journal failed: open the node again. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
 }
 
@@ -116,6 +116,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       group,
       everyBytes: checkpointEveryBytes,
       chunks: () => checkpointOf(state),
+      report: reporter(options, 'a checkpoint of the registers failed'),
     });
     this.#driver = new ChannelDriver({
       ...options,
@@ -130,7 +131,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
       deliver: (output) => this.#deliver(output),
       peerChanged: () => this.#tellLimits(),
       ended: (reason) => this.#ended(reason),
-      failed: (error) => tellFailure(error, () => this.emit('failed', error)),
+      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
     this.#tellLimits();
   }
@@ -160,6 +161,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
     ...rest: ChangeArguments<Changes[Name]>
   ): Promise<ReturnType<Changes[Name]>> {
     const [argument = null, options] = rest as [unknown, ChangeOptions?];
+    checkCallOptions('change', options, 'signal once');
     const { changes } = this.#options.registers;
     if (getOwn(changes, name) === undefined) {
       throw new InvalidOptionError('name', name, `one of those in changes: ${Object.keys(changes).join(', ')}`);
@@ -178,6 +180,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
    * @throws QuorateError `overloaded`, `closed`, `node-failed`
    */
   async read(key: string, options?: CallOptions): Promise<RegisterValue<Changes>> {
+    checkCallOptions('read', options);
     return (await this.#call({ type: 'read', key }, options)) as RegisterValue<Changes>;
   }
 
@@ -189,6 +192,7 @@ export class RegisterNode<Changes extends ChangeFunctions = ChangeFunctions>
    * @throws QuorateError as {@link RegisterNode.change}
    */
   async delete(key: string, options?: CallOptions): Promise<void> {
+    checkCallOptions('delete', options);
     await this.#call({ type: 'delete', key }, options);
   }
 

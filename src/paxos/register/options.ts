@@ -37,9 +37,11 @@ export interface RegisterOptions {
   readonly repeatMs?: number;
   /**
    * How long a refused proposer waits at most before it tries again; twice as long after each further refusal, up to 64
-   * times. Drawn anew each time, so that two that are in each other's way come apart.
+   * times. It waits from half to all of that, so that two that are in each other's way come apart.
    * @defaultValue 10: a few round trips
    */
+  readonly backoffMs?: number;
+  /** @deprecated Use `backoffMs`. */
   readonly backOffMs?: number;
   /**
    * After how long a change or read is given up: with outcome `unknown` if it was proposed, else as failed.
@@ -75,7 +77,7 @@ export interface RegisterOptions {
 }
 
 /** {@link RegisterOptions} with nothing left open. */
-export type ResolvedRegisterOptions = Required<RegisterOptions>;
+export type ResolvedRegisterOptions = Required<Omit<RegisterOptions, 'backOffMs'>>;
 
 /** The most members that a set of registers may have. */
 const MAX_MEMBERS = 64;
@@ -112,7 +114,7 @@ export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegist
     changes,
     quorums: flexible({ phase1, phase2 }),
     repeatMs: time('repeatMs', 100),
-    backOffMs: time('backOffMs', 10),
+    backoffMs: time('backoffMs', time('backOffMs', 10)),
     changeTimeoutMs: time('changeTimeoutMs', 10_000),
     collectEveryMs: time('collectEveryMs', 10_000),
     maxRegisters: number('maxRegisters', 100_000),

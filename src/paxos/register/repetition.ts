@@ -1,4 +1,5 @@
 import { nextRandom, type NodeId } from '../../core/index.js';
+import { backOffMs, doubled } from '../../waiting/index.js';
 import type { Change } from './changes.js';
 import { send, type Context } from './context.js';
 import type { Refusal } from './messages.js';
@@ -21,9 +22,10 @@ export function handleRefused(registers: Context, _from: NodeId, refusal: Refusa
   const timer = retryTimer(refusal.key);
   if (round === undefined || state.timers[timer] !== undefined) return;
   if (refusal.promised.proposer === options.id) return; // an old question came late, when a newer one had been answered
-  const most = options.backOffMs * 2 ** Math.min(round.refusals++, MAX_DOUBLINGS);
+  const backOff = { backoffMs: options.backoffMs, maxBackoffMs: doubled(options.backoffMs, MAX_DOUBLINGS) };
+  const pauseMs = backOffMs(backOff, ++round.refusals, () => nextRandom(state.random));
   // In whole milliseconds, so that many that were refused together go on together.
-  state.timers[timer] = Math.ceil(now + most * nextRandom(state.random));
+  state.timers[timer] = Math.ceil(now + pauseMs);
 }
 
 /** Goes on with refused rounds whose time has come. */

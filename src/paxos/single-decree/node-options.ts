@@ -1,10 +1,18 @@
-import { checkBoolean, checkNumber, systemSeed, type Channel, type NodeId } from '../../core/index.js';
+import {
+  checkBoolean,
+  checkNumber,
+  checkOptionKeys,
+  systemSeed,
+  type Channel,
+  type NodeId,
+  type ReportOptions,
+} from '../../core/index.js';
 import type { Member, NodeOptions } from '../../host/index.js';
-import { resolveNodeOptions as resolveCommon } from '../../host/internal.js';
+import { checkReporting, resolveNodeOptions as resolveCommon } from '../../host/internal.js';
 import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
 
 /** Options of a {@link PaxosNode}. */
-export interface PaxosNodeOptions extends NodeOptions, Omit<PaxosOptions, 'id' | 'members'> {
+export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<PaxosOptions, 'id' | 'members'> {
   /**
    * All nodes of the decree, by id, with the addresses at which the others reach them (`null` when the transport knows them
    * already). The same on each, at every start: who the members are does not change, or two values could be chosen.
@@ -30,8 +38,11 @@ export interface PaxosNodeOptions extends NodeOptions, Omit<PaxosOptions, 'id' |
   readonly maxPendingCalls?: number;
 }
 
+const KEYS = `transport journal clock group onError log members newCluster callTimeoutMs maxPendingCalls quorums
+  attemptMs inquiryMs seed`;
+
 /** {@link PaxosNodeOptions}, checked and complete. */
-export interface ResolvedNodeOptions extends Required<NodeOptions> {
+export interface ResolvedNodeOptions extends Required<NodeOptions>, ReportOptions {
   readonly members: readonly Member[];
   readonly paxos: ResolvedPaxosOptions;
   readonly channel: Channel;
@@ -47,11 +58,13 @@ export interface ResolvedNodeOptions extends Required<NodeOptions> {
  * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member
  */
 export function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
+  checkOptionKeys('PaxosNode.open', options, KEYS);
   const node = resolveCommon(options, 'paxos');
   const { newCluster = false, callTimeoutMs = 10_000, maxPendingCalls = 10_000, seed = systemSeed() } = options;
   const { id } = node.transport;
   return {
     ...node,
+    ...checkReporting(options),
     paxos: resolveOptions({ ...options, id, members: node.members.map((member) => member.id), seed }),
     channel: node.transport.channel(node.group),
     newCluster: checkBoolean('newCluster', newCluster),

@@ -4,6 +4,7 @@ import {
   copyBytes,
   OverloadedError,
   QuorateError,
+  reporter,
   type NodeId,
   type Outcome,
 } from '../../core/index.js';
@@ -21,7 +22,8 @@ import {
   type OpenCall,
 } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { replayGroup, requireOwn } from '../../host/internal.js';
+import { checkCallOptions, replayGroup, requireOwn } from '../../host/internal.js';
+import { onDeadline } from '../../waiting/index.js';
 import type { Ballot } from '../ballot.js';
 import { createPaxos } from './machine.js';
 import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
@@ -34,9 +36,12 @@ import { initialPaxosState, replayPaxos, type PaxosState } from './state.js';
 export interface PaxosNodeEvents {
   /** This node learned which value is chosen: once in a run, and never when the journal knew it already. */
   chosen: [value: Uint8Array];
-  /** `by` knows this node with another journal: it neither votes nor proposes, but still learns what is chosen. */
+  /**
+   * `by` knows this node with another journal: it neither votes nor proposes, but still learns what is chosen. Without
+   * a listener it is reported: see `onError`.
+   */
   denied: [by: NodeId];
-  /** The node is over: its journal failed. Open it anew. Without a listener the error is uncaught. */
+  /** The journal failed: open the node again. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
 }
 
@@ -110,7 +115,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
       store: (writes) => journal.append(writes.map((record) => encodeRecord(group, record))),
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#ended(reason),
-      failed: (error) => tellFailure(error, () => this.emit('failed', error)),
+      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
   }
 
@@ -123,6 +128,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
    * `closed`, `journal-lost`; `unknown`: `timeout`, and `closed`, `node-failed`, `journal-lost` while it was under way
    */
   async propose(value: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
+    checkCallOptions('propose', options);
     this.#checkCall();
     checkBytes('value', value);
     const most = maxPayloadBytes(this.#options.channel);
@@ -138,6 +144,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   /** Resolves with the value that is chosen, whoever proposes it and however long that takes. Proposes nothing. */
   async learn(options?: CallOptions): Promise<Uint8Array> {
+    checkCallOptions('learn', options);
     this.#checkCall();
     return this.#chosen ?? this.#awaitValue(options);
   }
@@ -145,10 +152,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   async #awaitValue(options?: CallOptions): Promise<Uint8Array> {
     let learner: OpenCall<Uint8Array> | undefined;
     try {
-      return await openCall<Uint8Array>(Infinity, options, (call) => {
-        learner = call;
-        this.#learners.add(call);
-      });
+      const begin = (call: OpenCall<Uint8Array>): void => void this.#learners.add((learner = call));
+      return await openCall(Infinity, options, begin, this.#options.clock);
     } finally {
       if (learner !== undefined) this.#learners.delete(learner);
     }
@@ -179,7 +184,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#stopping = true;
     const { clock, callTimeoutMs } = this.#options;
     const late = new AbortController();
-    const cancel = clock.after(callTimeoutMs, () => late.abort());
+    const cancel = onDeadline(clock, callTimeoutMs, () => late.abort());
     try {
       if (this.#proposals.size > 0) await this.#awaitValue({ signal: late.signal });
     } catch (error) {
@@ -224,7 +229,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#deniedBy = by;
     const neverTried = this.#state.attempts === 0;
     this.#proposals.rejectAll(this.#journalLost(by, neverTried ? 'failed' : 'unknown'));
-    tell(() => this.emit('denied', by));
+    const report = reporter(this.#options, 'a Paxos node does not take part');
+    tell(() => this.emit('denied', by) || report(this.#journalLost(by, 'failed')));
   }
 
   #journalLost(by: NodeId, outcome: Outcome): QuorateError {

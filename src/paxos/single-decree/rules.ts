@@ -1,5 +1,6 @@
 import { nextRandom, type NodeId } from '../../core/index.js';
 import { isQuorum } from '../../quorum/index.js';
+import { doubled } from '../../waiting/index.js';
 import { ballotAbove, compareBallots } from '../ballot.js';
 import { promise } from './acceptor.js';
 import { answerInquiry, inquire, isIntroduced, noteIntroduction, setAdmitted } from './admission.js';
@@ -104,7 +105,7 @@ function attemptFast(paxos: Paxos): void {
 }
 
 function longestAttempt({ state, options }: Paxos): number {
-  return options.attemptMs * 2 ** Math.min(state.attempts - 1, MAX_DOUBLINGS);
+  return doubled(options.attemptMs, Math.min(state.attempts - 1, MAX_DOUBLINGS));
 }
 
 /** Phase 1 (b). */

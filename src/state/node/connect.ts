@@ -1,9 +1,8 @@
-import { checkOptionNames, checkRecord, type NodeId } from '../../core/index.js';
+import { checkOptionKeys, checkOptions, checkRecord, pickOptions, type NodeId } from '../../core/index.js';
 import { openTcpTransport } from '../../transport/tcp.js';
-import { openClient, type ClientSettings, type StateClient } from '../client.js';
+import { CLIENT_KEYS, openClient, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
-import { CLUSTER, type ConnectionOptions } from './connection.js';
-import { connectNames } from './option-names.js';
+import { CLUSTER, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connection.js';
 
 /** Options of {@link connect}. */
 export interface ConnectOptions<State extends AnyState = AnyState> extends ClientSettings<State>, ConnectionOptions {
@@ -15,16 +14,18 @@ export interface ConnectOptions<State extends AnyState = AnyState> extends Clien
  * Connects a client over TCP with the members that replicate a state. Resolves at once: the first call finds the leader.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option`
+ * @throws QuorateError with code `unknown-option` for a near miss of `secret` or `tls`; other unknown options warn
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<StateClient<State>> {
-  checkOptionNames('connect', options, connectNames);
+  checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
   const { members, cluster = CLUSTER } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
   const id = `client-${crypto.randomUUID()}`;
-  const transport = await openTcpTransport({ ...options, id, cluster, listen: null, addresses: members });
+  const connection = pickOptions(options, TRANSPORT_KEYS);
+  const transport = await openTcpTransport({ ...connection, id, cluster, listen: null, addresses: members });
   try {
-    const client = openClient({ ...options, transport, members: ids.map(([member]) => member) });
+    const settings = { ...pickOptions(options, CLIENT_KEYS), state: options.state };
+    const client = openClient({ ...settings, transport, members: ids.map(([member]) => member) });
     const close = async (): Promise<void> => {
       await client.close();
       await transport.close();

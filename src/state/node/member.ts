@@ -1,13 +1,19 @@
 import {
-  checkOptionNames,
   checkNodeId,
+  checkOptionKeys,
+  checkOptions,
   checkRecord,
   InvalidOptionError,
   parseAddress,
+  pickOptions,
+  warn,
   type HostPort,
+  type LogOptions,
   type NodeId,
   type QuorateError,
 } from '../../core/index.js';
+import { RaftNode } from '../../raft/index.js';
+import { RAFT_TUNING_KEYS } from '../../raft/node-options.js';
 import { stopOnSignals } from '../../waiting/shutdown.js';
 import { EncryptedJournal, type EncryptionOptions } from '../../storage/encrypted.js';
 import { openFileJournal, type FileJournal } from '../../storage/file.js';
@@ -16,14 +22,13 @@ import { checkClientSettings } from '../client.js';
 import type { AnyState } from '../define.js';
 import {
   openLogReplica,
-  openReplicaOf,
+  STATE_KEYS,
   type NodeParts,
   type Replica,
   type ReplicaNode,
   type ReplicaOptions,
 } from '../replica.js';
-import { CLUSTER, type ConnectionOptions } from './connection.js';
-import { memberNames } from './option-names.js';
+import { CLUSTER, MEMBER_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connection.js';
 
 /** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
 export interface MemberOptions<State extends AnyState = AnyState>
@@ -33,7 +38,7 @@ export interface MemberOptions<State extends AnyState = AnyState>
   /**
    * Told of commands that may do something else on other members, with a `QuorateError` of code `not-deterministic`.
    *
-   * @defaultValue a warning of the process, and nothing with `NODE_ENV=production`, where commands are not checked
+   * @defaultValue a warning by `log` or of the process, and nothing with `NODE_ENV=production`, where commands are not checked
    */
   readonly onWarning?: (warning: QuorateError) => void;
   /** What this member is called. It keeps its name for as long as its directory. */
@@ -88,50 +93,54 @@ export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica
  * and serves clients. Closing it closes all of that.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option`
+ * @throws QuorateError with code `unknown-option` for a near miss of `secret`, `tls` or `encryption`; other unknown
+ * options warn
  * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
  */
 export function openMember<State extends AnyState>(options: MemberOptions<State>): Promise<Member<State>> {
-  return openMemberBy(options, openReplicaOf);
+  return openMemberBy('openMember', options, (parts) => RaftNode.open(parts));
 }
 
 /**
  * As {@link openMember}, on any replicated log: `openMemberOn(options, (parts) => MultiPaxosNode.open(parts))`.
  *
- * @param openNode - opens the node with the parts that it gets, which have the other options, too
+ * @param openNode - opens the node with the parts that it gets, which have the options for a node, too
  * @throws as {@link openMember}, and whatever `openNode` throws
  */
 export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   options: MemberOptions<State>,
   openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
-  return openMemberBy(options, (all, closeAll) => {
-    const { callTimeoutMs: _, ...others } = all;
-    return openLogReplica(all, (parts) => openNode({ ...others, ...parts }), closeAll);
-  });
+  return openMemberBy('openMemberOn', options, openNode);
 }
 
 async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
+  call: string,
   options: MemberOptions<State>,
-  open: (options: ReplicaOptions<State>, closeAll: () => Promise<void>) => Promise<Replica<State, Node>>,
+  openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
 ): Promise<MemberOn<State, Node>> {
+  checkOptionKeys(call, checkOptions('options', options), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  const { reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
-  const { directory, join = false, members: _, encryption, ...others } = options;
-  const file = await openFileJournal({ directory, cluster, node: options.id });
+  const { id, directory, join = false, encryption } = options;
+  const file = await openFileJournal({ directory, cluster, node: id, ...reporting });
   const opened: { close(): Promise<void> }[] = [file];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();
   };
-  const onWarning = options.onWarning ?? developmentWarning();
+  const onWarning = options.onWarning ?? developmentWarning(options);
   try {
     const journal = encryption === undefined ? file : new EncryptedJournal(file, encryption);
     // Last, since what comes before the replica is there gets no answer: clients would wait until their time is up.
-    const transport = await openTcpTransport({ ...others, cluster, listen, addresses: members });
+    const connection = pickOptions(options, TRANSPORT_KEYS);
+    const transport = await openTcpTransport({ ...connection, id, cluster, listen, addresses: members });
     opened.push(transport);
-    const parts = { transport, journal, ...(onWarning && { onWarning }), ...(!join && { members }) };
-    const replica = await open({ ...others, ...parts }, closeAll);
+    const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
+    const open = (parts: NodeParts): Promise<Node> => openNode({ ...tuning, ...(!join && { members }), ...parts });
+    const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
+    const replica = await openLogReplica(settings, open, closeAll);
     if (options.stopOnSignals === true) {
-      const release = stopOnSignals(() => replica.stop());
+      const release = stopOnSignals(() => replica.stop(), reporting);
       opened.push({ close: async () => release() });
     }
     return replica as MemberOn<State, Node>;
@@ -143,8 +152,6 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
 
 /** What can be wrong before anything is opened. @throws InvalidOptionError */
 function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions, 'members' | 'cluster' | 'listen'>> {
-  checkOptionNames('openMember', options, memberNames);
-  checkClientSettings(options);
   const { members, cluster = CLUSTER } = options;
   const id = checkNodeId('id', options.id);
   const allowed = "a record of addresses by id, such as { a: '10.0.0.1:4100' }";
@@ -155,8 +162,8 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
   return { members, cluster, listen: options.listen ?? parseAddress(`members.${id}`, members[id]) };
 }
 
-/** Prints warnings as Node.js does, unless this is production. */
-function developmentWarning(): MemberOptions['onWarning'] {
+/** Warns by `log` or as Node.js does, unless this is production. */
+function developmentWarning(options: LogOptions): MemberOptions['onWarning'] {
   if (process.env['NODE_ENV'] === 'production') return undefined;
-  return ({ message, code }) => process.emitWarning(message, { type: 'QuorateWarning', code });
+  return ({ message, code }) => warn(options, code, message);
 }
