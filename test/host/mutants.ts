@@ -167,8 +167,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a change that is given up is not taken back',
     suite: 'test/raft/node-members.test.ts',
     file: 'host/pending-requests.ts',
-    find: "signal?.addEventListener('abort', cancel, { once: true });",
-    replace: '',
+    find: "() => this.#submit({ type: 'cancelChange', id })",
+    replace: '() => {}',
   },
   {
     name: 'a proposal whose node closes in the same turn is never answered',
@@ -188,7 +188,7 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a change of members leaves a listener with its signal',
     suite: 'test/host/applied-log.test.ts',
     file: 'host/pending-requests.ts',
-    find: "      signal?.removeEventListener('abort', cancel);\n",
+    find: '      unwatch?.();\n',
     replace: '',
   },
   {

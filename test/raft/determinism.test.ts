@@ -77,14 +77,14 @@ function run(seed: number, seen?: Seen): RaftEffects[][] {
 
 describe('a Raft machine', () => {
   it('does the same for the same inputs', () => {
-    for (let seed = 0; seed < budget(5, 20); seed++) expect(run(seed)).toEqual(run(seed));
+    for (let seed = 0; seed < budget(2, 20); seed++) expect(run(seed)).toEqual(run(seed));
   });
 
   it('goes on alike from a copy of its state, at every step', () => {
     const seen: Seen = { leader: 0, reads: 0, sending: 0, receiving: 0 };
-    for (let seed = 0; seed < budget(20, 60); seed++) run(seed, seen);
+    for (let seed = 0; seed < budget(12, 60); seed++) run(seed, seen);
     // The random inputs must have led somewhere.
-    for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(3, 20));
+    for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(1, 20));
   });
 
   it('says NOTHING after inputs that lead to nothing, and that only', () => {

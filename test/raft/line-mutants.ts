@@ -178,7 +178,7 @@ export const lineMutants: readonly Mutant[] = [
     name: 'a node whose journal is over goes on when that shows at a snapshot of the leader',
     suite: 'test/raft/snapshot-transfers.test.ts',
     file: 'raft/node-snapshots.ts',
-    find: '        this.#host.checkJournal();\n',
+    find: '        this.#host.installFailed(error);\n',
     replace: '',
   },
   {

@@ -48,8 +48,8 @@ export const raftMutants: readonly Mutant[] = [
     name: 'draws the election timeout once and for all',
     suite: 'test/raft/election.test.ts',
     file: 'raft/election.ts',
-    find: 'export function campaign(raft: Raft, transfer: boolean): void {\n  drawElectionTimeout(raft);',
-    replace: 'export function campaign(raft: Raft, transfer: boolean): void {\n  resetElectionTimer(raft);',
+    find: 'function campaign(raft: Raft, transfer: boolean): void {\n  drawElectionTimeout(raft);',
+    replace: 'function campaign(raft: Raft, transfer: boolean): void {\n  resetElectionTimer(raft);',
   },
   {
     name: 'grants a pre-vote while the leader is alive',
@@ -356,7 +356,7 @@ export const raftMutants: readonly Mutant[] = [
   {
     name: 'campaigns for anybody who tells it to',
     suite: 'test/raft/transfer.test.ts',
-    file: 'raft/transfer.ts',
+    file: 'raft/election.ts',
     find: 'if (state.leader === from || state.leader === null) campaign(raft, true);',
     replace: 'campaign(raft, true);',
   },

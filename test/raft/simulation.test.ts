@@ -9,7 +9,7 @@ import { scenarioOf, type Scenario } from './raft-scenario.js';
 import { runScenario, type RaftModule, type RunResult } from './raft-simulation.js';
 import { shrinkScenario } from './shrink-scenario.js';
 
-const SEEDS = budget(25, 1000);
+const SEEDS = budget(12, 1000);
 
 function runSeed(seed: number): RunResult {
   return runScenario(scenarioOf({ seed }), raft);

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { QuorateError } from '../../src/core/index.js';
 import { plainCommand } from '../../src/host/sessions.js';
 import { counter, defineState, map, orderedMap } from '../../src/state/index.js';
-import { createStateMachine, type StateMachineOptions } from '../../src/state/machine.js';
+import type { StateMachineOptions } from '../../src/state/machine.js';
 import { VirtualClock } from '../../src/testing/index.js';
 import { StateLog } from './state-log.js';
 

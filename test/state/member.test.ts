@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { openRequests } from '../../src/host/index.js';
 import { MultiPaxosNode } from '../../src/paxos/index.js';
 import { defineState, map } from '../../src/state/index.js';
@@ -15,6 +15,9 @@ const state = defineState(
   { put: ({ values }, key: string, value: number) => values.set(key, value) },
   { get: ({ values }, key: string) => values.get(key) },
 );
+
+/** A member that is alone leads after its first election timeout. */
+const QUICK = { electionTimeoutMs: 20, stalledWriteMs: 10_000 };
 
 let folder: string;
 let cluster = 0;
@@ -31,7 +34,7 @@ afterAll(() => {
 
 function options(id = 'a'): MemberOptions<typeof state> {
   const address = `127.0.0.1:${ports[id === 'a' ? 0 : 1]}`;
-  return { id, members: { [id]: address }, directory: join(folder, `${cluster}-${id}`), state };
+  return { id, members: { [id]: address }, directory: join(folder, `${cluster}-${id}`), state, ...(id === 'a' && QUICK) };
 }
 
 async function isFree(port: number): Promise<boolean> {
@@ -88,7 +91,7 @@ describe('openMember', () => {
   });
 
   it('adds a member that joins, whose clients learn of the others', async () => {
-    await using first = await openMember(options());
+    await using first = await openMember({ ...options(), electionTimeoutMs: 1000 });
     await first.ready();
     await using second = await openMember({ ...options('b'), join: true });
     const address = options('b').members['b']!;
@@ -116,17 +119,14 @@ describe('openMember', () => {
     });
   });
 
-  it.each([
-    ['secrets', 'secrets is not an option of openMember; did you mean secret?'],
-    ['timeout', 'timeout is not an option of openMember; did you mean callTimeoutMs?'],
-    ['colour', 'colour is not an option of openMember; see its declaration'],
-  ])('refuses the option %s, and does not tell its value', async (name, message) => {
-    const opening = openMember({ ...options(), [name]: 'a long value' });
-    await expect(opening).rejects.toMatchObject({ code: 'unknown-option', message: expect.stringContaining(message) });
-    await expect(opening).rejects.not.toThrow('a long value');
+  it('warns of an unknown option with the nearest name, by log', async () => {
+    const log = vi.fn();
+    await using _ = await openMember({ ...options(), log, ...{ timeout: 5 } });
+    const message = 'timeout is not an option of openMember; did you mean callTimeoutMs?';
+    expect(log.mock.calls).toEqual([['warn', message, { code: 'unknown-option' }]]);
   });
 
-  it('answers whatever comes from the moment on in which it can be reached', async () => {
+  it('answers requests as soon as its port is open', async () => {
     const { members } = options();
     const dialing = { reconnectMinMs: 1, reconnectMaxMs: 2 };
     await using client = await openTcpTransport({

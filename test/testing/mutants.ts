@@ -6,8 +6,8 @@ export const testingMutants: readonly Mutant[] = [
     name: 'a virtual clock moves by what is no number',
     suite: 'test/testing/virtual-clock.test.ts',
     file: 'testing/virtual-clock.ts',
-    find: "const end = this.#now + checkNumber('ms', ms, DURATION);\n    while",
-    replace: 'const end = this.#now + ms;\n    while',
+    find: "const end = this.#now + checkNumber('ms', ms, DURATION);\n    this.#endTurn",
+    replace: 'const end = this.#now + ms;\n    this.#endTurn',
   },
   {
     name: 'a timer without a time keeps all others from firing',

@@ -123,7 +123,7 @@ async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
   const { reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
   const { id, directory, join = false, encryption } = options;
-  const file = await openFileJournal({ directory, cluster, node: id, ...reporting });
+  const file = await openFileJournal({ directory, cluster, node: id });
   const opened: { close(): Promise<void> }[] = [file];
   const closeAll = async (): Promise<void> => {
     for (const part of opened.splice(0).reverse()) await part.close();

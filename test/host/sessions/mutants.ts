@@ -197,8 +197,8 @@ export const clientSessionMutants: readonly Mutant[] = [
     name: 'repeats what a state machine without sessions has answered',
     suite: client,
     file: 'host/sessions/attempts.ts',
-    find: "!isQuorateError(error) || error.code === 'malformed'",
-    replace: '!isQuorateError(error)',
+    find: " || own.code === 'malformed'",
+    replace: '',
   },
   {
     name: 'says failed of what an earlier attempt may have done',
@@ -232,8 +232,8 @@ export const clientSessionMutants: readonly Mutant[] = [
     name: 'repeats a command whose answer fits into no message',
     suite: client,
     file: 'host/sessions/attempts.ts',
-    find: " || error.code === 'malformed' || isTooLarge(error)",
-    replace: " || error.code === 'malformed'",
+    find: ' || isTooLarge(own)',
+    replace: '',
   },
   {
     name: 'lets the log time fall behind where only keep-alives tell it',

@@ -120,23 +120,23 @@ describe('a command', () => {
     expect(way.attempts).toMatchObject([
       { sequence: x, lowest: x, stampMs: start },
       { sequence: y, lowest: x, stampMs: start },
-      { sequence: y, lowest: y, stampMs: start + 20 },
+      { sequence: y, lowest: y, stampMs: start + 10 },
     ]);
   });
 
   it('is repeated after pauses that double, up to the longest', async () => {
     const way = new Way();
-    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50 });
+    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0.999_999 });
     way.fates = new Array<Fate>(5).fill('lost');
     const proposal = session.propose(bytes('x'));
     await way.clock.run(1000);
     await proposal;
-    expect(way.attempts.map(({ at }) => at)).toEqual([0, 10, 30, 70, 120, 170]);
+    expect(way.attempts.map(({ at }) => Math.round(at))).toEqual([0, 10, 30, 70, 120, 170]);
   });
 
   it('is repeated after pauses that chance shortens by a half at most', async () => {
     const way = new Way();
-    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0.999_999 });
+    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0 });
     way.fates = ['lost', 'lost'];
     const proposal = session.propose(bytes('x'));
     await way.clock.run(1000);

@@ -1,12 +1,105 @@
-import type { Tables } from '../table.js';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { MultiPaxosNode } from '../../../src/paxos/index.js';
+import { defineState, openClient, openReplica, openReplicaOn } from '../../../src/state/index.js';
+import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/state/node.js';
+import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { deferred } from '../../../src/waiting/index.js';
+import { partsOf } from '../../host/house-scenes.js';
+import type { Scene, Tables, Wait } from '../table.js';
+
+const state = defineState({}, {});
+const SAME = 'the row of openReplica tries the same code';
+const same = { ask: SAME, ready: SAME };
+const onRequest = (): never => JSON.parse('a mistake') as never;
+
+/** A replica that elects nobody meanwhile, and a client of it. */
+async function pair({ keep, clock }: Scene, more: object) {
+  const network = new MemoryNetwork();
+  const replica = keep(await openReplica({ ...partsOf('a', ['a'], network), state, clock, electionTimeoutMs: 60_000, ...more }));
+  const client = keep(openClient({ transport: network.transport('client'), members: ['a'], state, clock }));
+  await replica.node.read().catch(() => {}); // its first announcement is refused as well
+  return { replica, client };
+}
+
+const asking = (who: 'replica' | 'client'): Wait => ({
+  timesOut: 'timeout',
+  async prepare(scene) {
+    const { promise, resolve: answer } = deferred();
+    const asked = (await pair(scene, { onRequest: () => promise }))[who];
+    return { call: (options) => asked.ask('anything', options), answer };
+  },
+});
+
+function memberOf({ folder }: Scene, more: object) {
+  const listen = { host: '127.0.0.1', port: 0 };
+  // A member never dials its own address.
+  return { id: 'a', members: { a: '127.0.0.1:1' }, listen, directory: join(folder(), 'a'), state, ...more };
+}
+
+/** Connects a client over TCP with a member. One of the same cluster asks it. */
+async function ask(scene: Scene, ofMember: object, ofClient: object): Promise<void> {
+  const member = scene.keep(await openMember(memberOf(scene, ofMember)));
+  const client = scene.keep(await connect({ members: { a: member.transport.address! }, state, ...ofClient }));
+  const answer = () => client.ask('anything').catch(({ code }: { code: string }) => code);
+  if (!('cluster' in ofClient)) await expect.poll(answer).toBe('internal');
+}
 
 export default {
   'quorate/state': {
     plain: `counter defineState map orderedMap queue`,
-    rows: {},
+    rows: {
+openClient: {
+  make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),
+  fails: 'in the background it only asks for the members, and those may be away',
+  waits: { ask: asking('client') },
+},
+openReplica: {
+  make: (more) => openReplica({ ...partsOf('a'), state, ...more }),
+  fails: async (options, scene) => (await pair(scene, { ...options, onRequest })).client.ask(1).catch(() => {}),
+  waits: { ask: asking('replica'), ready: { timesOut: 'not-ready', async prepare(scene) {
+    const { replica } = await pair(scene, {});
+    return { call: (options) => replica.ready(options) };
+  } } },
+},
+openReplicaOn: {
+  make(more) {
+    const { members, ...parts } = partsOf('a');
+    return openReplicaOn({ ...parts, state, ...more }, (given) => MultiPaxosNode.open({ ...given, members }));
+  },
+  fails: SAME,
+  waits: same,
+},
+},
   },
   'quorate/state/node': {
     plain: ``,
-    rows: {},
+    rows: {
+connect: {
+  async make(more, scene) {
+    const { transport } = scene.keep(await openMember(memberOf(scene, {})));
+    return connect({ members: { a: transport.address! }, state, ...more });
+  },
+  protects: ['secret', 'tls'],
+  fails: (options, scene) => ask(scene, { onError() {} }, { ...options, cluster: 'another' }),
+  waits: { ask: 'the row of openClient tries the same code' },
+},
+openMember: {
+  make: (more, scene) => openMember(memberOf(scene, more)),
+  protects: ['secret', 'tls', 'encryption'],
+  fails: (options, scene) => ask(scene, { ...options, onRequest }, {}),
+  waits: same,
+},
+openMemberOn: {
+  make: (more, scene) => openMemberOn(memberOf(scene, more), (parts) => MultiPaxosNode.open(parts)),
+  protects: ['secret', 'tls', 'encryption'],
+  fails: 'the row of openMember tries the same code',
+  waits: same,
+},
+stopOnSignals: {
+  make: (more) => stopOnSignals(() => {}, more)(),
+  fails: 'it ends the process: see test/process/shutdown.system.test.ts',
+},
+},
   },
 } satisfies Tables;

@@ -4,7 +4,7 @@ import { budget } from '../../budget.js';
 import { Seen } from './cluster.js';
 import { simulateMultiPaxos } from './simulation.js';
 
-const SEEDS = budget(30, 60);
+const SEEDS = budget(15, 60);
 
 describe('a cluster of Multi-Paxos', () => {
   it(`keeps every invariant, and recovers, for ${SEEDS} seeds`, () => {

@@ -264,8 +264,8 @@ export const registerMutants: readonly Mutant[] = [
     name: 'registers: wakes for each register that was refused',
     suite: suite('proposer'),
     file: file('repetition'),
-    find: 'Math.ceil(now + most * nextRandom(state.random))',
-    replace: 'now + most * nextRandom(state.random)',
+    find: 'Math.ceil(now + pauseMs)',
+    replace: 'now + pauseMs',
   },
   {
     name: 'registers: sends a member as much as this one may send, whatever that takes',
@@ -299,8 +299,8 @@ export const registerMutants: readonly Mutant[] = [
     name: 'registers: takes no checkpoint after one that failed',
     suite: suite('node'),
     file: 'host/record-checkpoints.ts',
-    find: '.then(end, end);',
-    replace: '.then(end, () => {});',
+    find: '.then(() => end(), end);',
+    replace: '.then(() => end(), () => {});',
   },
   {
     name: 'registers: a checkpoint forgets which ballots may have been used',
