@@ -1,4 +1,4 @@
-import type { Clock, NodeId } from '../core/index.js';
+import type { Cancel, Clock, NodeId } from '../core/index.js';
 import { soon } from '../waiting/index.js';
 
 /** How long a notice waits at most, in milliseconds. */
@@ -43,7 +43,7 @@ export class CommitNotices<Message> {
   #needless = 0;
   /** Since when notices wait, while some do. */
   #heldSince = 0;
-  #isTimed = false;
+  #cancelTimer: Cancel | null = null;
 
   constructor(options: CommitNoticesOptions<Message>) {
     this.#options = options;
@@ -60,6 +60,8 @@ export class CommitNotices<Message> {
 
   /** Sends all that wait. */
   flush(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
     for (const to of this.#held.keys()) this.#release(to);
   }
 
@@ -77,8 +79,8 @@ export class CommitNotices<Message> {
       soon(clock, this.#flushIfTimeStands);
     }
     this.#held.set(to, message);
-    if (!this.#isTimed) clock.after(HOLD_MS, this.#onTime);
-    return (this.#isTimed = true);
+    this.#cancelTimer ??= clock.after(HOLD_MS, this.#onTime);
+    return true;
   }
 
   #overtake(to: NodeId): void {
@@ -108,8 +110,7 @@ export class CommitNotices<Message> {
   readonly #onTime = (): void => {
     const { clock } = this.#options;
     const leftMs = this.#heldSince + HOLD_MS - clock.now();
-    this.#isTimed = this.#held.size > 0 && leftMs > 0;
-    if (this.#isTimed) clock.after(leftMs, this.#onTime);
+    if (this.#held.size > 0 && leftMs > 0) this.#cancelTimer = clock.after(leftMs, this.#onTime);
     else this.flush();
   };
 }

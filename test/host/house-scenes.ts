@@ -33,7 +33,12 @@ export function onLoneLeader<Node extends ReplicatedLog>(open: Open<Node>, call:
     network.disconnect('a', 'b');
     clock.after = systemClock.after;
     const leader = nodes.find((node) => node.status().id === node.status().leader)!;
-    return { call: await call(leader, ids.find((id) => id !== leader.status().id)!) };
+    return {
+      call: await call(
+        leader,
+        ids.find((id) => id !== leader.status().id)!,
+      ),
+    };
   };
   return { prepare };
 }

@@ -2,7 +2,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { hashKey128 } from '../../src/hashing/index.js';
 import * as raft from '../../src/raft/index.js';
 import { formatEvent } from '../../src/testing/index.js';
-import { budget } from '../budget.js';
+import { budget, isThorough } from '../budget.js';
 import { plant, uproot } from '../mutants.js';
 import { raftMutants } from './mutants.js';
 import { scenarioOf, type Scenario } from './raft-scenario.js';
@@ -71,8 +71,8 @@ describe('Raft in simulation', () => {
   });
 });
 
-describe('Raft with a planted bug: the simulation finds one that', () => {
-  const planted = raftMutants.slice(budget(2, 1), budget(3, 4)); // the first takes thousands of seeds, the second hundreds
+describe.runIf(isThorough)('Raft with a planted bug: the simulation finds one that', () => {
+  const planted = raftMutants.slice(1, 4); // the first takes thousands of seeds, the second hundreds
   afterAll(() => planted.forEach(uproot));
 
   it.each(planted)('$name', { timeout: 240_000 }, async (mutant) => {

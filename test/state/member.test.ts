@@ -34,7 +34,13 @@ afterAll(() => {
 
 function options(id = 'a'): MemberOptions<typeof state> {
   const address = `127.0.0.1:${ports[id === 'a' ? 0 : 1]}`;
-  return { id, members: { [id]: address }, directory: join(folder, `${cluster}-${id}`), state, ...(id === 'a' && QUICK) };
+  return {
+    id,
+    members: { [id]: address },
+    directory: join(folder, `${cluster}-${id}`),
+    state,
+    ...(id === 'a' && QUICK),
+  };
 }
 
 async function isFree(port: number): Promise<boolean> {

@@ -19,7 +19,10 @@ function connected({ keep, clock }: Scene, server: RequestsOptions = {}) {
 function opening(then: Proposer['propose']): Proposer {
   const machine = withSessions(forgetful);
   let index = 0;
-  return { propose: async (data, options) => (index > 0 ? then(data, options) : (await machine.apply([{ index: ++index, data }]))[0]!) };
+  return {
+    propose: async (data, options) =>
+      index > 0 ? then(data, options) : (await machine.apply([{ index: ++index, data }]))[0]!,
+  };
 }
 
 const never = (): Promise<never> => new Promise(() => {});
@@ -32,59 +35,73 @@ export default {
       idsOf inOrder invalidChangeError isReachable journalLostError lostChangeError maxPayloadBytes newIdentity
       openSnapshot parseMembers sameMembers setAddresses targetOf tellFailure withStrangers`,
     rows: {
-openRequests: {
-  make: (more) => openRequests(new MemoryNetwork().transport('a').channel('c'), more),
-  fails: (options, scene) => connected(scene, { ...options, handler: refuse }).requests.request('a', 1).catch(() => {}),
-  waits: { request: { timesOut: 'timeout', prepare(scene) {
-    const { requests, answer } = connected(scene);
-    return { call: (options) => requests.request('a', 1, options), answer };
-  } } },
-},
-AppliedLog: { make: PART, waits: { propose: PART, reached: PART } },
-PendingReads: { make: PART, waits: { read: PART, reached: PART } },
-PendingRequests: { make: PART, waits: { change: PART, ask: PART } },
-Proposals: { make: PART, waits: { propose: PART } },
-openCall: { waits: { call: PART } },
-resolveLogNodeOptions: { make: PART, fails: PART },
-ChannelDriver: { make: PART },
-checkpoint: { make: PART },
-Driver: { make: PART },
-MemberAddresses: { make: PART },
-OpenCalls: { make: PART },
-SnapshotTaking: { make: PART },
-},
+      openRequests: {
+        make: (more) => openRequests(new MemoryNetwork().transport('a').channel('c'), more),
+        fails: (options, scene) =>
+          connected(scene, { ...options, handler: refuse })
+            .requests.request('a', 1)
+            .catch(() => {}),
+        waits: {
+          request: {
+            timesOut: 'timeout',
+            prepare(scene) {
+              const { requests, answer } = connected(scene);
+              return { call: (options) => requests.request('a', 1, options), answer };
+            },
+          },
+        },
+      },
+      AppliedLog: { make: PART, waits: { propose: PART, reached: PART } },
+      PendingReads: { make: PART, waits: { read: PART, reached: PART } },
+      PendingRequests: { make: PART, waits: { change: PART, ask: PART } },
+      Proposals: { make: PART, waits: { propose: PART } },
+      openCall: { waits: { call: PART } },
+      resolveLogNodeOptions: { make: PART, fails: PART },
+      ChannelDriver: { make: PART },
+      checkpoint: { make: PART },
+      Driver: { make: PART },
+      MemberAddresses: { make: PART },
+      OpenCalls: { make: PART },
+      SnapshotTaking: { make: PART },
+    },
   },
   'quorate/host/sessions': {
     plain: `SessionExpiredError isWorthRepeating plainCommand resultOf serveClients sessionLimits sessionRules`,
     rows: {
-inBatches: { make: 'it ignores its options', waits: { propose: 'it returns the LeaderRoute' } },
-LeaderRoute: {
-  make(more, scene) {
-    const { transport, requests } = connected(scene);
-    return new LeaderRoute({ transport, requests, members: ['a'], ...more });
-  },
-  waits: { propose: { prepare(scene) {
-    const { transport, requests } = connected(scene);
-    const route = new LeaderRoute({ transport, requests, members: ['a'] });
-    return { call: (options) => route.propose(Uint8Array.of(1), options) };
-  } } },
-},
-openSession: {
-  make: (more) => openSession(opening(refuse), more),
-  async fails(options, { keep }) {
-    const clock = new VirtualClock();
-    keep(await openSession(opening(refuse), { ...options, clock, keepAlive: true }));
-    await clock.run(3_600_000);
-  },
-  waits: {
-    call: { prepare: () => ({ call: (options) => openSession({ propose: never }, options) }) },
-    propose: { async prepare({ keep }) {
-      const session = keep(await openSession(opening((data) => (data.length > 100 ? never() : refuse()))));
-      return { call: (options) => session.propose(new Uint8Array(100), options) };
-    } },
-  },
-},
-withSessions: { make: (more) => withSessions(forgetful, more) },
-},
+      inBatches: { make: 'it ignores its options', waits: { propose: 'it returns the LeaderRoute' } },
+      LeaderRoute: {
+        make(more, scene) {
+          const { transport, requests } = connected(scene);
+          return new LeaderRoute({ transport, requests, members: ['a'], ...more });
+        },
+        waits: {
+          propose: {
+            prepare(scene) {
+              const { transport, requests } = connected(scene);
+              const route = new LeaderRoute({ transport, requests, members: ['a'] });
+              return { call: (options) => route.propose(Uint8Array.of(1), options) };
+            },
+          },
+        },
+      },
+      openSession: {
+        make: (more) => openSession(opening(refuse), more),
+        async fails(options, { keep }) {
+          const clock = new VirtualClock();
+          keep(await openSession(opening(refuse), { ...options, clock, keepAlive: true }));
+          await clock.run(3_600_000);
+        },
+        waits: {
+          call: { prepare: () => ({ call: (options) => openSession({ propose: never }, options) }) },
+          propose: {
+            async prepare({ keep }) {
+              const session = keep(await openSession(opening((data) => (data.length > 100 ? never() : refuse()))));
+              return { call: (options) => session.propose(new Uint8Array(100), options) };
+            },
+          },
+        },
+      },
+      withSessions: { make: (more) => withSessions(forgetful, more) },
+    },
   },
 } satisfies Tables;

@@ -9,17 +9,24 @@ export default {
   'quorate/raft': {
     plain: `checkSeed configurationOf isEntry parseMessage raftCodec replay replaySnapshot`,
     rows: {
-RaftNode: logRow(open, {
-  transferLeadership: onLoneLeader(open, (node, other) => (options) => node.transferLeadership(other, options)),
-  drained: onLoneLeader(open, async (node) => {
-    node.propose(new Uint8Array(30)).catch(() => {});
-    await new Promise(setImmediate);
-    await node.propose(new Uint8Array(30)).catch(() => {});
-    return (options) => node.drained(options);
-  }),
-}),
-seedNewCluster: { make: (more) => seedNewCluster(new MemoryJournal(), new MemoryJournal(), { node: 'a', members: { a: null }, ...more }).catch(() => 'the source is empty') },
-create: { make: MACHINE }, RaftMachine: { make: MACHINE }, initialState: { make: MACHINE },
-},
+      RaftNode: logRow(open, {
+        transferLeadership: onLoneLeader(open, (node, other) => (options) => node.transferLeadership(other, options)),
+        drained: onLoneLeader(open, async (node) => {
+          node.propose(new Uint8Array(30)).catch(() => {});
+          await new Promise(setImmediate);
+          await node.propose(new Uint8Array(30)).catch(() => {});
+          return (options) => node.drained(options);
+        }),
+      }),
+      seedNewCluster: {
+        make: (more) =>
+          seedNewCluster(new MemoryJournal(), new MemoryJournal(), { node: 'a', members: { a: null }, ...more }).catch(
+            () => 'the source is empty',
+          ),
+      },
+      create: { make: MACHINE },
+      RaftMachine: { make: MACHINE },
+      initialState: { make: MACHINE },
+    },
   },
 } satisfies Tables;

@@ -16,7 +16,9 @@ const onRequest = (): never => JSON.parse('a mistake') as never;
 /** A replica that elects nobody meanwhile, and a client of it. */
 async function pair({ keep, clock }: Scene, more: object) {
   const network = new MemoryNetwork();
-  const replica = keep(await openReplica({ ...partsOf('a', ['a'], network), state, clock, electionTimeoutMs: 60_000, ...more }));
+  const replica = keep(
+    await openReplica({ ...partsOf('a', ['a'], network), state, clock, electionTimeoutMs: 60_000, ...more }),
+  );
   const client = keep(openClient({ transport: network.transport('client'), members: ['a'], state, clock }));
   await replica.node.read().catch(() => {}); // its first announcement is refused as well
   return { replica, client };
@@ -49,57 +51,63 @@ export default {
   'quorate/state': {
     plain: `counter defineState map orderedMap queue`,
     rows: {
-openClient: {
-  make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),
-  fails: 'in the background it only asks for the members, and those may be away',
-  waits: { ask: asking('client') },
-},
-openReplica: {
-  make: (more) => openReplica({ ...partsOf('a'), state, ...more }),
-  fails: async (options, scene) => (await pair(scene, { ...options, onRequest })).client.ask(1).catch(() => {}),
-  waits: { ask: asking('replica'), ready: { timesOut: 'not-ready', async prepare(scene) {
-    const { replica } = await pair(scene, {});
-    return { call: (options) => replica.ready(options) };
-  } } },
-},
-openReplicaOn: {
-  make(more) {
-    const { members, ...parts } = partsOf('a');
-    return openReplicaOn({ ...parts, state, ...more }, (given) => MultiPaxosNode.open({ ...given, members }));
-  },
-  fails: SAME,
-  waits: same,
-},
-},
+      openClient: {
+        make: (more) => openClient({ transport: new MemoryNetwork().transport('c'), members: ['a'], state, ...more }),
+        fails: 'in the background it only asks for the members, and those may be away',
+        waits: { ask: asking('client') },
+      },
+      openReplica: {
+        make: (more) => openReplica({ ...partsOf('a'), state, ...more }),
+        fails: async (options, scene) => (await pair(scene, { ...options, onRequest })).client.ask(1).catch(() => {}),
+        waits: {
+          ask: asking('replica'),
+          ready: {
+            timesOut: 'not-ready',
+            async prepare(scene) {
+              const { replica } = await pair(scene, {});
+              return { call: (options) => replica.ready(options) };
+            },
+          },
+        },
+      },
+      openReplicaOn: {
+        make(more) {
+          const { members, ...parts } = partsOf('a');
+          return openReplicaOn({ ...parts, state, ...more }, (given) => MultiPaxosNode.open({ ...given, members }));
+        },
+        fails: SAME,
+        waits: same,
+      },
+    },
   },
   'quorate/state/node': {
     plain: ``,
     rows: {
-connect: {
-  async make(more, scene) {
-    const { transport } = scene.keep(await openMember(memberOf(scene, {})));
-    return connect({ members: { a: transport.address! }, state, ...more });
-  },
-  protects: ['secret', 'tls'],
-  fails: (options, scene) => ask(scene, { onError() {} }, { ...options, cluster: 'another' }),
-  waits: { ask: 'the row of openClient tries the same code' },
-},
-openMember: {
-  make: (more, scene) => openMember(memberOf(scene, more)),
-  protects: ['secret', 'tls', 'encryption'],
-  fails: (options, scene) => ask(scene, { ...options, onRequest }, {}),
-  waits: same,
-},
-openMemberOn: {
-  make: (more, scene) => openMemberOn(memberOf(scene, more), (parts) => MultiPaxosNode.open(parts)),
-  protects: ['secret', 'tls', 'encryption'],
-  fails: 'the row of openMember tries the same code',
-  waits: same,
-},
-stopOnSignals: {
-  make: (more) => stopOnSignals(() => {}, more)(),
-  fails: 'it ends the process: see test/process/shutdown.system.test.ts',
-},
-},
+      connect: {
+        async make(more, scene) {
+          const { transport } = scene.keep(await openMember(memberOf(scene, {})));
+          return connect({ members: { a: transport.address! }, state, ...more });
+        },
+        protects: ['secret', 'tls'],
+        fails: (options, scene) => ask(scene, { onError() {} }, { ...options, cluster: 'another' }),
+        waits: { ask: 'the row of openClient tries the same code' },
+      },
+      openMember: {
+        make: (more, scene) => openMember(memberOf(scene, more)),
+        protects: ['secret', 'tls', 'encryption'],
+        fails: (options, scene) => ask(scene, { ...options, onRequest }, {}),
+        waits: same,
+      },
+      openMemberOn: {
+        make: (more, scene) => openMemberOn(memberOf(scene, more), (parts) => MultiPaxosNode.open(parts)),
+        protects: ['secret', 'tls', 'encryption'],
+        fails: 'the row of openMember tries the same code',
+        waits: same,
+      },
+      stopOnSignals: {
+        make: (more) => stopOnSignals(() => {}, more)(),
+        fails: 'it ends the process: see test/process/shutdown.system.test.ts',
+      },
+    },
   },
 } satisfies Tables;
