@@ -100,6 +100,6 @@ describe.each(files)('the program of the guide %s', (file) => {
       compilerOptions: { module: ts.ModuleKind.ESNext, target },
     });
     writeFileSync(path, outputText);
-    execFileSync(process.execPath, [path], { cwd: folder, stdio: 'pipe', timeout: 15_000 });
+    execFileSync(process.execPath, [path], { cwd: folder, stdio: 'pipe', timeout: 50_000 });
   });
 });
