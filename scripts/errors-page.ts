@@ -45,7 +45,7 @@ Before you repeat a call, ask two questions:
 
 ## Kinds
 
-Each code has a kind. Only errors that are the fault of the server say something about its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the fault of the caller.
+Each code has a kind. Only errors that are the fault of the server say something about its health. An \`OverloadedError\` or \`RefusedError\` comes from a limit in your own process, so it counts as the fault of the caller. A \`MalformedError\` means that your process could not read what it got, so its kind is broken.
 
 `;
 

@@ -48,6 +48,8 @@ export function meaningOf(error: unknown): ErrorMeaning {
 
 function meaningOfOwn({ name, code, outcome }: QuorateError): ErrorMeaning {
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
+  // This process could not read what it got. A server that cannot read a call answers with a `RequestError`.
+  if (name === 'MalformedError') return { ...row, outcome, kind: 'broken', duration: 'unsure', fault: 'server' };
   // These two classes come from limits of this process. The same codes from a server come as a `RequestError`.
   const isOwnLimit = name === 'OverloadedError' || name === 'RefusedError';
   return { ...row, outcome, ...(isOwnLimit && { fault: 'caller' }) };

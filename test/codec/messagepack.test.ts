@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { isQuorateError, MalformedError } from '../../src/core/index.js';
 import { messagePackCodec, NotEncodableError } from '../../src/codec/index.js';
+import { budget } from '../budget.js';
 import { codePoint } from '../code-point.js';
 
 const codec = messagePackCodec();
@@ -58,6 +59,8 @@ describe('messagePackCodec', () => {
         '語'.repeat(length),
         new Uint8Array(length).fill(7),
         Array.from({ length }, (_, i) => i),
+      ]),
+      ...budget([0, 15, 16, 17, 65_536], lengths).flatMap((length) => [
         Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, i === 3 ? undefined : i])),
         Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, i])),
       ]),

@@ -34,7 +34,8 @@ it('has a row for every code that the sources can throw', () => {
 });
 
 it('has no row that the sources do not use', () => {
-  const unused = Object.keys(ERRORS).filter((code) => !sources.includes(`'${code}'`) && !UNNAMED.includes(code));
+  const named = new Set([...UNNAMED, ...sources.match(/(?<=')[a-z-]+(?=')/g)!]);
+  const unused = Object.keys(ERRORS).filter((code) => !named.has(code));
   expect(unused).toEqual([]);
 });
 

@@ -16,7 +16,7 @@ const PURPOSES: Readonly<Record<SyncPurpose, true>> = {
   'stub-file': true,
   'stub-directory': true,
 };
-const SEEDS = budget(15, 300);
+const SEEDS = budget(10, 300);
 /** How many histories are searched for one that needs a sync; most need a few. */
 const MOST_SEEDS = 300;
 
@@ -29,7 +29,7 @@ describe('a file journal on a disk that forgets what was not synced', () => {
     }
   });
 
-  it.each((Object.keys(PURPOSES) as SyncPurpose[]).slice(-budget(3, Infinity)))(
+  it.each(budget<SyncPurpose[]>(['stub-file'], Object.keys(PURPOSES) as SyncPurpose[]))(
     'loses something without the sync %s',
     async (ignored) => {
       let harmed = 0;

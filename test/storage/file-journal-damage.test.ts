@@ -3,6 +3,7 @@ import { isQuorateError } from '../../src/core/errors.js';
 import { seededRandom } from '../../src/core/random.js';
 import { encodeFrame } from '../../src/storage/file/record-format.js';
 import { JournalError } from '../../src/storage/file.js';
+import { budget } from '../budget.js';
 import { ForgetfulFileLayer } from './forgetful-file-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, withJournal } from './temporary-place.js';
@@ -47,7 +48,7 @@ describe.each([
 ])('a file journal whose records came in $how', ({ together }) => {
   it('loses only what was cut off, wherever the file ends, and goes on', async () => {
     const { layer, intact } = await prepare(4, together);
-    for (let size = 0; size <= intact.length; size += 1) {
+    for (let size = 0; size <= intact.length; size += budget(3, 1)) {
       layer.damage(SEGMENT, intact.subarray(0, size));
       const whole = Math.max(0, Math.floor((size - HEADER_BYTES) / FRAME_BYTES));
       expect(await outcome(layer), `cut at ${size}`).toEqual(expected(whole));

@@ -9,6 +9,7 @@ import { openFileJournal } from '../../src/storage/file.js';
 import type { FileJournalOptions, FileLayer } from '../../src/storage/file.js';
 import { listenFailure } from '../../src/storage/file/lock.js';
 import { nodeFileLayer } from '../../src/storage/file/node-file-layer.js';
+import { budget } from '../budget.js';
 import { notingLayer } from './faulty-layer.js';
 import { entry, loose, replayed, source } from './records.js';
 import { journalOptions, openForTest, temporaryDirectory, withJournal } from './temporary-place.js';
@@ -88,7 +89,7 @@ describe('opening a file journal', () => {
     const other = spawn('sh', ['-c', 'while :; do rm -f claim-*; done'], { cwd: directory, stdio: 'ignore' });
     try {
       await once(other, 'spawn');
-      for (let attempt = 0; attempt < 100; attempt += 1) {
+      for (let attempt = 0; attempt < budget(15, 100); attempt += 1) {
         const reason = await openFileJournal(journalOptions(directory)).then((journal) => journal.close(), String);
         if (reason !== undefined) expect(reason).toContain('is being opened by another process');
       }

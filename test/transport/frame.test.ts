@@ -71,7 +71,7 @@ describe('FrameParser and SendBuffer', () => {
     buffer.append(1, new Uint8Array(200_000).fill(3)); // more than a frame gets at first
     const stream = buffer.view().slice();
     const { frames } = parse(stream, Array.from(stream.keys()), 300_000);
-    expect(frames).toEqual([[1, ...new Array<number>(200_000).fill(3)]]);
+    expect(frames.map((frame) => frame.join(''))).toEqual([`1${'3'.repeat(200_000)}`]);
   });
 
   it('a length that is only announced claims no memory', () => {

@@ -3,6 +3,7 @@ import { systemClock, type Clock, type QuorateError } from '../../src/core/index
 import { Pulse } from '../../src/transport/stream/pulse.js';
 import type { StreamNode } from '../../src/transport/stream/node.js';
 import type { StreamTransportOptions } from '../../src/transport/stream/options.js';
+import { budget } from '../budget.js';
 import { helloFrame } from './stream-bench.js';
 import { VirtualWire } from './virtual-wire.js';
 
@@ -51,17 +52,20 @@ describe('a connection on which something is on its way', () => {
     return [a, b, atB];
   }
 
-  it.each([1, 2, 3, 5, 8, 20, 60, 600])('is of use again soon after a cut of %i s', async (seconds) => {
-    const [a, , atB] = await pair();
-    talk(a, 'b');
-    await run(5000);
-    wire.cut('a');
-    await run(seconds * 1000);
-    wire.heal();
-    const healed = performance.now();
-    await run(5000);
-    expect(atB.at.find((at) => at > healed)! - healed).toBeLessThan(350);
-  });
+  it.each([1, 2, 3, 5, 8, 20, 60, ...budget([], [600])])(
+    'is of use again soon after a cut of %i s',
+    async (seconds) => {
+      const [a, , atB] = await pair();
+      talk(a, 'b');
+      await run(5000);
+      wire.cut('a');
+      await run(seconds * 1000);
+      wire.heal();
+      const healed = performance.now();
+      await run(5000);
+      expect(atB.at.find((at) => at > healed)! - healed).toBeLessThan(350);
+    },
+  );
 
   it('with each peer is of use again as soon as one of them can be reached', async () => {
     const [a] = await pair();

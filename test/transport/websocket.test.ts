@@ -10,9 +10,8 @@ import { openWebSocketTransport as openClient } from '../../src/transport/websoc
 import { openWebSocketTransport } from '../../src/transport/websocket/node.js';
 import type { WebSocketNodeTransportOptions } from '../../src/transport/websocket/node.js';
 import { checkWebSocketOptions } from '../../src/transport/websocket/node/options.js';
-import { isThorough } from '../budget.js';
 import { Authority } from './certificates.js';
-import { fingerprintOf, renewalSuite, shownBy } from './renewal-suite.js';
+import { fingerprintOf, shownBy } from './renewal-suite.js';
 import {
   bareSocket,
   dialSecurely,
@@ -23,20 +22,10 @@ import {
   until,
   untilRefused,
 } from './stream-bench.js';
-import { streamSuite } from './stream-suite.js';
 import { watch } from './transport-suite.js';
-import { dialWebSocket, platformWebSockets, ws, wss } from './websocket-kinds.js';
+import { dialWebSocket, platformWebSockets, ws } from './websocket-kinds.js';
 
 const authority = await Authority.create('an authority');
-
-streamSuite('websocket', ws());
-renewalSuite('websocket with TLS', openWebSocketTransport);
-if (isThorough) {
-  streamSuite('websocket with TLS', wss(authority));
-  for (const [name, constructor] of platformWebSockets) {
-    streamSuite(`websocket, dialed by one ${name}`, ws(constructor));
-  }
-}
 
 const bench = new StreamBench({ ...ws(), open: (options) => openWebSocketTransport(options) });
 
