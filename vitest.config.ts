@@ -29,7 +29,8 @@ export default defineConfig({
     setupFiles: [...(needsVite ? [] : ['test/loader/setup.js']), 'test/setup.ts'],
     sequence: { setupFiles: 'list' },
     // Tests let many things fail to which nobody listens. Those that are about warnings catch them before Node.js prints them.
-    execArgv: ['--disable-warning=QuorateWarning'],
+    // Node.js 26 warns of `module.register` (DEP0205), but Node.js 20 has nothing else.
+    execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205'],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.
     testTimeout: 60_000,
     // Hooks start servers and remove folders, which takes seconds while the disk is busy.

@@ -5,8 +5,8 @@ import { exampleForTests } from '../process/example.js';
 
 const TIMEOUT_MS = 90_000;
 
-/** How many processes are killed. */
-const KILLS = budget(5, 200);
+/** How many processes are killed; the guide shows the demo with 100. */
+const KILLS = budget(5, 100);
 
 interface Event {
   readonly event: string;
