@@ -31,6 +31,7 @@ import { lineMutants } from './raft/line-mutants.js';
 import { raftMutants } from './raft/mutants.js';
 import { nodeMutants } from './raft/node-mutants.js';
 import { resilienceMutants } from './resilience/mutants.js';
+import { rpcMutants } from './rpc/mutants.js';
 import { sessionTokenMutants } from './session-token/mutants.js';
 import { stateMutants } from './state/mutants.js';
 import { storageMutants } from './storage/mutants.js';
@@ -68,6 +69,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   resilience: resilienceMutants,
   health: [...healthMutants, ...outlierMutants, ...dnsMutants],
   http: httpMutants,
+  rpc: rpcMutants,
   inspect: inspectMutants,
   cache: cacheMutants,
   clock: clockMutants,

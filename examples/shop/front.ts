@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { Cache } from 'quorate/cache';
-import { RequestError } from 'quorate/host';
 import { fetchListener } from 'quorate/http/node';
 import { CircuitBreaker, Fallback, RateLimiter, TimeLimit, wrap } from 'quorate/resilience';
-import { implement, limited, rpcClient } from 'quorate/rpc';
+import { implement, limited, RequestError, rpcClient } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
 import { front, payment, stock } from './contracts.js';
 import type { Service, Surroundings } from './protocol.js';

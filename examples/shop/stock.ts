@@ -1,5 +1,4 @@
-import { RequestError } from 'quorate/host';
-import { implement } from 'quorate/rpc';
+import { implement, RequestError } from 'quorate/rpc';
 import { stock } from './contracts.js';
 import type { Service } from './protocol.js';
 

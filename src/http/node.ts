@@ -9,3 +9,5 @@ export type { ErrorPage, ProxyFailure } from './node/error-page.js';
 export type { ReverseProxyOptions, StickyCookie } from './node/options.js';
 export { fetchListener } from './node/fetch-listener.js';
 export type { FetchHandler } from './node/fetch-listener.js';
+export { stopOnSignals } from '../waiting/shutdown.js';
+export type { StopOnSignalsOptions } from '../waiting/shutdown.js';

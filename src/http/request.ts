@@ -71,6 +71,7 @@ export function checkRequest(url: string, { original, init }: BalancedRequest): 
   // Streams are used up by then. Whether there may be a body does not depend on what is in it.
   new Request(original === undefined ? url : new Request(url, { method: original.method }), {
     ...init,
+    signal: null, // a Request would leave a listener there
     ...(body === undefined || body === null ? {} : { body: '' }),
   });
 }

@@ -74,7 +74,10 @@ export class Attempts {
     const { key, timeoutMs, signal } = call;
     let lease: Lease;
     try {
-      lease = await this.#options.balancer.acquire!(key, timeoutMs === Infinity ? { signal } : { timeoutMs, signal });
+      lease = await this.#options.balancer.acquire!(
+        key,
+        timeoutMs === Infinity ? { signal } : { timeoutMs: wholeMs(timeoutMs), signal },
+      );
     } catch (error) {
       return this.repeat(error, input, call, start);
     }

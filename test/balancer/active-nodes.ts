@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { budget } from '../budget.js';
 import { events, type play } from './balancer-suite.js';
 
 /** Many things that happen, a few thousand at most: what is carried over a change must survive many of them. */
@@ -46,6 +47,6 @@ export function tally(balancer: { pick(): { readonly node: string } }, count: nu
   return counts;
 }
 
-/** A thousand nodes of weights from 1 to 100, and how much that is together. */
-export const thousand = Array.from({ length: 1000 }, (_, i) => [`n${i}`, 1 + ((i * 37) % 100)] as const);
+/** A thousand nodes of weights from 1 to 100, or to 10 in the quick run, and how much that is together. */
+export const thousand = Array.from({ length: 1000 }, (_, i) => [`n${i}`, 1 + ((i * 37) % budget(10, 100))] as const);
 export const thousandTotal = thousand.reduce((sum, [, weight]) => sum + weight, 0);

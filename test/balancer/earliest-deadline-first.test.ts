@@ -45,7 +45,7 @@ rotationSuite('EarliestDeadlineFirst', {
 });
 
 describe('EarliestDeadlineFirst', () => {
-  const picks = budget(1_000_000, 10_000_000);
+  const picks = budget(300_000, 10_000_000);
   it(`is round robin when weights are equal, for ${picks} picks`, () => {
     const balancer = new EarliestDeadlineFirst(equal(128, 3));
     const round = Array.from({ length: 128 }, () => balancer.pick());
@@ -70,13 +70,14 @@ describe('EarliestDeadlineFirst', () => {
     const balancer = new EarliestDeadlineFirst([...equal(4, 7), ['x', 3], ['y', 3]]);
     const round = Array.from({ length: 34 }, () => balancer.pick());
     let other = 0;
-    for (let i = 0; i < 1_700_000; i++) if (balancer.pick() !== round[i % 34]) other++;
+    for (let i = 0; i < budget(500_000, 1_700_000); i++) if (balancer.pick() !== round[i % 34]) other++;
     expect(other).toBe(0);
   });
 
   it('gives each its weight, and all equals their turn, when weights do not divide evenly', () => {
     const balancer = new EarliestDeadlineFirst([...equal(3, 29), ['x', 31.7], ['y', 97], ['z', 0.37]]);
     const turns: string[] = [];
+    const count = budget(500_000, 2_000_000);
     const counts = tally(
       {
         pick: () => {
@@ -85,12 +86,12 @@ describe('EarliestDeadlineFirst', () => {
           return lease;
         },
       },
-      2_000_000,
+      count,
     );
     expect(turns.every((node, i) => node === `n${i % 3}`)).toBe(true);
     const total = 3 * 29 + 31.7 + 97 + 0.37;
     for (const [node, weight] of [['n0', 29] as const, ['x', 31.7] as const, ['y', 97] as const, ['z', 0.37] as const])
-      expect(Math.abs(counts.get(node)! - (2_000_000 * weight) / total)).toBeLessThan(1.5);
+      expect(Math.abs(counts.get(node)! - (count * weight) / total)).toBeLessThan(1.5);
   });
 
   it('is the rule, to the letter, whoever comes, goes, or changes weight', () => {

@@ -9,6 +9,7 @@ import {
   RoundRobin,
   type Balancer,
 } from 'quorate/balancer';
+import { budget } from '../budget.js';
 import { simulate, type Means, type Queueing, type Waits } from './queueing.js';
 
 const strategies: Readonly<Record<string, (nodes: readonly string[], means: Means) => Balancer>> = {
@@ -37,7 +38,7 @@ function show(waits: Record<string, Waits>): string {
     .join('; ');
 }
 
-const seeds = [1, 2, 3];
+const seeds = budget([1], [1, 2, 3]);
 
 describe('ten servers, of which one is three times as slow and busy by its turn nine tenths of the time, and one client', () => {
   it.each(seeds)('seed %d: all that look wait less than two thirds of what round robin does', (seed) => {

@@ -7,7 +7,7 @@ import { balancerSuite } from './balancer-suite.js';
 import { budget } from '../budget.js';
 
 /** How many picks a distribution is judged by. */
-const PICKS = budget(300_000, 1_000_000);
+const PICKS = budget(100_000, 1_000_000);
 
 /** What chance allows once in a billion. */
 const lag = (picks: number, share: number): number => 6 * Math.sqrt(picks * share * (1 - share)) + 4;

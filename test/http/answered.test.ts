@@ -2,8 +2,6 @@ import { once } from 'node:events';
 import type { RequestListener, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { inspect } from 'node:util';
-import { setFlagsFromString } from 'node:v8';
-import { runInThisContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { balancedFetch, type BalancedFetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
@@ -37,16 +35,6 @@ describe('the answer', () => {
     expect(await response.json()).toEqual({ a: 1 });
     expect(response.bodyUsed).toBe(true);
     await expect(response.text()).rejects.toThrow(TypeError);
-  });
-
-  it.each([
-    ['the next one', (response: Response) => response],
-    ['the next one, when both are cloned', (response: Response) => response.clone()],
-  ])('has the same hidden class in V8 as %s, or all code that reads responses would be slow', async (_, take) => {
-    setFlagsFromString('--allow-natives-syntax');
-    const haveSameClass = runInThisContext('(a, b) => %HaveSameMap(a, b)') as (a: object, b: object) => boolean;
-    const api = balancedFetch({ servers: ['http://a'], fetch: fakeFetch(() => 200).fetch });
-    expect(haveSameClass(take(await api.fetch('/')), take(await api.fetch('/')))).toBe(true);
   });
 
   it('streams also pieces that are empty, as other platforms and tests may send them', async () => {

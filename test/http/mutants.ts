@@ -2,6 +2,7 @@ import type { Mutant } from '../mutants.js';
 
 const fetching = 'test/http/balanced-fetch.test.ts';
 const answered = 'test/http/answered.test.ts';
+const guards = 'test/http/guards.test.ts';
 const proxying = 'test/http/reverse-proxy.test.ts';
 
 /** Bugs that proxies and balancing clients have had. Each must be found by its suite. */
@@ -173,5 +174,47 @@ export const httpMutants: readonly Mutant[] = [
     file: 'http/node/write-response-head.ts',
     find: 'response.appendHeader(',
     replace: 'response.setHeader(',
+  },
+  {
+    name: 'a POST is sent again after a redirect to a bad certificate',
+    suite: guards,
+    file: 'http/balanced-fetch.ts',
+    find: '      return false;\n    } catch (again)',
+    replace: '      return true;\n    } catch (again)',
+  },
+  {
+    name: 'a body that is read late ignores the signal',
+    suite: guards,
+    file: 'http/answered.ts',
+    find: '  attempt.isRead = true;\n  attempt.follow();',
+    replace: '  attempt.isRead = true;',
+  },
+  {
+    name: 'a silent stream ignores the signal',
+    suite: guards,
+    file: 'http/answered.ts',
+    find: 'if (!attempt.isRead) attempt.unfollow();',
+    replace: 'attempt.unfollow();',
+  },
+  {
+    name: 'the proxy sends a POST again that may have arrived',
+    suite: guards,
+    file: 'http/node/proxied.ts',
+    find: '!this.connection!.isConnected ||',
+    replace: 'this.connection!.isConnected ||',
+  },
+  {
+    name: 'a line break in a field is passed on',
+    suite: guards,
+    file: 'http/node/request-head.ts',
+    find: 'if (BREAKS.test(value))',
+    replace: "if (BREAKS.test(''))",
+  },
+  {
+    name: 'of two different lengths the first counts',
+    suite: guards,
+    file: 'http/node/response-head.ts',
+    find: ' && others.every((other) => other === first)',
+    replace: '',
   },
 ];

@@ -9,6 +9,8 @@ interface Context {
 /** Does what `@opentelemetry/api` and an SDK do together, and remembers what it was told. */
 export class FakeOpenTelemetry {
   readonly spans: { readonly name: string; readonly parent?: string; readonly attributes: object }[] = [];
+  /** The messages of statuses, and the exceptions, of all spans. */
+  readonly errors: unknown[] = [];
   readonly recorded: (readonly [name: string, value: number, attributes: object])[] = [];
   readonly #provider = {};
   #collect = (): void => {};
@@ -39,7 +41,8 @@ export class FakeOpenTelemetry {
           return {
             name,
             setAttributes: (more) => Object.assign(attributes, more),
-            setStatus: () => {},
+            setStatus: ({ message }) => message !== undefined && this.errors.push(message),
+            recordException: (exception) => this.errors.push(exception),
             end: () => void this.spans.push({ name, attributes, ...(parent !== undefined && { parent }) }),
           };
         },

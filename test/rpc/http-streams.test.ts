@@ -15,6 +15,7 @@ import {
   type ServiceClient,
 } from '../../src/rpc/index.js';
 import { pauseInBackground } from '../../src/waiting/index.js';
+import { budget } from '../budget.js';
 import { VirtualTime } from '../virtual-time.js';
 
 const numbers = defineService('numbers', {
@@ -93,10 +94,12 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
+const MANY = budget(1000, 10_000);
+
 describe('a stream over HTTP', () => {
   it('of the server has all items in order', async () => {
     const { client } = scene();
-    expect(await all(client.count(10_000))).toEqual([...upTo(10_000)]);
+    expect(await all(client.count(MANY))).toEqual([...upTo(MANY)]);
     expect(await all(client.count(0))).toEqual([]);
   });
 
@@ -109,7 +112,7 @@ describe('a stream over HTTP', () => {
 
   it('of the client has all items in order', async () => {
     const { client } = scene();
-    expect(await client.sum(upTo(10_000))).toBe(49_995_000);
+    expect(await client.sum(upTo(MANY))).toBe((MANY * (MANY - 1)) / 2);
     expect(await client.sum([])).toBe(0);
   });
 

@@ -60,6 +60,14 @@ describe('a call with an idempotency key', () => {
     expect(await time.settled(keyed(5, 'b k', 'a'))).toBe(4);
   });
 
+  it('has nothing to do with the same key and input of another method or service', async () => {
+    const middleware = idempotencyKeys();
+    const run = (service: string, method: string): unknown =>
+      middleware(() => `${service}/${method}`)(1, { service, method, metadata: { 'idempotency-key': 'k' } } as never);
+    const answers = [await run('stock', 'reserve'), await run('stock', 'cancel'), await run('seats', 'reserve')];
+    expect(answers).toEqual(['stock/reserve', 'stock/cancel', 'seats/reserve']);
+  });
+
   it('is forgotten after its time', async () => {
     const { time, keyed } = await scene({ ttlMs: 1000 });
     await time.settled(keyed(5, 'k'));

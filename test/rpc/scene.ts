@@ -17,16 +17,21 @@ export class Scene extends VirtualTime {
   readonly network: MemoryNetwork;
 
   readonly #transports = new Map<string, Transport>();
+  readonly #limits: object;
 
-  constructor(options: Pick<MemoryNetworkOptions, 'maxQueuedMessages'> = {}) {
+  constructor({
+    maxMessageBytes,
+    ...options
+  }: Pick<MemoryNetworkOptions, 'maxQueuedMessages'> & { maxMessageBytes?: number } = {}) {
     super();
+    this.#limits = maxMessageBytes === undefined ? {} : { maxMessageBytes };
     this.network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec(), ...options });
   }
 
   /** A transport of that node; a former one of it closes, as when a process is started again. */
   transport(id: string): Transport {
     void this.#transports.get(id)?.close();
-    const transport = this.network.transport(id);
+    const transport = this.network.transport(id, this.#limits);
     this.#transports.set(id, transport);
     return transport;
   }

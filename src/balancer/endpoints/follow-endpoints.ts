@@ -32,7 +32,7 @@ export interface FollowEndpointsOptions extends LogOptions {
    *
    * @defaultValue `log` gets it
    */
-  readonly onError?: (error: unknown) => void;
+  readonly onError?: ((error: unknown) => void) | undefined;
   /**
    * Whether a list without servers is used.
    *

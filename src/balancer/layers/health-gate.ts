@@ -23,7 +23,7 @@ export interface HealthGateOptions {
  *
  * Put it around groups (`PriorityLevels` and others). For failures of requests use `OutlierEjection`.
  */
-export class HealthGate<Context = void> extends Layer<Context> {
+export class HealthGate<Context = void> extends Layer<Context> implements Disposable {
   /** Literal, since builds that minify rename classes. @internal */
   static override get name(): string {
     return 'HealthGate';
@@ -65,6 +65,11 @@ export class HealthGate<Context = void> extends Layer<Context> {
   /** Stops following the source. The last state stays. May be called twice. */
   close(): void {
     for (const unsubscribe of this.#unsubscribe) unsubscribe?.();
+  }
+
+  /** The same as {@link HealthGate.close}. */
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   /** Whether the layer that ejects is inside this one or around it. */

@@ -69,7 +69,7 @@ export function requestBody({ headers }: IncomingMessage): RequestBody {
 function targetOfRequest({ url = '', method }: IncomingMessage): { path: string; host: string | undefined } {
   if (!TARGET.test(url)) throw new MalformedError('the target of the request has spaces or control characters');
   if (url.startsWith('/') || (url === '*' && method === 'OPTIONS')) return { path: url, host: undefined };
-  const [, host, path = ''] = /^https?:\/\/([^/?#@]+)([^#]*)$/i.exec(url) ?? [];
+  const [, host, path = ''] = /^https?:\/\/([^/?#@]+)([/?][^#]*)?$/i.exec(url) ?? [];
   if (host === undefined) throw new MalformedError('the target of the request is neither a path nor a URL');
   return { path: path.startsWith('/') ? path : `/${path}`, host };
 }

@@ -29,7 +29,8 @@ export interface UsedApi {
 /** The part of a span that is used here. */
 export interface UsedSpan {
   setAttributes(attributes: Attributes): unknown;
-  setStatus(status: { readonly code: number }): unknown;
+  setStatus(status: { readonly code: number; readonly message?: string }): unknown;
+  recordException?(exception: Error | string): unknown;
   end(): void;
 }
 

@@ -1,5 +1,6 @@
-import { checkClock, isQuorateError, type Clock } from '../../core/index.js';
+import { checkClock, reasonOf, type Clock } from '../../core/index.js';
 import type { Call, CommonMiddleware } from '../../rpc/index.js';
+import { whenEnded, type Ended } from '../../rpc/middleware/when-ended.js';
 import {
   checkOpenTelemetry,
   ERROR,
@@ -52,21 +53,17 @@ export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): Com
       const own = trace.setSpan(parent, span);
       if (side === 'client') propagation.inject(own, call.metadata);
       const start = clock.now();
-      const ended = (result: Attributes): void => {
+      const ended: Ended = (code, error) => {
+        const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };
+        if (error !== undefined) {
+          span.setStatus({ code: ERROR, message: reasonOf(error) });
+          span.recordException?.(error instanceof Error ? error : reasonOf(error));
+        }
         span.setAttributes(result);
         span.end();
         durations.record((clock.now() - start) / 1000, { ...about, ...result });
       };
-      try {
-        const output = await context.with(own, async () => next(input, call));
-        ended({ 'rpc.status_code': 'ok' });
-        return output;
-      } catch (error) {
-        const code = isQuorateError(error) ? error.code : 'internal';
-        span.setStatus({ code: ERROR });
-        ended({ 'rpc.status_code': code, 'error.type': code });
-        throw error;
-      }
+      return await whenEnded(call, () => context.with(own, async () => next(input, call)), ended);
     };
 }
 

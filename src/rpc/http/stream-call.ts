@@ -60,12 +60,13 @@ function linesOf(
     throw new QuorateError('not-supported', `fetch of this platform cannot send a stream; ${remedy}`);
   }
   const sending = new Interruptible();
-  const stop = (): void => sending.end(new ClosedError('the stream'));
+  const stopped = new ClosedError('the stream');
+  const stop = (): void => sending.end(stopped);
   const lines = new LineWriter(clock, stop);
   onAbort(over.signal, stop);
   sendEach(items, sending, (item) => sending.wait(() => lines.write(item))).then(
     () => lines.end(),
-    (error: unknown) => over.abort(error),
+    (error: unknown) => error !== stopped && over.abort(error), // a server that has read enough still answers
   );
   return lines.body;
 }

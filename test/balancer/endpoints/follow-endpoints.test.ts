@@ -269,7 +269,7 @@ describe('lists that followEndpoints does not take', () => {
     expect([balancer.nodes, errors]).toEqual([[], [error]]);
   });
 
-  it('is silent about them without onError', async () => {
+  it('goes on after them without onError', async () => {
     const balancer = new RoundRobin();
     const source = new Source();
     const over = followEndpoints(balancer, source);

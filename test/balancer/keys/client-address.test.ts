@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clientAddress, trustedProxies } from 'quorate/balancer';
 import { canonicalIp } from 'quorate/id';
+import { budget } from '../../budget.js';
 
 const trusted = trustedProxies(['10.0.0.0/8', 'fd00::/8', '127.0.0.1']);
 const PROXY = '10.0.0.1';
@@ -204,8 +205,8 @@ describe.each([
     '[',
     '=',
     ';a=',
-  ])('bears a megabyte of %j', (piece) => {
-    const text = piece.repeat(Math.ceil(1_000_000 / piece.length));
+  ])('bears a long run of %j', (piece) => {
+    const text = piece.repeat(Math.ceil(budget(100_000, 1_000_000) / piece.length));
     expect(of(text)).toBe(PROXY);
     expect(of(`"${text}"`)).toBe(PROXY);
     expect(of(`${text}, ${element('203.0.113.9')}`)).toBe('203.0.113.9');

@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ConsistentHashing, cookieKey, headerKey, type HttpRequest, uriKey, urlParameter } from 'quorate/balancer';
+import { budget } from '../../budget.js';
 
 const headers = {};
 
@@ -205,9 +206,9 @@ describe('keys of requests', () => {
   });
 
   it.each([';', '=', '; ', '&', '%', '+', '/', '?', '.', ' ', 'a', 'a:', ',', '\0'])(
-    'bear a megabyte of %j',
+    'bear a long run of %j',
     (piece) => {
-      const text = piece.repeat(Math.ceil(1_000_000 / piece.length));
+      const text = piece.repeat(Math.ceil(budget(100_000, 1_000_000) / piece.length));
       const request = { url: text, headers: { cookie: text, host: text } };
       for (const url of [text, `/${text}`, `http://${text}`, `/?${text}`]) {
         expect(uriKey({ depth: 1_000_000 })({ url })?.length ?? 0).toBeLessThanOrEqual(url.length);

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { HealthGate, pickExcept, PreferLocal, type PreferLocalOptions } from 'quorate/balancer/layers';
 import { InvalidOptionError, seededRandom } from 'quorate/core';
+import { budget } from '../../budget.js';
 import { events, play } from '../balancer-suite.js';
 import { addNodes, groupsSuite, OneEach, onlyAvailable, shares, sweep } from './groups.js';
 
@@ -113,9 +114,10 @@ describe('PreferLocal', () => {
     addNodes(balancer, 'a', 1);
     addNodes(balancer, 'b', 1);
     addNodes(balancer, 'c', 3);
-    const found = shares({ pick: () => pickExcept(balancer, undefined, ['a0']) }, 8000);
+    const picks = budget(1500, 8000);
+    const found = shares({ pick: () => pickExcept(balancer, undefined, ['a0']) }, picks);
     expect(Object.keys(found).sort()).toEqual(['b', 'c']);
-    expect(Math.abs(found.b! - 0.25)).toBeLessThan(5 * Math.sqrt((0.25 * 0.75) / 8000));
+    expect(Math.abs(found.b! - 0.25)).toBeLessThan(5 * Math.sqrt((0.25 * 0.75) / picks));
   });
 
   it('tries its own zone first when the one that was drawn is full', () => {

@@ -1,12 +1,50 @@
-import type { Tables } from '../table.js';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { balancedFetch } from '../../../src/http/index.js';
+import { fetchListener, reverseProxy } from '../../../src/http/node.js';
+import type { Scene, Tables } from '../table.js';
+
+async function* invalid(): AsyncGenerator<string[]> {
+  yield ['ftp://a'];
+}
+
+/** Has a listener answer one request. */
+async function ask(listener: RequestListener, { keep }: Scene): Promise<void> {
+  const server = keep(createServer(listener).listen(0, '127.0.0.1'));
+  await once(server, 'listening');
+  await (await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)).text();
+}
+
+const same = 'balancedFetch only calls this constructor';
 
 export default {
   'quorate/http': {
     plain: `NoAnswerError NoServerError`,
-    rows: {},
+    rows: {
+      balancedFetch: {
+        make: (more) => balancedFetch({ servers: [], ...more }),
+        fails: (options, { keep }) => keep(balancedFetch({ servers: invalid(), ...options } as never)),
+      },
+      BalancedFetch: { make: same, fails: same },
+    },
   },
   'quorate/http/node': {
-    plain: `fetchListener`,
-    rows: {},
+    plain: ``,
+    rows: {
+      fetchListener: {
+        make: (more) => fetchListener(() => new Response(), more),
+        fails: (options, scene) =>
+          ask(
+            fetchListener(() => Promise.reject(new Error('a mistake')), options),
+            scene,
+          ),
+      },
+      reverseProxy: {
+        make: (more) => reverseProxy({ servers: [], ...more }),
+        protects: ['tls'],
+        fails: (options, scene) => ask(scene.keep(reverseProxy({ servers: [], ...options } as never)), scene),
+      },
+    },
   },
 } satisfies Tables;

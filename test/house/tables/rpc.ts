@@ -1,12 +1,88 @@
-import type { Tables } from '../table.js';
+import { httpClient, httpHandler } from '../../../src/rpc/http.js';
+import * as rpc from '../../../src/rpc/index.js';
+import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { deferred } from '../../../src/waiting/index.js';
+import type { Scene, Tables, Wait } from '../table.js';
+
+const service = rpc.defineService('service', { run: rpc.method() });
+const serverOf = (run: () => Promise<void>, options: object): rpc.RpcServer =>
+  rpc.rpcServer({ services: [rpc.implement(service, { run })], ...options });
+const mistake = (): Promise<never> => Promise.reject(new Error('a mistake'));
+const request = (): Request =>
+  new Request('http://api/service/run', {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: 'null',
+  });
+const clientOf = (options: object): rpc.RpcClient =>
+  rpc.rpcClient({ transport: new MemoryNetwork().transport('client'), servers: [], ...options });
+
+async function* invalid(): AsyncGenerator<string[]> {
+  yield ['a b'];
+}
+
+/** A call of a method whose handler waits. */
+const calling = (connect: (server: rpc.RpcServer, scene: Scene) => Pick<rpc.RpcClient, 'service'>): Wait => ({
+  timesOut: 'timeout',
+  prepare(scene) {
+    const { promise, resolve } = deferred();
+    const server = serverOf(() => promise, {});
+    const { run } = connect(server, scene).service(service);
+    scene.keep({ close: resolve });
+    return { call: (options) => run(undefined, options), answer: resolve };
+  },
+});
 
 export default {
   'quorate/rpc': {
-    plain: `authentication callMetrics defineService implement jsonCodec protobufCodec type`,
-    rows: {},
+    plain: `authentication defineService implement jsonCodec protobufCodec type`,
+    rows: {
+      callMetrics: { make: (more) => rpc.callMetrics(more) },
+      idempotencyKeys: { make: (more) => rpc.idempotencyKeys(more) },
+      limited: { make: (more) => rpc.limited({ run: mistake }, more) },
+      logging: { make: (more) => rpc.logging(() => {}, more) },
+      method: { make: (more) => rpc.method(more) },
+      tracing: { make: (more) => rpc.tracing(more) },
+      rpcClient: {
+        make: clientOf,
+        fails: (options, { keep }) => keep(clientOf({ servers: invalid(), ...options })),
+        waits: {
+          service: calling((server, { clock, keep }) => {
+            const network = new MemoryNetwork();
+            server.listen(network.transport('server'));
+            return keep(clientOf({ transport: network.transport('client'), servers: ['server'], clock }));
+          }),
+        },
+      },
+      rpcServer: {
+        make: (more) => serverOf(mistake, more),
+        fails: (options) => httpHandler(serverOf(mistake, options))(request()),
+      },
+    },
   },
   'quorate/rpc/http': {
     plain: `groupByContent`,
-    rows: {},
+    rows: {
+      httpClient: {
+        make: (more) => httpClient({ fetch, ...more }),
+        waits: {
+          service: calling((server, { clock }) => {
+            const handler = httpHandler(server);
+            return httpClient({
+              fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)),
+              clock,
+            });
+          }),
+        },
+      },
+      httpHandler: {
+        make: (more) => httpHandler(serverOf(mistake, {}), more),
+        async fails(options) {
+          const used = request();
+          await used.text();
+          await httpHandler(serverOf(mistake, {}), options)(used);
+        },
+      },
+    },
   },
 } satisfies Tables;
