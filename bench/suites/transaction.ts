@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import {
-  Fence,
+  BranchFence,
   HeldBranches,
   inDatabase,
   openCoordinator,
@@ -45,7 +45,7 @@ type Mode = 'saga' | 'XA' | 'held';
 class Bank {
   readonly #host: DatabaseHost;
   readonly #database;
-  readonly #fence: Fence;
+  readonly #fence: BranchFence;
   readonly #store: TransactionTable;
   readonly #leftOpen: TransactionTable;
   readonly #byHand: ByHand;
@@ -55,7 +55,7 @@ class Bank {
     this.#host = host;
     this.#byHand = new ByHand(host);
     this.#database = this.#byHand.database;
-    this.#fence = new Fence(this.#database);
+    this.#fence = new BranchFence(this.#database);
     this.#store = new TransactionTable(this.#database);
     this.#leftOpen = new TransactionTable(this.#database, { table: LEFT_OPEN });
   }

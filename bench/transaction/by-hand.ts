@@ -1,5 +1,5 @@
 import {
-  Fence,
+  BranchFence,
   mysqlDatabase,
   postgresDatabase,
   sqliteDatabase,
@@ -94,7 +94,7 @@ export class ByHand {
 
   async createTable(): Promise<void> {
     await this.#run('CREATE TABLE records (id integer PRIMARY KEY, body varchar(100) NOT NULL)');
-    await new Fence(this.database, { table: 'hand_fence' }).createTable();
+    await new BranchFence(this.database, { table: 'hand_fence' }).createTable();
     await new TransactionTable(this.database, { table: 'hand' }).createTables();
   }
 

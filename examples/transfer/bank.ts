@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import Sqlite from 'libsql';
 import { RequestError } from 'quorate/host';
 import { implement, type Implementation } from 'quorate/rpc';
-import { Fence, sqliteDatabase, type FencedOperation } from 'quorate/transaction';
+import { BranchFence, sqliteDatabase, type FencedOperation } from 'quorate/transaction';
 import { bank, type Change, type Manners } from './contracts.js';
 
 /** The accounts of each bank when it opens. A closed one takes no money. */
@@ -12,7 +12,7 @@ const ACCOUNTS = { ann: 1000, ben: 1000, eve: 10, closed: 0 };
 /** A bank with a database of its own. */
 export async function openBank(directory: string, name: string): Promise<Implementation> {
   const database = sqliteDatabase(new Sqlite(join(directory, `${name}.db`)));
-  const fence = new Fence(database);
+  const fence = new BranchFence(database);
   await fence.createTable();
   await database.connection(async (query) => {
     await query('CREATE TABLE IF NOT EXISTS accounts (name text PRIMARY KEY, balance integer NOT NULL)');

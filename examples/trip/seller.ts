@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import Sqlite from 'libsql';
 import { RequestError } from 'quorate/host';
 import { implement, type Implementation } from 'quorate/rpc';
-import { Fence, sqliteDatabase } from 'quorate/transaction';
+import { BranchFence, sqliteDatabase } from 'quorate/transaction';
 import { DAYS, seller, type Part } from './contracts.js';
 
 /** How many places each seller has a day: cars run out first. */
@@ -11,7 +11,7 @@ const PLACES: Readonly<Record<string, number>> = { flight: 30, hotel: 25, car: 2
 /** A seller with a database of its own. It holds places for a trip until the agency confirms or cancels them. */
 export async function openSeller(directory: string, name: string): Promise<Implementation> {
   const database = sqliteDatabase(new Sqlite(join(directory, `${name}.db`)));
-  const fence = new Fence(database);
+  const fence = new BranchFence(database);
   await fence.createTable();
   await database.connection(async (query) => {
     await query('CREATE TABLE IF NOT EXISTS places (day text PRIMARY KEY, free integer, held integer, sold integer)');

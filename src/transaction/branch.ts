@@ -1,4 +1,7 @@
-/** Which part of which transaction is worked at. Pass the names to the other side: with a `Fence` it does each operation once. */
+import type { Database } from './sql/database.js';
+import type { Query } from './sql/query.js';
+
+/** Which part of which transaction is worked at. Pass the names to the other side: with a `BranchFence` it does each operation once. */
 export interface BranchContext {
   /** The id of the transaction. */
   readonly transaction: string;
@@ -29,3 +32,26 @@ export interface RecallingBranch<Result> extends Branch<Result> {
   /** Resolves with the result in a list if `run` took effect; otherwise with `null`, and then it never will. */
   recall(context: BranchContext): Promise<readonly [Result] | null>;
 }
+
+/** Does the work of a branch by statements in its transaction. It may be called again after a deadlock, so it should do nothing else. */
+export type BranchWork<Result> = (query: Query, context: BranchContext) => Result | Promise<Result>;
+
+/**
+ * Branches whose work ends prepared in a database. They can be confirmed at the same time, and again at no harm. Copies of a branch are not here: they
+ * may do something else.
+ */
+export const preparedBranches = new WeakSet<object>();
+
+/** Work of a step in one transaction of a database. What the coordinator writes there can be part of it. */
+export interface JointWork {
+  readonly database: Database;
+  /**
+   * Does the work.
+   *
+   * @param end - gets the result, last in the transaction. Both run again when the database ended it for the sake of another transaction
+   */
+  run(context: BranchContext, end: (query: Query, result: unknown) => Promise<void>): Promise<void>;
+}
+
+/** By the branch that does the same by itself. Copies of a branch are not here: they may do something else. */
+export const jointWorks = new WeakMap<object, JointWork>();

@@ -1,4 +1,4 @@
-import { checkOptions, isQuorateError } from '../core/index.js';
+import { checkOptionKeys, checkOptions, isQuorateError } from '../core/index.js';
 import type { Database } from './sql/database.js';
 import { faultOf } from './sql/errors.js';
 import { changedRows, type DriverQuery, type Query } from './sql/query.js';
@@ -18,12 +18,12 @@ export interface FencedOperation {
 }
 
 /**
- * What a {@link Fence} found. `first`: do the work now. `repeated`: it was done. `empty`: it undoes something that was not done, and now never
+ * What a {@link BranchFence} found. `first`: do the work now. `repeated`: it was done. `empty`: it undoes something that was not done, and now never
  * will be. `late`: it was undone before it came. Only `first` asks for work; the others are answered as if it were done.
  */
 export type FenceVerdict = 'first' | 'repeated' | 'empty' | 'late';
 
-/** What {@link Fence.run} resolves with. */
+/** What {@link BranchFence.run} resolves with. */
 export interface FenceAnswer<Result> {
   readonly verdict: FenceVerdict;
   /** What the work returned when it was done, now or earlier; `undefined` if it was not. */
@@ -33,8 +33,8 @@ export interface FenceAnswer<Result> {
 /** Longer results are stored when they are there. */
 const MAX_LIKELY_LENGTH = 100;
 
-/** Options of a {@link Fence}. */
-export interface FenceOptions {
+/** Options of a {@link BranchFence}. */
+export interface BranchFenceOptions {
   /** The table of the fence. @defaultValue `'quorate_fence'` */
   readonly table?: string;
 }
@@ -43,7 +43,7 @@ export interface FenceOptions {
  * Lets each operation of a distributed transaction happen at most once in a database, in whatever order calls arrive, and however often. It
  * inserts a row with the names of the operation in the same transaction as the work. The first one wins; others wait for it.
  */
-export class Fence {
+export class BranchFence {
   readonly database: Database;
   readonly #table: SqlTable;
   readonly #insert: Statement;
@@ -55,8 +55,8 @@ export class Fence {
   #likely: string | null = null;
 
   /** @throws InvalidOptionError */
-  constructor(database: Database, options: FenceOptions = {}) {
-    const { table: name = 'quorate_fence' } = checkOptions('options', options);
+  constructor(database: Database, options: BranchFenceOptions = {}) {
+    const { table: name = 'quorate_fence' } = checkOptionKeys('BranchFence', checkOptions('options', options), 'table');
     const { dialect } = database;
     this.database = database;
     this.#table = new SqlTable(database, name, (types) => [
@@ -218,6 +218,13 @@ export class Fence {
     return this.#table.clean(olderThanMs, limit);
   }
 }
+
+/** @deprecated use {@link BranchFence}, which is the same class: `quorate/coordination` has another `Fence` */
+export const Fence = BranchFence;
+/** @deprecated use {@link BranchFence} */
+export type Fence = BranchFence;
+/** @deprecated use {@link BranchFenceOptions} */
+export type FenceOptions = BranchFenceOptions;
 
 type Names = readonly [transaction: string, branch: string, operation: string];
 

@@ -1,15 +1,18 @@
 import { QuorateError } from '../core/index.js';
-import { pauseInBackground } from '../waiting/index.js';
+import { backOffMs, pause } from '../waiting/index.js';
 import type { BranchContext } from './branch.js';
-import type { Fence, FencedOperation, FenceVerdict } from './fence.js';
-import { faultOf } from './sql/errors.js';
+import type { BranchFence, FencedOperation, FenceVerdict } from './fence.js';
+import { faultOf, isLockTimeout } from './sql/errors.js';
 import type { Query } from './sql/query.js';
 
 /** The names of a branch. */
 export type BranchNames = Pick<BranchContext, 'transaction' | 'branch'>;
 
-/** How long a call waits for a branch whose work still runs, and the longest pause between two looks, in milliseconds. */
-const [BUSY_MS, MAX_PAUSE_MS] = [5000, 500];
+/** How long a call waits for a branch whose work still runs, in milliseconds. */
+const BUSY_MS = 5000;
+
+/** The pauses between two looks at such a branch. */
+const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
 
 const runOf = ({ transaction, branch }: BranchNames): FencedOperation => ({ transaction, branch, operation: 'run' });
 
@@ -26,7 +29,7 @@ export const nameOf = ({ transaction, branch }: BranchNames): string =>
  *   does not help to do the work again while the other branches keep their locks
  */
 export async function workOn<Result>(
-  fence: Fence,
+  fence: BranchFence,
   query: Query,
   names: BranchNames,
   work: () => Result | Promise<Result>,
@@ -35,8 +38,7 @@ export async function workOn<Result>(
     await enterBranch(fence, query, names);
     return await work();
   } catch (error) {
-    const { code, errno } = Object(error) as { readonly code?: unknown; readonly errno?: unknown };
-    throw code === '55P03' || errno === 1205 ? lockTimeout(names, error) : error;
+    throw isLockTimeout(error) ? lockTimeout(names, error) : error;
   }
 }
 
@@ -46,7 +48,7 @@ export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
   return new QuorateError('lock-timeout', message, { cause });
 }
 
-async function enterBranch(fence: Fence, query: Query, names: BranchNames): Promise<void> {
+async function enterBranch(fence: BranchFence, query: Query, names: BranchNames): Promise<void> {
   const verdict = await fence.enter(query, runOf(names));
   if (verdict === 'first') return;
   const how = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
@@ -75,14 +77,14 @@ export const limitWaits = {
  * @throws QuorateError with code `branch-busy`: its work still runs
  */
 export async function endBranch(
-  fence: Fence,
+  fence: BranchFence,
   context: BranchContext,
   decision: 'commit' | 'abort',
   end: () => Promise<boolean>,
 ): Promise<void> {
   const { clock } = fence.database;
   const deadline = clock.now() + BUSY_MS;
-  for (let pauseMs = 5; ; pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
+  for (let failures = 1; ; failures++) {
     if ((await end()) && decision === 'commit') return; // one that was rolled back could be run again
     const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : staysAway(fence, context));
     if (isOver) return;
@@ -90,12 +92,12 @@ export async function endBranch(
     if (clock.now() >= deadline) {
       throw new QuorateError('branch-busy', `the work of ${nameOf(context)} still runs; try again later`);
     }
-    await pauseInBackground(clock, pauseMs, context.signal);
+    await pause(clock, backOffMs(BACK_OFF, failures), context.signal);
   }
 }
 
 /** @returns `false` while it is open */
-async function wasCommitted(fence: Fence, names: BranchNames): Promise<boolean> {
+async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boolean> {
   const verdict = await enterAtOnce(fence, runOf(names), []);
   if (verdict === null || verdict === 'repeated') return verdict !== null;
   const message = `${nameOf(names)} cannot be committed: it was rolled back, though the decision is to commit; do its work by hand`;
@@ -103,7 +105,7 @@ async function wasCommitted(fence: Fence, names: BranchNames): Promise<boolean> 
 }
 
 /** @returns `false` while it is open */
-async function staysAway(fence: Fence, names: BranchNames): Promise<boolean> {
+async function staysAway(fence: BranchFence, names: BranchNames): Promise<boolean> {
   const cancel = { ...runOf(names), operation: 'cancel', undoes: 'run' };
   const verdict = await enterAtOnce(fence, cancel, ['empty']);
   if (verdict !== 'first') return verdict !== null;
@@ -118,7 +120,7 @@ async function staysAway(fence: Fence, names: BranchNames): Promise<boolean> {
  * @returns `null` while another transaction holds the row
  */
 async function enterAtOnce(
-  fence: Fence,
+  fence: BranchFence,
   operation: FencedOperation,
   keeps: readonly FenceVerdict[],
 ): Promise<FenceVerdict | null> {

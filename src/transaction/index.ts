@@ -5,7 +5,7 @@
  */
 export { AtBranches } from './at/branches.js';
 export type { AtOptions } from './at/branches.js';
-export type { Branch, BranchContext, RecallingBranch } from './branch.js';
+export type { Branch, BranchContext, BranchWork, RecallingBranch } from './branch.js';
 export { Coordinator, openCoordinator } from './coordinator/coordinator.js';
 export type { CoordinatorStatus, WaitOptions } from './coordinator/coordinator.js';
 export { FinalError, TransactionAbortedError } from './coordinator/errors.js';
@@ -24,8 +24,8 @@ export type {
   StepOptions,
 } from './coordinator/saga.js';
 export type { DecisionStore } from './decision.js';
-export { Fence } from './fence.js';
-export type { FenceAnswer, FencedOperation, FenceOptions, FenceVerdict } from './fence.js';
+export { BranchFence, Fence } from './fence.js';
+export type { BranchFenceOptions, FenceAnswer, FencedOperation, FenceOptions, FenceVerdict } from './fence.js';
 export { HeldBranches } from './held/branches.js';
 export type { HeldOptions } from './held/branches.js';
 export type { FailureOptions } from './messages/failures.js';
@@ -72,7 +72,6 @@ export type {
 } from './store/store.js';
 export { TransactionTable } from './store/table.js';
 export type { TransactionTableOptions } from './store/table.js';
-export type { BranchWork } from './work.js';
 export { XaBranches } from './xa/branches.js';
 export type { RecoveredBranch, SettledBranch, XaOptions, XaRecoveryOptions } from './xa/branches.js';
 export type { BranchId, PreparedBranch } from './xa/engine.js';

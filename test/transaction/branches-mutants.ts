@@ -1,8 +1,8 @@
 import type { Mutant } from '../mutants.js';
 
 const at = 'test/transaction/at/branches.test.ts';
-const held = 'test/transaction/held/branches.system.test.ts';
-const xa = 'test/transaction/xa/branches.system.test.ts';
+const held = 'test/transaction/held/branches.test.ts';
+const xa = 'test/transaction/xa/branches.test.ts';
 
 /** Bugs that branches over databases have had: by XA, by undo images (AT), and by transactions that are held open (LCN). */
 export const branchesMutants: readonly Mutant[] = [
@@ -49,56 +49,56 @@ export const branchesMutants: readonly Mutant[] = [
     replace: 'return true ||',
   },
   {
-    name: 'T11: a branch that was cancelled early works late',
-    suite: held,
+    name: 'a branch that was cancelled early works late',
+    suite: xa,
     file: 'transaction/finish.ts',
     find: "enterAtOnce(fence, cancel, ['empty'])",
     replace: 'enterAtOnce(fence, cancel, [])',
   },
   {
-    name: 'T39: changes are undone in the order in which they were made',
+    name: 'changes are undone in the order in which they were made',
     suite: at,
     file: 'transaction/at/undo.ts',
     find: 'WHERE ${OF_BRANCH} ORDER BY l.seq DESC',
     replace: 'WHERE ${OF_BRANCH} ORDER BY l.seq',
   },
   {
-    name: 'T35: an undo overwrites what others have changed since',
+    name: 'an undo overwrites what others have changed since',
     suite: at,
     file: 'transaction/at/undo.ts',
     find: 'if (changed === undefined) return;',
     replace: 'return;',
   },
   {
-    name: 'T36: others change rows that may still be undone',
+    name: 'others change rows that may still be undone',
     suite: at,
     file: 'transaction/at/recorder.ts',
     find: "IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = '${bareName}'; END IF;",
     replace: '',
   },
   {
-    name: 'T41: work is done after the branch was rolled back',
+    name: 'work is done after the branch was rolled back',
     suite: at,
     file: 'transaction/at/branches.ts',
     find: "if (verdict !== 'late') return result as Result;",
     replace: 'return result as Result;',
   },
   {
-    name: '20: an undo takes a column that the database sets for a change of others',
+    name: 'an undo takes a column that the database sets for a change of others',
     suite: at,
     file: 'transaction/at/undo.ts',
     find: 'else known.isAsBefore = isAsBefore;',
     replace: 'else if (!isAsLeft) known.isAsLeft = false;',
   },
   {
-    name: '24: a held branch rolls back after the decision to commit when it is not told',
+    name: 'a held branch rolls back after the decision to commit when it is not told',
     suite: held,
     file: 'transaction/held/branches.ts',
-    find: "if (decision !== 'open') void held.end(decision)",
-    replace: "if (decision !== 'open') void held.end('abort')",
+    find: "held.end(decision === 'open' ? 'abort' : decision)",
+    replace: "held.end('abort')",
   },
   {
-    name: '24: held branches take all connections of the pool',
+    name: 'held branches take all connections of the pool',
     suite: held,
     file: 'transaction/held/branches.ts',
     find: "if (this.#open.size >= this.#options.maxOpen) throw new OverloadedError('HeldBranches', this.#options.maxOpen);",

@@ -3,7 +3,7 @@ import postgres from 'postgres';
 import { expect, it } from 'vitest';
 import {
   Database,
-  Fence,
+  BranchFence,
   FinalError,
   inDatabase,
   openCoordinator,
@@ -63,7 +63,7 @@ onEachDatabase(
           onnotice() {},
         });
         const database = postgresDatabase(sql);
-        const fence = new Fence(database);
+        const fence = new BranchFence(database);
         await fence.createTable();
         const operation = { transaction: 't1', branch: transform.column.from('the_branch'), operation: 'try' };
         const work = async (query: Query) => Object.keys((await query('SELECT 1 AS my_column'))[0]!);
@@ -78,7 +78,7 @@ onEachDatabase(
       if (here.dialect !== 'postgres') return;
       const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'postgres', max: 1 });
       const database = postgresDatabase(pool);
-      const [store, fence] = [new TransactionTable(database), new Fence(database)];
+      const [store, fence] = [new TransactionTable(database), new BranchFence(database)];
       const outbox = new Outbox(database);
       await Promise.all([store.createTables(), fence.createTable(), outbox.createTable()]);
       const tell = (body: string) => (query: Query) => outbox.add(query, { key: 'all', body });

@@ -1,10 +1,10 @@
 import { beforeAll, expect, it } from 'vitest';
-import { Fence, type FencedOperation, type Query } from '../../src/transaction/index.js';
+import { BranchFence, type FencedOperation, type Query } from '../../src/transaction/index.js';
 import { onEachDatabase } from './databases.js';
 import { cut, intercept } from './intercept.js';
 
 onEachDatabase('a fence', (here) => {
-  let fence: Fence;
+  let fence: BranchFence;
   let transactions = 0;
   const tried = (): FencedOperation => ({ transaction: `t${++transactions}`, branch: 'debit', operation: 'try' });
   const cancelOf = (operation: FencedOperation): FencedOperation => ({
@@ -14,7 +14,7 @@ onEachDatabase('a fence', (here) => {
   });
 
   beforeAll(async () => {
-    fence = new Fence(here.database);
+    fence = new BranchFence(here.database);
     await fence.createTable();
     await here.database.connection((query) => query('CREATE TABLE notes (note varchar(40))'));
   });
@@ -34,7 +34,7 @@ onEachDatabase('a fence', (here) => {
 
   it('does an operation once when many call it at the same time', async () => {
     const operation = tried();
-    const others = new Fence(here.open());
+    const others = new BranchFence(here.open());
     const calls = Array.from({ length: 12 }, (_, i) => (i % 2 === 0 ? fence : others).run(operation, write('many')));
     const verdicts = (await Promise.all(calls)).map(({ verdict }) => verdict);
     expect(verdicts.filter((verdict) => verdict === 'first')).toHaveLength(1);
@@ -61,7 +61,7 @@ onEachDatabase('a fence', (here) => {
     expect(await count('undo')).toBe(1);
   });
 
-  it('T10, T11, T15: undoes nothing when nothing was done, without an error, and keeps it from being done later', async () => {
+  it('undoes nothing when nothing was done, without an error, and keeps it from being done later', async () => {
     const operation = tried();
     expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('empty');
     expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('repeated');
@@ -86,9 +86,9 @@ onEachDatabase('a fence', (here) => {
     expect(await fence.settle(missing)).toBe(false);
   });
 
-  it('T16: ends its transaction, whatever it finds', async () => {
+  it('ends its transaction, whatever it finds', async () => {
     const texts: string[] = [];
-    const watched = new Fence(intercept(here.database, (text, run) => (texts.push(text), run())));
+    const watched = new BranchFence(intercept(here.database, (text, run) => (texts.push(text), run())));
     const [operation, missing] = [tried(), tried()];
     for (const next of [operation, operation, cancelOf(missing), missing]) {
       const { verdict } = await watched.run(next, () => null);
@@ -96,7 +96,7 @@ onEachDatabase('a fence', (here) => {
     }
   });
 
-  it('10: does not call an operation failed that may have been done', async () => {
+  it('does not call an operation failed that may have been done', async () => {
     const operation = tried();
     let isAway = false;
     const database = intercept(here.database, async (text, run) => {
@@ -105,7 +105,7 @@ onEachDatabase('a fence', (here) => {
       if (isAway) throw cut();
       return rows;
     });
-    const failing = new Fence(database).run(operation, write('unknown'));
+    const failing = new BranchFence(database).run(operation, write('unknown'));
     await expect(failing).rejects.toMatchObject({ code: 'commit-unknown', outcome: 'unknown' });
     expect(await count('unknown')).toBe(1);
   });
@@ -121,8 +121,8 @@ onEachDatabase('a fence', (here) => {
     await expect(fence.run({ ...tried(), branch }, () => null)).rejects.toMatchObject({ code: 'invalid-option' });
   });
 
-  it('T18, 17: deletes old rows, also those of what was never done, a limited number at once', async () => {
-    const aside = new Fence(here.database, { table: 'old_fence' });
+  it('deletes old rows, also those of what was never done, a limited number at once', async () => {
+    const aside = new BranchFence(here.database, { table: 'old_fence' });
     await aside.createTable();
     for (let i = 0; i < 3; i++) await aside.run(tried(), () => null);
     await aside.run(cancelOf(tried()), () => null); // two rows
@@ -131,7 +131,7 @@ onEachDatabase('a fence', (here) => {
   });
 
   it('says how to create a table that is missing', async () => {
-    const without = new Fence(here.database, { table: 'nowhere' });
+    const without = new BranchFence(here.database, { table: 'nowhere' });
     await expect(without.run(tried(), () => null)).rejects.toMatchObject({
       code: 'missing-table',
       message: expect.stringMatching(/nowhere.*createTable\(\)/s) as string,

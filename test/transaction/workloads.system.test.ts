@@ -102,7 +102,7 @@ onEachDatabase(
         },
       );
 
-      it('6: show half a transfer to readers that lock no rows', async () => {
+      it('show half a transfer to readers that lock no rows', async () => {
         await coordinator.run(bank.transfer(byXa(here.database)), 'between two branches');
         expect(await bank.sum()).not.toBe(Bank.total);
         const reading = bank.sum(lock);

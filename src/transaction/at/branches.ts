@@ -1,17 +1,34 @@
-import { checkFunction, checkOptions, QuorateError, reasonOf } from '../../core/index.js';
-import type { Branch, BranchContext } from '../branch.js';
-import { Fence } from '../fence.js';
+import { checkFunction, checkOptionKeys, checkOptions, QuorateError } from '../../core/index.js';
+import type { Branch, BranchContext, BranchWork } from '../branch.js';
+import { BranchFence } from '../fence.js';
 import { lockTimeout, nameOf } from '../finish.js';
-import type { Database } from '../sql/database.js';
-import { LOCKED_BY_BRANCH } from '../sql/errors.js';
+import type { Database, SqlDialect } from '../sql/database.js';
+import { isLockedByBranch } from '../sql/errors.js';
 import type { Query } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
 import { checkTable, columnTypes, SqlTable } from '../sql/table.js';
-import type { BranchWork } from '../work.js';
 import { createImages, CURRENT, LOG, recorders, UNDOING } from './recorder.js';
-import { settings } from './settings.js';
 import { describeTable, refuseCascades, type TrackedTable } from './tracked-table.js';
 import { forgetChanges, undoChanges } from './undo.js';
+
+/** Statements around the work of a branch: they say to the triggers whose it is. `$1` is the transaction, `$2` the branch. */
+const settings: Readonly<Record<SqlDialect, { readonly begin: readonly string[]; readonly end: readonly string[] }>> = {
+  postgres: {
+    begin: ["SELECT set_config('quorate.transaction', $1, true), set_config('quorate.branch', $2, true)"],
+    end: [], // they end with the transaction
+  },
+  mysql: {
+    begin: ['SET @quorate_transaction = $1, @quorate_branch = $2'],
+    end: ['SET @quorate_transaction = NULL, @quorate_branch = NULL'],
+  },
+  sqlite: {
+    begin: [
+      `INSERT INTO ${CURRENT} (transaction_id, branch) VALUES ($1, $2)`,
+      'PRAGMA recursive_triggers = ON', // or REPLACE would delete rows without a trigger
+    ],
+    end: ['PRAGMA recursive_triggers = OFF', `DELETE FROM ${CURRENT}`],
+  },
+};
 
 /** Options of {@link AtBranches}. */
 export interface AtOptions {
@@ -27,14 +44,14 @@ export interface AtOptions {
  */
 export class AtBranches {
   readonly #database: Database;
-  readonly #fence: Fence;
+  readonly #fence: BranchFence;
   readonly #tables: readonly SqlTable[];
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: AtOptions = {}) {
-    const { table = 'quorate_fence' } = checkOptions('options', options);
+    const { table = 'quorate_fence' } = checkOptionKeys('AtBranches', checkOptions('options', options), 'table');
     this.#database = database;
-    this.#fence = new Fence(database, { table });
+    this.#fence = new BranchFence(database, { table });
     const names = (name: string): string[] => [`transaction_id ${name} NOT NULL`, `branch ${name} NOT NULL`];
     const log = new SqlTable(
       database,
@@ -123,7 +140,7 @@ export class AtBranches {
       this.#as(query, transaction, branch, () => work(query, context)),
     );
     const { verdict, result } = await running.catch((error: unknown) => {
-      throw reasonOf(error).includes(LOCKED_BY_BRANCH) ? lockTimeout(context, error) : error;
+      throw isLockedByBranch(error) ? lockTimeout(context, error) : error;
     });
     if (verdict !== 'late') return result as Result;
     throw new QuorateError('branch-ended', `${nameOf(context)} was cancelled before its work began; begin another one`);

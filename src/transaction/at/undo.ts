@@ -1,7 +1,7 @@
-import { QuorateError, reasonOf } from '../../core/index.js';
+import { QuorateError } from '../../core/index.js';
 import { nameOf, type BranchNames } from '../finish.js';
 import type { Database, SqlDialect } from '../sql/database.js';
-import { faultOf } from '../sql/errors.js';
+import { faultOf, fullReasonOf } from '../sql/errors.js';
 import type { Query } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
 import { LOG } from './recorder.js';
@@ -129,7 +129,7 @@ export async function undoChanges(database: Database, query: Query, names: Branc
       for (const text of tables.get(String(name))!) await statement(dialect, text)(query, seq);
     } catch (error) {
       if (faultOf(error) === 'conflict' || faultOf(error) === 'lost') throw error;
-      const message = `${nameOf(names)} is not undone: the database refuses to restore a row of ${String(name)}: ${reasonOf(error)}; see row ${String(seq)} of its undo table`;
+      const message = `${nameOf(names)} is not undone: the database refuses to restore a row of ${String(name)}: ${fullReasonOf(error)}; see row ${String(seq)} of its undo table`;
       throw new QuorateError('undo-refused', message, { cause: error });
     }
   }

@@ -1,3 +1,4 @@
+import type { Parse } from '../../consensus/index.js';
 import { checkList, checkNodeId, InvalidOptionError, isNodeId, type NodeId } from '../../core/index.js';
 
 /** The most participants that a transaction may have. */
@@ -29,4 +30,9 @@ export function checkParticipants(participants: Iterable<NodeId>): readonly Node
   const distinct = [...new Set(ids)].sort();
   if (distinct.length > 0 && distinct.length <= MAX_PARTICIPANTS) return distinct;
   throw new InvalidOptionError('participants', distinct.length, `a list of 1 to ${MAX_PARTICIPANTS} node ids`);
+}
+
+/** Checks that a value from outside is one of these. */
+export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
+  return (given) => values.find((value) => value === given);
 }

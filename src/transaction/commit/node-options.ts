@@ -1,4 +1,12 @@
-import { checkNumber, type NodeId } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  reporter,
+  type NodeId,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import { setAddresses, type NodeOptions } from '../../host/index.js';
 import { checkMethods, resolveNodeOptions } from '../../host/internal.js';
 import type { Participant } from './participant.js';
@@ -6,7 +14,7 @@ import type { AnyCommitProtocol } from './protocol.js';
 import { twoPhaseCommit } from './two-phase/protocol.js';
 
 /** Options of a `CommitNode`. */
-export interface CommitNodeOptions extends NodeOptions {
+export interface CommitNodeOptions extends NodeOptions, ReportOptions {
   /**
    * The resource of this node that takes part in transactions.
    * @defaultValue none: the node only coordinates, and votes no where it is named as a participant
@@ -30,7 +38,11 @@ export interface CommitNodeOptions extends NodeOptions {
 }
 
 /** {@link CommitNodeOptions}, checked and complete. */
-export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'members'>>;
+export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'members' | keyof ReportOptions>> & {
+  readonly report: Report;
+};
+
+const KEYS = 'transport journal clock group participant protocol members callTimeoutMs onError log';
 
 /** Without a resource nothing can be committed, and there is nothing to abort. */
 const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, abort: () => {} };
@@ -41,12 +53,18 @@ const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, 
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveCommitNodeOptions(options: CommitNodeOptions): ResolvedCommitNodeOptions {
+  checkOptionKeys(
+    'CommitNode.open',
+    checkOptions('options', options, 'an object with a transport and a journal'),
+    KEYS,
+  );
   const { protocol = twoPhaseCommit(), participant = NOTHING_TO_COMMIT, callTimeoutMs = 10_000 } = options;
   checkMethods('protocol', protocol, ['create'], 'a protocol of quorate/transaction/commit, such as twoPhaseCommit()');
   const { members, ...node } = resolveNodeOptions(options, protocol.name);
   const methods = ['prepare', 'commit', 'abort'];
   checkMethods('participant', participant, methods, `an object with the methods ${methods.join(', ')}`);
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, integer: false });
+  const report = reporter(options, 'a commit node has a problem');
   setAddresses(node.transport, members);
-  return { ...node, protocol, participant, callTimeoutMs };
+  return { ...node, protocol, participant, callTimeoutMs, report };
 }

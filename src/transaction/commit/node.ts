@@ -1,4 +1,12 @@
-import { ClosedError, OverloadedError, QuorateError, systemSeed, type NodeId } from '../../core/index.js';
+import {
+  checkOptionKeys,
+  ClosedError,
+  OverloadedError,
+  QuorateError,
+  systemSeed,
+  type NodeId,
+} from '../../core/index.js';
+import { whileHeld } from '../../waiting/index.js';
 import {
   ChannelDriver,
   openCall,
@@ -11,7 +19,6 @@ import {
   type Requests,
 } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { warnings } from '../../host/internal.js';
 import { CommitJournal } from './journal.js';
 import { checkParticipants, checkTransaction } from './names.js';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
@@ -19,17 +26,18 @@ import { serveOperators } from './operator.js';
 import type { CommitDecision } from './participant.js';
 import type { CommitCommand, CommitOutput, CommitProblem, CommitStatus, HeuristicReport } from './protocol.js';
 import { Recorder } from './recorder.js';
+import type { ReportProblem } from './repeated-calls.js';
 import { Resource, type StuckTransaction } from './resource.js';
 import { checkSettlement, type Settlement } from './settlements.js';
 
 /** What a {@link CommitNode} tells, with the arguments of its listeners. */
 export interface CommitNodeEvents {
   /**
-   * A participant of a transaction that this node coordinates did not do what was decided. People must put that right. Without a listener it is
-   * printed as a warning.
+   * A participant of a transaction that this node coordinates did not do what was decided. People must put that right. Without a listener,
+   * `onError` or `log` gets it.
    */
   heuristic: [report: HeuristicReport];
-  /** The participant here threw, or the log of decisions fails. Without a listener it is printed as a warning. */
+  /** The participant here threw, or the log of decisions fails. Without a listener, `onError` or `log` gets it. */
   problem: [problem: CommitProblem];
   /** The node has ended, since its journal failed. Open another one on the journal. Without a listener the error is uncaught. */
   failed: [error: unknown];
@@ -64,11 +72,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #state: unknown;
   readonly #driver: ChannelDriver<unknown, CommitCommand, CommitOutput, unknown, unknown>;
   readonly #journal: CommitJournal<unknown, unknown>;
-  readonly #operators: Requests;
+  readonly #operators: Requests | undefined;
   readonly #resource: Resource;
   readonly #recorder: Recorder | null;
   readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
-  readonly #warn: (message: string) => void;
   #stopping = false;
 
   /**
@@ -92,11 +99,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#options = options;
     this.#state = state;
     this.#journal = journal;
-    this.#warn = warnings(clock);
     this.#calls = new OpenCalls(clock, 'the commit', callTimeoutMs);
-    const report = (problem: CommitProblem): void =>
+    const report: ReportProblem = (transaction, error) =>
       tell(() => {
-        if (!this.emit('problem', problem)) this.#warn(problem.message);
+        if (!this.emit('problem', { transaction, message: error.message })) options.report(error);
       });
     const answer = (command: CommitCommand): void => this.#driver.command(command);
     this.#resource = new Resource(participant, journal, clock, answer, report);
@@ -115,8 +121,13 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       ended: (reason) => this.#ended(reason),
       failed: (error) => tellFailure(error, () => this.emit('failed', error)),
     });
+    try {
+      this.#operators = serveOperators(this, transport, group, clock);
+    } catch (error) {
+      this.#driver.close();
+      throw error;
+    }
     this.#recorder?.resume();
-    this.#operators = serveOperators(this, transport, group, clock);
   }
 
   /**
@@ -132,6 +143,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    */
   async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
     this.#driver.requireOpen();
+    checkOptionKeys('commit', options, 'signal');
     if (this.#stopping) throw new ClosedError('the node');
     const command = {
       type: 'commit',
@@ -163,7 +175,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     if (!inDoubt.includes(checkTransaction(transaction))) throw notInDoubt(transaction, inDoubt);
     this.#journal.settlements.check(transaction, decision);
     const at = this.#options.clock.wall();
-    await this.#resource.settle({ transaction, settled: decision, reason, at, decided: null });
+    const settling = this.#resource.settle({ transaction, settled: decision, reason, at, decided: null });
+    await whileHeld(this.#options.clock, settling);
   }
 
   /** What operators ended by hand here, the first one first: the last thousand. */
@@ -186,7 +199,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   /** Closes it in good order: takes no more calls, and lets those end that are open, which is within `callTimeoutMs`. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    if (this.#driver.over === null) await this.#calls.drained();
+    if (this.#driver.over === null) await whileHeld(this.#options.clock, this.#calls.drained());
     await this.close();
   }
 
@@ -221,7 +234,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
         return this.#recorder?.forget(output.transaction);
       case 'heuristic':
         return tell(() => {
-          if (!this.emit('heuristic', output.report)) this.#warn(heuristicText(output.report));
+          if (!this.emit('heuristic', output.report)) this.#options.report(heuristicError(output.report));
         });
     }
   }
@@ -232,7 +245,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 
   #ended(reason: Error): void {
-    void this.#operators.close();
+    void this.#operators?.close();
     this.#resource.close();
     this.#recorder?.close();
     this.#calls.rejectAll(reason);
@@ -240,8 +253,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   }
 }
 
-function heuristicText({ transaction, participant, decision, outcome }: HeuristicReport): string {
-  return `${transaction} is ${decision}, but ${outcome} at ${participant}: put the data right by hand`;
+function heuristicError({ transaction, participant, decision, outcome }: HeuristicReport): QuorateError {
+  const message = `${transaction} is ${decision}, but ${outcome} at ${participant}: put the data right by hand`;
+  return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
 function notInDoubt(transaction: string, inDoubt: readonly string[]): QuorateError {

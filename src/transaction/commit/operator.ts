@@ -1,4 +1,5 @@
 import {
+  checkOptionKeys,
   isQuorateError,
   systemClock,
   type Channel,
@@ -7,7 +8,7 @@ import {
   type Transport,
 } from '../../core/index.js';
 import { openRequests, type Requests } from '../../host/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import { retryTemporary } from '../../waiting/index.js';
 import type { CommitNode, CommitNodeStatus } from './node.js';
 import type { CommitDecision } from './participant.js';
 import type { WaitingTransaction } from './protocol.js';
@@ -32,8 +33,8 @@ export interface CommitOperatorOptions {
 /** How many entries of each list are sent: they must fit into a message. */
 const MAX_SHOWN = 500;
 
-/** How often a node is asked that is not connected yet. */
-const RETRY_MS = 50;
+/** The pauses before a node is asked again that is not connected yet. */
+const BACK_OFF = { backoffMs: 50, maxBackoffMs: 200 };
 
 const channelOf = (transport: Transport, group: string): Channel => transport.channel(`${group}/operator`);
 
@@ -61,6 +62,7 @@ export class CommitOperator implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(transport: Transport, options: CommitOperatorOptions = {}) {
     const { group = 'two-phase-commit', timeoutMs = 5000, clock = systemClock } = options;
+    checkOptionKeys('CommitOperator', options, 'group timeoutMs clock');
     this.#requests = openRequests(channelOf(transport, group), { timeoutMs, clock });
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
@@ -80,16 +82,11 @@ export class CommitOperator implements AsyncDisposable {
     await this.#ask(node, { type: 'settle', transaction, decision, reason });
   }
 
-  async #ask(node: NodeId, body: object): Promise<unknown> {
-    const deadline = this.#clock.now() + this.#timeoutMs;
-    for (;;) {
-      try {
-        return await this.#requests.request(node, body);
-      } catch (error) {
-        if (!isQuorateError(error, 'unreachable') || this.#clock.now() >= deadline) throw error;
-      }
-      await pauseInBackground(this.#clock, RETRY_MS);
-    }
+  #ask(node: NodeId, body: object): Promise<unknown> {
+    const clock = this.#clock;
+    const deadline = clock.now() + this.#timeoutMs;
+    const mayRetry = (error: unknown): boolean => isQuorateError(error, 'unreachable') && clock.now() < deadline;
+    return retryTemporary({ ...BACK_OFF, clock }, () => this.#requests.request(node, body), mayRetry);
   }
 
   /** Gives the channel free. The transport stays open. */

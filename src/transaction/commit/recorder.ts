@@ -1,32 +1,27 @@
-import { reasonOf, type Clock } from '../../core/index.js';
+import type { Clock } from '../../core/index.js';
 import type { DecisionLog, DecisionRecord } from './decisions.js';
-import { Pauses } from './pauses.js';
-import type { CommitCommand, CommitProblem } from './protocol.js';
+import type { CommitCommand } from './protocol.js';
+import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 
-/** After how many attempts in a row a failure is reported: an election takes some. */
-const REPORTED_AFTER = 6;
+/** After how many attempts in a row a failure is reported: after 3 to 6 seconds, since an election takes some. */
+const REPORTED_AFTER = 7;
 
 /** Asks a {@link DecisionLog} for a machine, until it answers. */
 export class Recorder {
   readonly #decisions: DecisionLog;
   readonly #answer: (command: CommitCommand) => void;
-  readonly #report: (problem: CommitProblem) => void;
-  readonly #pauses: Pauses;
+  readonly #report: ReportProblem;
+  readonly #repeated: RepeatedCalls;
 
   /**
    * @param answer - is told what counts
    * @param report - is told why the log fails
    */
-  constructor(
-    decisions: DecisionLog,
-    clock: Clock,
-    answer: (command: CommitCommand) => void,
-    report: (problem: CommitProblem) => void,
-  ) {
+  constructor(decisions: DecisionLog, clock: Clock, answer: (command: CommitCommand) => void, report: ReportProblem) {
     this.#report = report;
     this.#decisions = decisions;
     this.#answer = answer;
-    this.#pauses = new Pauses(clock);
+    this.#repeated = new RepeatedCalls(clock);
   }
 
   /** Records a decision, and answers with the one that counts. */
@@ -56,22 +51,12 @@ export class Recorder {
 
   /** Repeats nothing from now on. */
   close(): void {
-    this.#pauses.close();
+    this.#repeated.close();
   }
 
   #repeat(call: () => Promise<void>): void {
-    const attempt = async (): Promise<void> => {
-      for (let attempts = 1; !this.#pauses.isClosed; attempts++) {
-        try {
-          return await call();
-        } catch (error) {
-          if (this.#pauses.isClosed) return;
-          const message = `the log of decisions fails: ${reasonOf(error)}`;
-          if (attempts >= REPORTED_AFTER) this.#report({ transaction: null, message });
-          await this.#pauses.after(attempts);
-        }
-      }
-    };
-    void attempt();
+    void this.#repeated.run('the log of decisions fails', call, (error, attempts) => {
+      if (attempts >= REPORTED_AFTER) this.#report(null, error);
+    });
   }
 }

@@ -1,8 +1,8 @@
 import { reasonOf, type Clock } from '../../core/index.js';
 import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
 import type { CommitJournal } from './journal.js';
-import { Pauses } from './pauses.js';
-import type { CommitCommand, CommitProblem } from './protocol.js';
+import type { CommitCommand } from './protocol.js';
+import { problemOf, RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 import type { Settlement } from './settlements.js';
 
 /** A transaction that a participant does not commit or abort, though it was told to: it is told again and again. */
@@ -24,11 +24,11 @@ export class Resource {
   readonly #participant: Participant;
   readonly #journal: SettlementJournal;
   readonly #answer: (command: CommitCommand) => void;
-  readonly #report: (problem: CommitProblem) => void;
+  readonly #report: ReportProblem;
   /** The last call for each transaction that has one. */
   readonly #calls = new Map<string, Promise<void>>();
   readonly #stuck = new Map<string, StuckTransaction>();
-  readonly #pauses: Pauses;
+  readonly #repeated: RepeatedCalls;
 
   /**
    * @param answer - is told what the participant answered
@@ -39,12 +39,12 @@ export class Resource {
     journal: SettlementJournal,
     clock: Clock,
     answer: (command: CommitCommand) => void,
-    report: (problem: CommitProblem) => void,
+    report: ReportProblem,
   ) {
     this.#report = report;
     this.#participant = participant;
     this.#journal = journal;
-    this.#pauses = new Pauses(clock);
+    this.#repeated = new RepeatedCalls(clock);
     this.#answer = answer;
   }
 
@@ -62,24 +62,20 @@ export class Resource {
 
   /** Has the participant commit or abort, and answers when it has. */
   end(transaction: string, decision: CommitDecision): void {
-    this.#queue(transaction, async () => {
-      for (let attempts = 1; !this.#pauses.isClosed; attempts++) {
-        try {
-          const byHand = this.#journal.settlements.get(transaction);
-          const ending = await this.#call(transaction, byHand?.settled ?? decision);
-          const heuristic = heuristicOf(ending ?? byHand?.settled, decision);
-          this.#stuck.delete(transaction);
-          if (byHand?.decided === null) await this.#journal.addSettlement({ ...byHand, decided: decision });
-          return this.#answer({ type: 'ended', transaction, heuristic });
-        } catch (error) {
-          const reason = reasonOf(error);
-          this.#stuck.set(transaction, { transaction, decision, attempts, reason });
-          const what = decision === 'committed' ? 'commit' : 'abort';
-          this.#report({ transaction, message: `the participant fails to ${what} ${transaction}: ${reason}` });
-          await this.#pauses.after(attempts);
-        }
-      }
-    });
+    const end = async (): Promise<void> => {
+      const byHand = this.#journal.settlements.get(transaction);
+      const ending = await this.#call(transaction, byHand?.settled ?? decision);
+      const heuristic = heuristicOf(ending ?? byHand?.settled, decision);
+      this.#stuck.delete(transaction);
+      if (byHand?.decided === null) await this.#journal.addSettlement({ ...byHand, decided: decision });
+      this.#answer({ type: 'ended', transaction, heuristic });
+    };
+    const failed = (error: Error, attempts: number): void => {
+      this.#stuck.set(transaction, { transaction, decision, attempts, reason: reasonOf(error.cause) });
+      this.#report(transaction, error);
+    };
+    const what = `the participant fails to ${decision === 'committed' ? 'commit' : 'abort'} ${transaction}`;
+    this.#queue(transaction, () => this.#repeated.run(what, end, failed));
   }
 
   /**
@@ -100,7 +96,7 @@ export class Resource {
 
   /** Repeats nothing from now on. A call that is under way ends, and its answer counts for nothing. */
   close(): void {
-    this.#pauses.close();
+    this.#repeated.close();
   }
 
   #queue(transaction: string, call: () => Promise<void>): void {
@@ -116,8 +112,7 @@ export class Resource {
       const vote = await this.#participant.prepare(transaction);
       return vote === 'yes' || vote === 'read-only' ? vote : 'no';
     } catch (error) {
-      const message = `the participant fails to prepare ${transaction}, which aborts it: ${reasonOf(error)}`;
-      this.#report({ transaction, message });
+      this.#report(transaction, problemOf(`the participant fails to prepare ${transaction}, which aborts it`, error));
       return 'no';
     }
   }

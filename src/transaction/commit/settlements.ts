@@ -1,7 +1,6 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../core/index.js';
 import { parseKind, type Kinds, type Parse } from '../../consensus/index.js';
-import { isTransactionName } from './names.js';
-import { oneOf } from './one-of.js';
+import { isTransactionName, oneOf } from './names.js';
 import type { CommitDecision } from './participant.js';
 
 /** How an operator ended the part of a transaction that a node has, before the decision was known there: a record for audits. */

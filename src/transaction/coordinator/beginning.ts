@@ -1,16 +1,15 @@
 import { isQuorateError } from '../../core/index.js';
+import { deferred } from '../../waiting/index.js';
 import type { Query } from '../sql/query.js';
-import type { LocalStore } from '../store/local.js';
-import type { NewTransaction, TransactionRecord } from '../store/store.js';
+import type { LocalStore, NewTransaction, TransactionRecord } from '../store/store.js';
 
 /** A transaction that gets into its store together with the changes of its first step, or on its own where that cannot be. */
 export class Beginning {
   readonly #transaction: NewTransaction;
   readonly #store: LocalStore;
+  readonly #stored = deferred<TransactionRecord | null>();
   /** Resolves when it is in the store; with another one if that was there with its id. */
-  readonly stored: Promise<TransactionRecord | null>;
-  #resolve!: (existing: TransactionRecord | null) => void;
-  #reject!: (error: unknown) => void;
+  readonly stored = this.#stored.promise;
   /** Whether this process has it; `null` while that is not known. */
   #isOurs: boolean | null = null;
   #creation: Promise<boolean> | null = null;
@@ -18,10 +17,6 @@ export class Beginning {
   constructor(transaction: NewTransaction, store: LocalStore) {
     this.#transaction = transaction;
     this.#store = store;
-    this.stored = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
   }
 
   /**
@@ -39,7 +34,7 @@ export class Beginning {
     try {
       return this.#found(await this.#store.create(this.#transaction));
     } catch (error) {
-      this.#reject(isQuorateError(cause, 'commit-unknown') ? cause : error);
+      this.#stored.reject(isQuorateError(cause, 'commit-unknown') ? cause : error);
       return (this.#isOurs ??= false);
     }
   }
@@ -74,7 +69,7 @@ export class Beginning {
     const { owner } = this.#transaction;
     // An attempt whose answer was lost may have stored it.
     const isOurs = existing === null || (existing.owner === owner && existing.token === 1);
-    this.#resolve(isOurs ? null : existing);
+    this.#stored.resolve(isOurs ? null : existing);
     return (this.#isOurs ??= isOurs);
   }
 }

@@ -1,11 +1,16 @@
-import { ClosedError, InvalidOptionError, QuorateError, reasonOf, tell } from '../../core/index.js';
-import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
-import { isLocal, type LocalStore } from '../store/local.js';
-import type { NewTransaction, TransactionHistory, TransactionRecord } from '../store/store.js';
+import { checkOptionKeys, ClosedError, InvalidOptionError, QuorateError, reasonOf } from '../../core/index.js';
+import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../waiting/index.js';
+import {
+  isLocal,
+  type LocalStore,
+  type NewTransaction,
+  type TransactionHistory,
+  type TransactionRecord,
+} from '../store/store.js';
 import { Beginning } from './beginning.js';
 import { encodeResult } from './ledger.js';
 import { TransactionOperator, unknownTransaction } from './operator.js';
-import { checkCoordinatorOptions, type CoordinatorOptions } from './options.js';
+import { checkCoordinatorOptions, type CoordinatorOptions, type CoordinatorSettings } from './options.js';
 import { Run, type RunEnd } from './run.js';
 import type { AnySaga, Saga } from './saga.js';
 import { Waiters } from './waiters.js';
@@ -53,7 +58,7 @@ export function openCoordinator(options: CoordinatorOptions): Coordinator {
 export class Coordinator implements AsyncDisposable {
   /** What an operator can see and do. */
   readonly operator: TransactionOperator;
-  readonly #options: Required<CoordinatorOptions>;
+  readonly #options: CoordinatorSettings;
   readonly #definitions: ReadonlyMap<string, AnySaga>;
   readonly #owner: string;
   readonly #runs = new Map<string, Run>();
@@ -64,7 +69,7 @@ export class Coordinator implements AsyncDisposable {
   readonly #waiters: Waiters;
   readonly #work: Promise<void>;
   #isClosing = false;
-  #sleep = new AbortController();
+  readonly #pause: WakeablePause;
   /** When the store is asked again: a transaction that waits for its next attempt may be due before the next poll. */
   #nextLookAt = 0;
   #renewedAt = 0;
@@ -77,11 +82,12 @@ export class Coordinator implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: CoordinatorOptions) {
     this.#options = checkCoordinatorOptions(options);
-    const { store, transactions, maxWaiting, random } = this.#options;
+    const { store, transactions, maxWaiting, clock, random } = this.#options;
     this.operator = new TransactionOperator(store);
     this.#definitions = new Map(transactions.map((definition) => [definition.name, definition]));
     this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new Waiters(maxWaiting);
+    this.#pause = new WakeablePause(clock);
     this.#work = this.#lookForWork();
   }
 
@@ -97,10 +103,23 @@ export class Coordinator implements AsyncDisposable {
    */
   run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
   run<Input, Result>(definition: Saga<Input, Result>, id: string, input: Input, options?: WaitOptions): Promise<Result>;
-  async run(definition: AnySaga, id: string, input?: unknown, { signal }: WaitOptions = {}): Promise<unknown> {
+  async run(definition: AnySaga, id: string, input?: unknown, options?: WaitOptions): Promise<unknown> {
+    return this.#wait('run', options, (signal) => this.#run(definition, this.#check(definition, id, input), signal));
+  }
+
+  /** Keeps the process alive and follows the signal, also while the store is asked. */
+  #wait(
+    call: string,
+    options: WaitOptions | undefined,
+    wait: (signal?: AbortSignal) => Promise<unknown>,
+  ): Promise<unknown> {
     this.#waiters.requireRoom();
-    checkSignal(signal);
-    const begun = this.#check(definition, id, input);
+    const signal = checkSignal(checkOptionKeys(call, options, 'signal')?.signal);
+    return waitAtMost({ clock: this.#options.clock, signal }, wait(signal));
+  }
+
+  async #run(definition: AnySaga, begun: Begun, signal?: AbortSignal): Promise<unknown> {
+    const { id } = begun;
     while (this.#beginnings.has(id)) await this.#beginnings.get(id);
     const { store } = this.#options;
     if (isLocal(store) && this.#room > 0 && !this.#runs.has(id))
@@ -184,15 +203,15 @@ export class Coordinator implements AsyncDisposable {
    *
    * @throws as {@link run}; QuorateError with code `unknown-transaction`
    */
-  async result(id: string, { signal }: WaitOptions = {}): Promise<unknown> {
-    if (this.#isClosing) throw new ClosedError('the coordinator');
-    this.#waiters.requireRoom();
-    const found = await this.#options.store.get(id);
-    if (found === null) throw unknownTransaction(id);
-    checkSignal(signal);
-    const result = this.#waiters.wait(id, signal);
-    this.#waiters.settle(found);
-    return result;
+  async result(id: string, options?: WaitOptions): Promise<unknown> {
+    this.#requireOpen();
+    return this.#wait('result', options, async (signal) => {
+      const found = await this.#options.store.get(id);
+      if (found === null) throw unknownTransaction(id);
+      const result = this.#waiters.wait(id, signal);
+      this.#waiters.settle(found);
+      return result;
+    });
   }
 
   /** What it is at. */
@@ -206,8 +225,8 @@ export class Coordinator implements AsyncDisposable {
     if (!this.#isClosing) {
       this.#isClosing = true;
       for (const run of this.#runs.values()) run.stop();
-      this.#waiters.rejectAll(new ClosedError('the coordinator', { outcome: 'unknown' }));
-      this.#sleep.abort();
+      this.#waiters.close(new ClosedError('the coordinator', { outcome: 'unknown' }));
+      this.#pause.wake();
     }
     await this.#work;
   }
@@ -218,7 +237,7 @@ export class Coordinator implements AsyncDisposable {
   }
 
   async #lookForWork(): Promise<void> {
-    const { clock, pollMs } = this.#options;
+    const { clock, random, pollMs, report } = this.#options;
     const releaseProcess = holdProcess(clock);
     while (!this.#isClosing || this.#runs.size > 0) {
       this.#nextLookAt = clock.now() + pollMs;
@@ -227,12 +246,13 @@ export class Coordinator implements AsyncDisposable {
         this.#storeProblem = null;
       } catch (error) {
         const message = `the store of transactions does not answer: ${reasonOf(error)}`;
-        if (this.#storeProblem !== message) tell(() => this.#options.onProblem({ id: null, message }));
+        if (this.#storeProblem !== message) report.store(null, message, error);
         this.#storeProblem = message;
+        const pauseMs = backOffMs({ backoffMs: pollMs, maxBackoffMs: pollMs }, 1, random);
+        this.#nextLookAt = Math.min(this.#nextLookAt, clock.now() + pauseMs);
       }
       do {
-        this.#sleep = new AbortController();
-        await pauseInBackground(clock, Math.max(this.#nextLookAt - clock.now(), 0), this.#sleep.signal);
+        await this.#pause.wait(Math.max(this.#nextLookAt - clock.now(), 0));
       } while (!this.#isClosing && clock.now() < this.#nextLookAt); // it may have been moved
     }
     releaseProcess();
@@ -273,7 +293,7 @@ export class Coordinator implements AsyncDisposable {
   }
 
   async #tidy(now: number): Promise<void> {
-    const { store, keepMs, leaseMs, onProblem } = this.#options;
+    const { store, keepMs, leaseMs, report } = this.#options;
     this.#tidiedAt = now;
     if ((await store.clean(keepMs, CLEANED_AT_ONCE)) === CLEANED_AT_ONCE) {
       this.#tidiedAt = -Infinity; // there are more: the next look goes on
@@ -286,7 +306,7 @@ export class Coordinator implements AsyncDisposable {
     this.#missing = missing;
     for (const name of added) {
       const message = `transactions "${name}" wait, and no process runs them; start one that has them in transactions`;
-      tell(() => onProblem({ id: null, message }));
+      report.missing(null, message, needsAttention(message));
     }
   }
 
@@ -317,17 +337,21 @@ export class Coordinator implements AsyncDisposable {
   }
 
   #ended(id: string, end: RunEnd): void {
-    const { clock, onProblem } = this.#options;
+    const { clock, report } = this.#options;
     if (end.type === 'ended') this.#waiters.settle({ id, ...end });
     if (end.type === 'waits') {
       this.#lookAt(clock.now() + end.dueInMs + 1);
       const { problem } = end;
       if (problem !== null) {
         const message = `transaction ${id} needs attention: ${problem}. It is tried again`;
-        this.#waiters.reject(id, new QuorateError('needs-attention', message, { outcome: 'unknown' }));
-        tell(() => onProblem({ id, message }));
+        const error = needsAttention(message);
+        this.#waiters.reject(id, error);
+        report.attention(id, message, error);
       }
     }
+    // While the store is down every transaction fails to write, and that was reported once.
+    if (end.type === 'failed' && this.#storeProblem === null)
+      report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(end.error)}`, end.error);
     this.#lookIfThereIsRoom();
     if (this.#isClosing && this.#runs.size === 0) this.#lookAt(clock.now());
   }
@@ -341,8 +365,12 @@ export class Coordinator implements AsyncDisposable {
   #lookAt(at: number): void {
     if (at >= this.#nextLookAt) return;
     this.#nextLookAt = at;
-    this.#sleep.abort();
+    this.#pause.wake();
   }
+}
+
+function needsAttention(message: string): QuorateError {
+  return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
 /** A transaction as it is right after it was stored. */

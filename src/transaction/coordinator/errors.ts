@@ -1,5 +1,13 @@
-import { isQuorateError, QuorateError, reasonOf, type Outcome, type QuorateErrorOptions } from '../../core/index.js';
-import { isPermanent } from '../sql/errors.js';
+import {
+  causesOf,
+  isQuorateError,
+  meaningOf,
+  QuorateError,
+  reasonOf,
+  type Outcome,
+  type QuorateErrorOptions,
+} from '../../core/index.js';
+import { fullReasonOf, isPermanent } from '../sql/errors.js';
 
 /**
  * A step throws it to say that it cannot succeed: it is not repeated, and its transaction aborts. It also says that the step had no effect, so that
@@ -31,40 +39,18 @@ export class TransactionAbortedError extends QuorateError {
   }
 }
 
-/** What servers and clients answer when a call may succeed later, though it had no effect. */
-const TEMPORARY: ReadonlySet<string> = new Set([
-  ...['unreachable', 'draining', 'not-served', 'overloaded', 'unavailable', 'unknown-method', 'unauthenticated'],
-  ...['rate-limited', 'circuit-open', 'throttled', 'switched-off', 'limit-unavailable'],
-  ...['cancelled', 'timeout', 'connection-lost', 'closed'],
-]);
-
-/** What would be the same the next time, and what branches in databases say when they cannot go on. */
-const FINAL: ReadonlySet<string> = new Set([
-  ...['final', 'invalid-option', 'not-encodable', 'transaction-aborted'],
-  ...['branch-prepared', 'branch-ended', 'branch-lost', 'branch-committed', 'prepare-disabled', 'lock-timeout'],
-  ...[
-    'row-changed',
-    'undo-refused',
-    'missing-table',
-    'no-permission',
-    'transaction-over',
-    'too-large',
-    'checked-too-early',
-  ],
-]);
-
 /**
- * Whether an error of a step is final: a {@link FinalError}; what a service answered with a code of its own and the outcome `failed`, such as
- * `sold-out`; a call with wrong input; or a database that would refuse the same again, such as for a CHECK, a missing table or a missing permission.
- * All else is repeated.
+ * Whether an error of a step is final, so that the step is not repeated: what the table of errors calls final; what a
+ * database would refuse again, such as for a CHECK; and a refusal of a service, such as `sold-out`. Reads `cause`.
  */
 export function isFinal(error: unknown): boolean {
   if (isPermanent(error)) return true;
-  if (isQuorateError(error, 'database-unavailable')) return isPermanent(error.cause);
-  if (!isQuorateError(error) || error.outcome === 'unknown')
-    return isQuorateError(error, 'final') || isQuorateError(error, 'branch-prepared');
-  if (error.name === 'RequestError') return !TEMPORARY.has(error.code);
-  return FINAL.has(error.code);
+  const own = causesOf(error).find((cause) => isQuorateError(cause));
+  if (own === undefined) return false;
+  if (own.code === 'database-unavailable') return isPermanent(own.cause);
+  const { kind, duration, outcome } = meaningOf(own);
+  if (duration !== 'unsure') return duration === 'final';
+  return own.name === 'RequestError' && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
 }
 
 /** Statuses of HTTP below 500 after which the same request may succeed later. */
@@ -94,13 +80,9 @@ export function noteStep(error: unknown, step: string): void {
 }
 
 function stepOf(error: unknown): string | undefined {
-  const seen = new Set<unknown>();
-  for (let cause = error; cause instanceof Error && !seen.has(cause); { cause } = cause) {
-    const step = origins.get(cause);
-    if (step !== undefined) return step;
-    seen.add(cause);
-  }
-  return undefined;
+  return causesOf(error)
+    .map((cause) => origins.get(cause))
+    .find((step) => step !== undefined);
 }
 
 /** An error as it is stored. */
@@ -116,7 +98,7 @@ export interface StoredError {
 export function storedError(error: unknown): StoredError {
   const step = stepOf(error);
   const from = step === undefined ? {} : { step };
-  if (!isQuorateError(error)) return { ...from, code: 'failed', message: reasonOf(error), outcome: 'unknown' };
+  if (!isQuorateError(error)) return { ...from, code: 'failed', message: fullReasonOf(error), outcome: 'unknown' };
   const { code, message, outcome } = error;
   const { details } = error as { readonly details?: unknown };
   try {

@@ -1,10 +1,10 @@
-import { reasonOf } from '../../core/index.js';
 import { pauseInBackground } from '../../waiting/index.js';
-import { preparedBranches } from '../prepared.js';
+import { preparedBranches } from '../branch.js';
+import { fullReasonOf } from '../sql/errors.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, isFinal } from './errors.js';
 import { MARK, type Ledger } from './ledger.js';
-import { contextOf, pauseMsAfter, type PlayedStep, type PlaySettings } from './play.js';
+import { contextOf, pauseMsAfter, type ExecutedStep, type ExecutionSettings } from './execution.js';
 import type { SagaOptions } from './saga.js';
 
 /** What came of confirming or undoing steps. */
@@ -26,15 +26,15 @@ export const MAX_TOGETHER = 8;
 /** Confirms or undoes steps, one after the other; prepared branches are confirmed together. One that fails does not hold up the others. */
 export async function finishSteps(
   operation: 'confirm' | 'cancel',
-  steps: readonly PlayedStep[],
+  steps: readonly ExecutedStep[],
   ledger: Ledger,
-  settings: PlaySettings & { readonly options: Required<SagaOptions>; readonly signal: AbortSignal },
+  settings: ExecutionSettings & { readonly options: Required<SagaOptions>; readonly signal: AbortSignal },
 ): Promise<Finished> {
   const { clock, random, options, signal } = settings;
   const done: StepRecord[] = [];
   const problems: string[] = [];
   let hasFinal = false;
-  const finish = async ({ label, branch, isPivot }: PlayedStep): Promise<void> => {
+  const finish = async ({ label, branch, isPivot }: ExecutedStep): Promise<void> => {
     const mark = `${MARK}${operation} ${label}`;
     if (ledger.isMarked(mark)) return;
     const context = contextOf(ledger.id, label, operation, signal);
@@ -51,7 +51,7 @@ export async function finishSteps(
           continue;
         }
         hasFinal ||= isFinal(error);
-        problems.push(`${operation === 'cancel' ? 'undoing' : 'confirming'} ${label} fails: ${reasonOf(error)}`);
+        problems.push(`${operation === 'cancel' ? 'undoing' : 'confirming'} ${label} fails: ${fullReasonOf(error)}`);
         break;
       }
     }
@@ -62,8 +62,8 @@ export async function finishSteps(
 }
 
 /** Joins prepared branches that follow each other. Other steps keep their place: they may count on what was confirmed before them. */
-function turnsOf(steps: readonly PlayedStep[]): PlayedStep[][] {
-  const turns: PlayedStep[][] = [];
+function turnsOf(steps: readonly ExecutedStep[]): ExecutedStep[][] {
+  const turns: ExecutedStep[][] = [];
   for (const step of steps) {
     const last = turns.at(-1) ?? [];
     const arePrepared = [step, ...last].every(({ branch }) => preparedBranches.has(branch));

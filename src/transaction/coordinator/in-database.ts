@@ -1,9 +1,8 @@
-import { checkFunction, checkOptions, InvalidOptionError } from '../../core/index.js';
-import type { BranchContext, RecallingBranch } from '../branch.js';
-import { Fence, type FenceAnswer } from '../fence.js';
+import { checkFunction, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { jointWorks, type BranchContext, type RecallingBranch } from '../branch.js';
+import { BranchFence, type FenceAnswer } from '../fence.js';
 import type { Query } from '../sql/query.js';
 import { FinalError } from './errors.js';
-import { jointWorks } from './joint-work.js';
 
 /** What a branch does in a database. Each function runs in a transaction of its own. */
 export interface DatabaseWork<Result> {
@@ -27,9 +26,11 @@ export interface DatabaseWork<Result> {
  * @param fence - of the database that it changes
  * @throws InvalidOptionError
  */
-export function inDatabase<Result>(fence: Fence, work: DatabaseWork<Result>): RecallingBranch<Result> {
-  if (!(fence instanceof Fence)) throw new InvalidOptionError('fence', fence, 'a Fence, such as new Fence(database)');
+export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result>): RecallingBranch<Result> {
+  if (!(fence instanceof BranchFence))
+    throw new InvalidOptionError('fence', fence, 'a BranchFence, such as new BranchFence(database)');
   const { confirm, cancel, alwaysCancel = false } = checkOptions('the work', work, 'an object with run and cancel');
+  checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
   checkFunction('run', work.run);
   const operation = ({ transaction, branch }: BranchContext, name: string) => ({
     transaction,

@@ -1,22 +1,24 @@
-import { reasonOf, type Clock } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import type { Clock } from '../../core/index.js';
+import { retryTemporary } from '../../waiting/index.js';
+import { jointWorks, type JointWork } from '../branch.js';
+import { fullReasonOf } from '../sql/errors.js';
 import type { Query } from '../sql/query.js';
-import { isLocal } from '../store/local.js';
-import type {
-  StepRecord,
-  TransactionChange,
-  TransactionHistory,
-  TransactionState,
-  TransactionStore,
+import {
+  isLocal,
+  type StepRecord,
+  type TransactionChange,
+  type TransactionHistory,
+  type TransactionState,
+  type TransactionStore,
 } from '../store/store.js';
 import type { Beginning } from './beginning.js';
-import { FinalError, noteStep, storedError, type StoredError } from './errors.js';
-import { jointWorks, type JointWork } from './joint-work.js';
+import { FinalError, isFinal, noteStep, storedError, type StoredError } from './errors.js';
 
 /** What a ledger needs of its coordinator. */
 export interface LedgerSettings {
   readonly store: TransactionStore;
   readonly clock: Clock;
+  readonly random: () => number;
   /** How long a claim holds, and so how long a write is repeated. */
   readonly leaseMs: number;
 }
@@ -42,8 +44,8 @@ interface OpenStep {
   readonly committed: Promise<void>;
 }
 
-/** The longest pause before the store is asked again. */
-const MAX_PAUSE_MS = 1000;
+/** The pauses before the store is asked again. */
+const BACK_OFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /** What is known of a transaction, and stored for as long as this process has claimed it. */
 export class Ledger {
@@ -52,6 +54,8 @@ export class Ledger {
   readonly isResumed: boolean;
   /** How often in a row it was tried in vain. */
   attempts: number;
+  /** Why a write was given up, if one was. */
+  unstored: { readonly error: unknown } | null = null;
   readonly #settings: LedgerSettings;
   readonly #token: number;
   readonly #steps: Map<string, string>;
@@ -142,20 +146,22 @@ export class Ledger {
   }
 
   async #update(change: TransactionChange, isForced: boolean): Promise<void> {
-    const { store, clock, leaseMs } = this.#settings;
+    const { store, clock, random, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
-    for (let pauseMs = 50; ; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
-      let isDone: boolean | null = null;
-      try {
-        const unforced = !isForced && isLocal(store) ? store.updateUnforced?.(this.id, this.#token, change) : undefined;
-        isDone = await (unforced ?? store.update(this.id, this.#token, change));
-      } catch (error) {
-        if (clock.now() + pauseMs > deadline) throw new ClaimLost('the store does not answer', { cause: error });
-      }
-      if (isDone === false) throw new ClaimLost('another process has the transaction, or it was decided otherwise');
-      if (isDone === true) break;
-      await pauseInBackground(clock, pauseMs);
-    }
+    const update = (): Promise<boolean> =>
+      (!isForced && isLocal(store) ? store.updateUnforced?.(this.id, this.#token, change) : undefined) ??
+      store.update(this.id, this.#token, change);
+    const mayRetry = (error: unknown): boolean => !isFinal(error) && clock.now() < deadline;
+    const isDone = await retryTemporary({ ...BACK_OFF, clock, random }, update, mayRetry).catch((error: unknown) => {
+      this.unstored = { error };
+      throw new ClaimLost('the store does not take the change', { cause: error });
+    });
+    if (!isDone) throw new ClaimLost('another process has the transaction, or it was decided otherwise');
+  }
+
+  /** Writes a change alone, without the results that the store has refused. @throws ClaimLost */
+  writeWithoutResults(change: TransactionChange): Promise<void> {
+    return this.#update(change, true);
   }
 
   /**
@@ -223,7 +229,7 @@ export class Ledger {
       await step.committed;
     } catch (error) {
       if (error instanceof ClaimLost) throw error;
-      throw new NotCommitted(reasonOf(error), { cause: error });
+      throw new NotCommitted(fullReasonOf(error), { cause: error });
     } finally {
       this.#openStep = null;
     }

@@ -1,14 +1,14 @@
 import { QuorateError } from '../../core/index.js';
-import { checkStore } from '../store/check.js';
 import { storedError } from './errors.js';
 import type { StoredResult } from './ledger.js';
-import type {
-  ListOptions,
-  TransactionChange,
-  TransactionCount,
-  TransactionHistory,
-  TransactionRecord,
-  TransactionStore,
+import {
+  checkStore,
+  type ListOptions,
+  type TransactionChange,
+  type TransactionCount,
+  type TransactionHistory,
+  type TransactionRecord,
+  type TransactionStore,
 } from '../store/store.js';
 
 /**

@@ -3,18 +3,20 @@ import {
   checkFunction,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
+  reporter,
   systemRandom,
+  tell,
   type Clock,
+  type ReportOptions,
 } from '../../core/index.js';
-import { checkStore } from '../store/check.js';
-import type { TransactionStore } from '../store/store.js';
-import { warnings } from '../../host/internal.js';
+import { checkStore, type TransactionStore } from '../store/store.js';
 import type { AnySaga } from './saga.js';
 
-/** Options of `openCoordinator`. */
-export interface CoordinatorOptions {
+/** Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`. */
+export interface CoordinatorOptions extends ReportOptions {
   /** Where transactions are kept. Coordinators that share it go on with those of one that died. */
   readonly store: TransactionStore;
   /** What this process can run. It leaves other transactions to others. */
@@ -29,7 +31,12 @@ export interface CoordinatorOptions {
   readonly pollMs?: number;
   /** How long transactions are kept after their end, and with them their ids and results. @defaultValue 7 days */
   readonly keepMs?: number;
-  /** Told when a transaction needs attention; without an id when the store does not answer, or transactions wait that no process runs. @defaultValue each is printed as a warning */
+  /**
+   * Called in place of `onError` when a transaction needs attention or cannot be stored. `id` is `null` when the store
+   * does not answer, or transactions wait that no process runs.
+   *
+   * @defaultValue `onError` or `log` gets the problem
+   */
   readonly onProblem?: (problem: { readonly id: string | null; readonly message: string }) => void;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
@@ -37,9 +44,24 @@ export interface CoordinatorOptions {
   readonly random?: () => number;
 }
 
-/** Checks options, and fills in what is missing. @throws InvalidOptionError */
-export function checkCoordinatorOptions(options: CoordinatorOptions): Required<CoordinatorOptions> {
-  const { store, transactions, onProblem, random = systemRandom, clock, ...numbers } = checkOptions('options', options);
+/** Reports one kind of problem: its text to `onProblem`, or else its error by the common rule. */
+type ReportProblem = (id: string | null, message: string, error: unknown) => void;
+
+/** {@link CoordinatorOptions}, checked and complete. */
+export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
+  readonly report: Readonly<Record<'store' | 'write' | 'attention' | 'missing', ReportProblem>>;
+}
+
+const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
+
+/**
+ * Checks options, and fills in what is missing.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
+  const given = checkOptionKeys('openCoordinator', checkOptions('options', options), KEYS);
+  const { store, transactions, random = systemRandom, clock, ...numbers } = given;
   const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
   const definitions = checkList('transactions', transactions, 'transactions');
   const isSaga = (definition: unknown): boolean => typeof (Object(definition) as Partial<AnySaga>).run === 'function';
@@ -49,7 +71,6 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Required<C
   const twice = names.find((name, at) => names.indexOf(name) !== at);
   if (twice !== undefined) throw new InvalidOptionError('transactions', twice, 'a list in which each name is once');
   checkNumber('leaseMs', leaseMs, { min: 100 });
-  const warn = warnings(checkClock(clock));
   return {
     store: checkStore(store),
     transactions: definitions,
@@ -58,8 +79,21 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Required<C
     leaseMs,
     pollMs: Math.min(checkNumber('pollMs', pollMs, { min: 1 }), leaseMs / 4), // it also keeps its claims
     keepMs: checkNumber('keepMs', keepMs, { min: 0 }),
-    onProblem: checkFunction('onProblem', onProblem ?? (({ message }) => warn(message))),
     clock: checkClock(clock),
     random: checkFunction('random', random),
+    report: {
+      store: problemReporter(options, 'the store of transactions does not answer'),
+      write: problemReporter(options, 'the progress of a transaction was not stored'),
+      attention: problemReporter(options, 'a transaction is stuck'),
+      missing: problemReporter(options, 'a saga is missing'),
+    },
   };
+}
+
+function problemReporter(options: CoordinatorOptions, event: string): ReportProblem {
+  const { onProblem } = options;
+  const report = reporter<[string | null]>(options, event, (id) => (id === null ? {} : { transaction: id }));
+  if (onProblem === undefined) return (id, _, error) => report(error, id);
+  checkFunction('onProblem', onProblem);
+  return (id, message) => tell(() => onProblem({ id, message }));
 }

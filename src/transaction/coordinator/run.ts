@@ -1,23 +1,25 @@
-import { QuorateError, reasonOf } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
-import { preparedBranches } from '../prepared.js';
-import { storableReason } from '../sql/text.js';
-import type { StepRecord, TransactionHistory } from '../store/store.js';
+import { QuorateError } from '../../core/index.js';
+import { onDeadline } from '../../waiting/index.js';
+import { preparedBranches } from '../branch.js';
+import { fullReasonOf } from '../sql/errors.js';
+import { storableReason } from '../sql/table.js';
+import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
 import type { Beginning } from './beginning.js';
-import { storedError } from './errors.js';
+import { isFinal, storedError } from './errors.js';
 import { finishSteps } from './finish.js';
 import { ClaimLost, Ledger, NotCommitted, type LedgerSettings, type StoredResult } from './ledger.js';
-import { pauseMsAfter, Play, type Interruption, type PlayedStep, type PlaySettings } from './play.js';
+import { pauseMsAfter, Execution, type Interruption, type ExecutedStep, type ExecutionSettings } from './execution.js';
 import type { AnySaga } from './saga.js';
 
 /** What a run needs of its coordinator. */
-export type RunSettings = LedgerSettings & PlaySettings;
+export type RunSettings = LedgerSettings & ExecutionSettings;
 
-/** How a run ended: the transaction has; or it waits for its next attempt; or it is left to others. */
+/** How a run ended: the transaction has; or it waits for its next attempt; or it is left to others, perhaps after an error. */
 export type RunEnd =
   | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
   | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
-  | { readonly type: 'left' };
+  | { readonly type: 'left' }
+  | { readonly type: 'failed'; readonly error: unknown };
 
 /** How long steps that were told to give up may go on before they are undone, or left. */
 const GRACE_MS = 5000;
@@ -33,7 +35,7 @@ export class Run {
   readonly #output: string | null;
   readonly #remainingMs: number;
   readonly #stopped = new AbortController();
-  #play: Play;
+  #execution: Execution;
 
   /** @param beginning - for a transaction that is not in the store yet */
   constructor(definition: AnySaga, history: TransactionHistory, settings: RunSettings, beginning: Beginning | null) {
@@ -44,13 +46,13 @@ export class Run {
     this.#input = (JSON.parse(history.input) as StoredResult).value;
     this.#output = history.output;
     this.#remainingMs = definition.options.timeoutMs - history.ageMs;
-    this.#play = new Play(definition, this.#ledger, settings);
+    this.#execution = new Execution(definition, this.#ledger, settings);
   }
 
   /** Tells steps to give up. Nothing is undone: the transaction goes on later, here or elsewhere. */
   stop(): void {
     this.#stopped.abort(new QuorateError('interrupted', 'the coordinator stops'));
-    this.#play.interrupt({ type: 'stop' });
+    this.#execution.interrupt({ type: 'stop' });
   }
 
   /** Lets others see it, if its first step takes long. */
@@ -60,13 +62,28 @@ export class Run {
 
   /** Never rejects. */
   async run(): Promise<RunEnd> {
+    const ledger = this.#ledger;
     try {
-      return await this.#run().catch((error: unknown) => this.#restart(error));
+      const end = await this.#run().catch((error: unknown) => this.#restart(error));
+      if (end.type !== 'left') return end;
     } catch (error) {
-      await this.#ledger.closeStep().catch(() => {});
-      if (error instanceof ClaimLost) return { type: 'left' };
-      throw error;
+      await ledger.closeStep().catch(() => {}); // the next run finds out whether it has committed
+      if (!(error instanceof ClaimLost)) return { type: 'failed', error };
     }
+    return ledger.unstored === null ? { type: 'left' } : this.#unstored(ledger.unstored.error);
+  }
+
+  /** A write was given up. If the store would refuse it again, the transaction needs attention. */
+  async #unstored(error: unknown): Promise<RunEnd> {
+    const failed = { type: 'failed', error } as const;
+    if (!isFinal(error)) return failed;
+    const problem = `the store refuses its progress: ${fullReasonOf(error)}`;
+    const change = this.#waiting(this.#ledger.attempts + 1, problem);
+    const waits = { type: 'waits', dueInMs: change.dueInMs, problem } as const;
+    return this.#ledger.writeWithoutResults(change).then(
+      () => waits,
+      () => failed,
+    );
   }
 
   /** What the function got from its last step may be wrong, so it runs again with what is stored. */
@@ -79,50 +96,49 @@ export class Run {
     const ledger = this.#ledger;
     const isOutOfTime = ledger.state === 'open' && this.#remainingMs <= 0;
     if (ledger.state === 'aborting' || isOutOfTime) {
-      const interruption = await this.#play.rewind(this.#input);
+      const interruption = await this.#execution.rewind(this.#input);
       if (interruption !== null) return this.#interrupted(interruption);
       if (ledger.state === 'aborting') return this.#undo(this.#output ?? '{}');
-      if (!this.#play.isAtPivot) return this.#abort(this.#timeout());
-      this.#play = new Play(this.#definition, ledger, this.#settings); // what cannot be undone is finished first
+      if (!this.#execution.isAtPivot) return this.#abort(this.#timeout());
+      this.#execution = new Execution(this.#definition, ledger, this.#settings); // what cannot be undone is finished first
     }
     return this.#forward();
   }
 
   async #forward(): Promise<RunEnd> {
-    const [play, ledger] = [this.#play, this.#ledger];
-    const isLimited = ledger.state === 'open' && this.#remainingMs > 0 && this.#remainingMs < Infinity;
-    const ended = isLimited ? new AbortController() : null;
-    if (ended !== null) {
-      void pauseInBackground(this.#settings.clock, this.#remainingMs, ended.signal).then(() => {
-        if (!play.isAtPivot) play.interrupt({ type: 'abort', error: this.#timeout() });
-      });
+    const [execution, ledger] = [this.#execution, this.#ledger];
+    const isLimited = ledger.state === 'open' && this.#remainingMs > 0;
+    const cancel = onDeadline(this.#settings.clock, isLimited ? this.#remainingMs : Infinity, () => {
+      if (!execution.isAtPivot) execution.interrupt({ type: 'abort', error: this.#timeout() });
+    });
+    const end = await execution.run(this.#input);
+    cancel();
+    if (end.type === 'returned') {
+      await execution.rest(); // steps that the function did not wait for
+      return this.#commit(end.output);
     }
-    const played = await play.run(this.#input);
-    ended?.abort();
-    if (played.type === 'returned') {
-      await play.rest(); // steps that the function did not wait for
-      return this.#commit(played.output);
-    }
-    if (played.type !== 'threw') return this.#interrupted(played);
-    if (ledger.state === 'open') return this.#abort(played.error);
-    await play.rest();
-    return this.#wait(ledger.attempts + 1, `it can only go on, and does not: ${reasonOf(played.error)}`);
+    if (end.type !== 'threw') return this.#interrupted(end);
+    if (ledger.state === 'open') return this.#abort(end.error);
+    await execution.rest();
+    return this.#wait(ledger.attempts + 1, `it can only go on, and does not: ${fullReasonOf(end.error)}`);
   }
 
   async #interrupted(interruption: Interruption): Promise<RunEnd> {
     if (interruption.type === 'abort') return this.#abort(interruption.error);
     if (interruption.type === 'pause') {
-      await this.#play.rest();
-      const { attempts, problem, isFinal = false } = interruption;
-      const needsAttention = isFinal || attempts >= this.#definition.options.attentionAfter;
+      await this.#execution.rest();
+      const { attempts, problem } = interruption;
+      const needsAttention = interruption.isFinal === true || attempts >= this.#definition.options.attentionAfter;
       return this.#wait(attempts, needsAttention ? problem : null);
     }
-    await this.#play.endSteps(GRACE_MS);
+    await this.#execution.endSteps(GRACE_MS);
     return interruption.type === 'stop' ? this.#leave() : { type: 'left' };
   }
 
   async #commit(output: string): Promise<RunEnd> {
-    const steps = this.#play.steps.filter(({ effect, branch }) => effect === 'done' && branch.confirm !== undefined);
+    const steps = this.#execution.steps.filter(
+      ({ effect, branch }) => effect === 'done' && branch.confirm !== undefined,
+    );
     if (steps.length === 0 || this.#ledger.state !== 'open')
       return this.#finish('committed', steps, this.#output ?? output);
     // With the result in the decision, an end that is lost only has prepared branches confirmed again.
@@ -134,19 +150,19 @@ export class Run {
 
   async #abort(error: unknown): Promise<RunEnd> {
     const output = JSON.stringify({ error: storedError(error) } satisfies StoredResult);
-    if (this.#play.steps.some(needsUndo))
+    if (this.#execution.steps.some(needsUndo))
       await this.#ledger.write({ state: 'aborting', output, attempts: 0, steps: this.#ledger.takeFailures() });
-    await this.#play.endSteps(GRACE_MS);
+    await this.#execution.endSteps(GRACE_MS);
     return this.#undo(output);
   }
 
   #undo(output: string): Promise<RunEnd> {
-    return this.#finish('aborted', this.#play.steps.filter(needsUndo).reverse(), output);
+    return this.#finish('aborted', this.#execution.steps.filter(needsUndo).reverse(), output);
   }
 
   async #finish(
     state: 'committed' | 'aborted',
-    steps: readonly PlayedStep[],
+    steps: readonly ExecutedStep[],
     output: string,
     isForced = true,
   ): Promise<RunEnd> {
@@ -154,7 +170,7 @@ export class Run {
     const ledger = this.#ledger;
     const settings = { ...this.#settings, options, signal: this.#stopped.signal };
     const operation = state === 'committed' ? 'confirm' : 'cancel';
-    const { done, problems, isFinal } = await finishSteps(operation, steps, ledger, settings);
+    const { done, problems, isFinal: hasFinal } = await finishSteps(operation, steps, ledger, settings);
     if (this.#stopped.signal.aborted) return this.#leave(done);
     const lost = state === 'aborted' ? ledger.unseen : [];
     for (const step of lost) problems.push(`${step} was done, and its function does not have it now: undo it yourself`);
@@ -163,18 +179,23 @@ export class Run {
       return { type: 'ended', state, output };
     }
     const attempts = ledger.attempts + 1;
-    const needsAttention = isFinal || lost.length > 0 || attempts >= options.attentionAfter;
+    const needsAttention = hasFinal || lost.length > 0 || attempts >= options.attentionAfter;
     return this.#wait(attempts, needsAttention ? problems.join('. ') : null, done);
   }
 
-  /** Gives the transaction back until its next attempt. What people must look at waits for them, as after many attempts. */
+  /** Gives the transaction back until its next attempt. */
   async #wait(attempts: number, problem: string | null, done: readonly StepRecord[] = []): Promise<RunEnd> {
+    const change = this.#waiting(attempts, problem);
+    await this.#ledger.write({ ...change, steps: [...this.#failures(), ...done] });
+    return { type: 'waits', dueInMs: change.dueInMs, problem };
+  }
+
+  /** What people must look at waits for them, as after many attempts. */
+  #waiting(attempts: number, problem: string | null): TransactionChange & { readonly dueInMs: number } {
     const { options } = this.#definition;
     const pauses = problem === null ? attempts : Math.max(attempts, options.attentionAfter);
     const dueInMs = pauseMsAfter(pauses, options, this.#settings.random);
-    const stored = problem === null ? null : storableReason(problem);
-    await this.#ledger.write({ attempts, problem: stored, dueInMs, steps: [...this.#failures(), ...done] });
-    return { type: 'waits', dueInMs, problem };
+    return { attempts, problem: problem === null ? null : storableReason(problem), dueInMs };
   }
 
   async #leave(done: readonly StepRecord[] = []): Promise<RunEnd> {
@@ -189,7 +210,7 @@ export class Run {
   }
 
   #timeout(): QuorateError {
-    const underWay = this.#play.steps
+    const underWay = this.#execution.steps
       .filter(({ effect }) => effect === 'possible')
       .map(({ label, problem }) => problem ?? `${label} was under way`);
     const message = `it had not ended within ${this.#definition.options.timeoutMs} ms`;
@@ -198,6 +219,6 @@ export class Run {
 }
 
 /** A pivot cannot be undone, but what may have happened must be known. */
-function needsUndo({ effect, branch, isPivot }: PlayedStep): boolean {
+function needsUndo({ effect, branch, isPivot }: ExecutedStep): boolean {
   return effect !== 'none' && (branch.cancel !== undefined || isPivot);
 }

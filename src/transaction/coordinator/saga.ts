@@ -1,4 +1,4 @@
-import { checkFunction, checkNumber, checkOptions } from '../../core/index.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
 import type { Branch, BranchContext } from '../branch.js';
 import { checkName } from '../sql/table.js';
 
@@ -53,7 +53,7 @@ export interface Step {
 export interface SagaOptions {
   /** After how many milliseconds it aborts, counted from its beginning. @defaultValue none */
   readonly timeoutMs?: number;
-  /** The pause before the first repetition of a step; it doubles each time. @defaultValue 100 */
+  /** The longest pause before the first repetition of a step; it doubles each time. @defaultValue 100 */
   readonly firstPauseMs?: number;
   /** The longest pause. @defaultValue 60,000 */
   readonly maxPauseMs?: number;
@@ -85,7 +85,11 @@ export function saga<Input, Result>(
   run: (step: Step, input: Input) => Result | Promise<Result>,
   options: SagaOptions = {},
 ): Saga<Input, Result> {
-  const given = checkOptions('options', options);
+  const given = checkOptionKeys(
+    'saga',
+    checkOptions('options', options),
+    'timeoutMs firstPauseMs maxPauseMs attentionAfter',
+  );
   const { timeoutMs = Infinity, firstPauseMs = 100, maxPauseMs = 60_000, attentionAfter = 10 } = given;
   return Object.freeze({
     name: checkName('name', name),

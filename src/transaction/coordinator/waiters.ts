@@ -14,6 +14,8 @@ export class Waiters {
   readonly #limit: number;
   readonly #waiters = new Map<string, Set<Waiter>>();
   #size = 0;
+  /** What calls reject with after `close`. */
+  #closed: Error | null = null;
 
   constructor(limit: number) {
     this.#limit = limit;
@@ -47,6 +49,7 @@ export class Waiters {
       this.#waiters.set(id, all.add(waiter));
       this.#size++;
       if (signal?.aborted === true) waiter.reject(signal.reason);
+      if (this.#closed !== null) waiter.reject(this.#closed);
       begun?.catch(waiter.reject);
     });
   }
@@ -78,7 +81,9 @@ export class Waiters {
     for (const waiter of [...(this.#waiters.get(id) ?? [])]) waiter.reject(error);
   }
 
-  rejectAll(error: unknown): void {
+  /** Rejects all calls, also those that still wait for the store. */
+  close(error: Error): void {
+    this.#closed = error;
     for (const id of [...this.#waiters.keys()]) this.reject(id, error);
   }
 }

@@ -1,15 +1,25 @@
-import { checkFunction, checkNumber, checkOptions, InvalidOptionError, OverloadedError } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
-import type { Branch, BranchContext } from '../branch.js';
+import {
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  OverloadedError,
+  reporter,
+  TimeoutError,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
+import { pauseInBackground, withLimit } from '../../waiting/index.js';
+import type { Branch, BranchContext, BranchWork } from '../branch.js';
 import { checkStore, decisionOf, type Decision, type DecisionStore } from '../decision.js';
-import { Fence } from '../fence.js';
-import { endBranch, workOn } from '../finish.js';
+import { BranchFence } from '../fence.js';
+import { endBranch, workOn, type BranchNames } from '../finish.js';
 import type { Database } from '../sql/database.js';
-import type { BranchWork } from '../work.js';
 import { HeldTransaction } from './transaction.js';
 
-/** Options of {@link HeldBranches}. */
-export interface HeldOptions {
+/** Options of {@link HeldBranches}. `onError` gets the reason when a branch ends without a decision, or fails to end. */
+export interface HeldOptions extends ReportOptions {
   /** Where the coordinator keeps its decisions. */
   readonly store: DecisionStore;
   /**
@@ -37,13 +47,15 @@ export interface HeldOptions {
  * where that must not happen.
  */
 export class HeldBranches {
-  readonly #fence: Fence;
-  readonly #options: Required<Omit<HeldOptions, 'table'>>;
+  readonly #fence: BranchFence;
+  readonly #options: Required<Omit<HeldOptions, 'table' | keyof ReportOptions>>;
+  readonly #report: Report<[BranchNames]>;
   readonly #open = new Map<string, HeldTransaction<unknown>>();
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: HeldOptions) {
     const given = checkOptions('options', options, 'an object with store');
+    checkOptionKeys('HeldBranches', given, 'store askAfterMs maxHoldMs maxOpen lockTimeoutMs table onError log');
     const { store, askAfterMs = 8000, maxHoldMs = 60_000, maxOpen = 5 } = given;
     const { lockTimeoutMs = 3000, table = 'quorate_fence' } = given;
     this.#options = {
@@ -58,7 +70,10 @@ export class HeldBranches {
         'PostgreSQL, MariaDB or MySQL: an open transaction would stop all other writers of SQLite; use AtBranches';
       throw new InvalidOptionError('the database', 'sqlite', allowed);
     }
-    this.#fence = new Fence(database, { table });
+    this.#fence = new BranchFence(database, { table });
+    const namesOf = ({ transaction, branch }: BranchNames) => ({ transaction, branch });
+
+    this.#report = reporter<[BranchNames]>({ ...given, clock: database.clock }, 'a held branch is given up', namesOf);
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -101,7 +116,7 @@ export class HeldBranches {
     this.#open.set(key, held);
     const forget = (): void => void this.#open.delete(key);
     held.ended.then(forget, forget);
-    const watch = (): void => void this.#watch(held, context.transaction);
+    const watch = (): void => void this.#watch(held, context);
     held.result.then(watch, () => {}); // while it works, it waits for nobody
     return held.result;
   }
@@ -119,28 +134,28 @@ export class HeldBranches {
     });
   }
 
-  /** Asks for the decision when none arrives. */
-  async #watch(held: HeldTransaction<unknown>, transaction: string): Promise<void> {
-    const { askAfterMs, maxHoldMs } = this.#options;
+  /** Asks for the decision when none arrives. No answer counts as `abort`. */
+  async #watch(held: HeldTransaction<unknown>, names: BranchNames): Promise<void> {
+    const { store, askAfterMs, maxHoldMs } = this.#options;
     const { clock } = this.#fence.database;
     const giveUpAt = clock.now() + maxHoldMs;
     const over = new AbortController();
+    const { signal } = over;
     const end = (): void => over.abort();
     held.ended.then(end, end);
-    for (;;) {
-      await pauseInBackground(clock, askAfterMs, over.signal);
-      if (over.signal.aborted) return;
-      const decision = await this.#ask(transaction);
-      if (decision !== 'open') void held.end(decision).catch(() => {});
-      else if (clock.now() >= giveUpAt) void held.end('abort').catch(() => {});
+    const limit = { clock, signal, timeoutMs: askAfterMs, letsProcessEnd: true, what: 'the store of decisions' };
+    let decision: Decision = 'open';
+    try {
+      while (decision === 'open') {
+        await pauseInBackground(clock, askAfterMs, signal);
+        decision = await withLimit(limit, () => decisionOf(store, names.transaction));
+        if (decision === 'open' && clock.now() >= giveUpAt) throw new TimeoutError('the coordinator', maxHoldMs);
+      }
+    } catch (error) {
+      if (signal.aborted) return;
+      this.#report(error, names);
     }
-  }
-
-  /** No answer counts as `abort`. */
-  async #ask(transaction: string): Promise<Decision> {
-    const { store, askAfterMs } = this.#options;
-    const late = pauseInBackground(this.#fence.database.clock, askAfterMs).then((): Decision => 'abort');
-    return Promise.race([decisionOf(store, transaction).catch((): Decision => 'abort'), late]);
+    await held.end(decision === 'open' ? 'abort' : decision).catch((error: unknown) => this.#report(error, names));
   }
 }
 

@@ -1,4 +1,5 @@
 import { isQuorateError, QuorateError, reasonOf } from '../../core/index.js';
+import { deferred } from '../../waiting/index.js';
 import { limitWaits } from '../finish.js';
 import type { Database } from '../sql/database.js';
 import type { Query } from '../sql/query.js';
@@ -12,17 +13,11 @@ export class HeldTransaction<Result> {
   /** How it ended. Rejects when its work failed, or COMMIT did. */
   readonly ended: Promise<Ending>;
   #ending: Ending | null = null;
-  #decide!: () => void;
+  readonly #decided = deferred();
 
   constructor(database: Database, lockTimeoutMs: number, work: (query: Query) => Result | Promise<Result>) {
     const waits = limitWaits[database.dialect === 'postgres' ? 'postgres' : 'mysql'];
-    const decided = new Promise<void>((resolve) => {
-      this.#decide = resolve;
-    });
-    let finish: (result: Result) => void;
-    const finished = new Promise<Result>((resolve) => {
-      finish = resolve;
-    });
+    const finished = deferred<Result>();
     let result: Result;
     const transaction = database.transaction(
       async (query) => {
@@ -35,8 +30,8 @@ export class HeldTransaction<Result> {
         },
         end: async (query) => {
           if (this.#ending === 'abort') throw new QuorateError('branch-ended', 'it was cancelled during its work');
-          finish(result);
-          await decided;
+          finished.resolve(result);
+          await this.#decided.promise;
           await (this.#ending === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
           await waits.end(query);
         },
@@ -47,14 +42,14 @@ export class HeldTransaction<Result> {
       },
     );
     this.ended = transaction.then(() => this.#ending!);
-    this.result = Promise.race([finished, this.ended.then(() => finished)]);
-    this.result.catch(() => {});
+    this.ended.catch(finished.reject);
+    this.result = finished.promise;
   }
 
   /** Ends it; the first call counts. Resolves with how it ended. */
   end(ending: Ending): Promise<Ending> {
     this.#ending ??= ending;
-    this.#decide();
+    this.#decided.resolve();
     return this.ended;
   }
 }

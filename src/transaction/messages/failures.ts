@@ -1,43 +1,52 @@
-import { checkFunction, checkNumber, tell } from '../../core/index.js';
-import { warnings } from '../../host/internal.js';
+import { checkFunction, checkNumber, reporter, tell, type Report, type ReportOptions } from '../../core/index.js';
+import { backOffMs } from '../../waiting/index.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { toFailing, type FailingMessage } from './message.js';
 import { checkPauses, type Pauses } from './pauses.js';
 
 /** What happens when messages fail. */
 export interface FailureOptions {
-  /** How long a message waits after each failure, in milliseconds; after further ones, the last pause again. @defaultValue 1 s, doubled up to 10 minutes */
+  /** How long a message waits after each failure, in milliseconds; after further ones, the last pause again. @defaultValue half to all of a time that doubles from 1 s to 10 minutes */
   readonly pausesMs?: Pauses;
-  /** After how many failures of a message, and at each further one, `onAlarm` is called. @defaultValue 10: after about 9 minutes */
+  /** After how many failures of a message, and at each further one, `onAlarm` is called. @defaultValue 10: after about 6 minutes */
   readonly alarmAfter?: number;
   /**
    * Called for a message that fails too often. It is tried again all the same, until you decide otherwise.
    *
-   * @defaultValue each reason is printed as a warning, at the first failure
+   * @defaultValue `onError` or `log` gets each failure
    */
   readonly onAlarm?: (message: FailingMessage) => void;
 }
 
-const DOUBLING: Pauses = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600].map((seconds) => seconds * 1000);
+/** The keys of {@link FailureOptions}. */
+export const FAILURE_KEYS = 'pausesMs alarmAfter onAlarm';
+
+const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 600_000 };
 
 /** Lets messages that fail wait for longer and longer, without an end. @throws InvalidOptionError */
-export function retryForever(
+export function postponing(
   table: MessageTable,
-  { pausesMs = DOUBLING, alarmAfter = 10, onAlarm }: FailureOptions,
+  options: FailureOptions & ReportOptions,
 ): (message: StoredMessage, error: unknown) => Promise<void> {
-  checkPauses('pausesMs', pausesMs);
+  const { pausesMs, alarmAfter = 10, onAlarm } = options;
+  if (pausesMs !== undefined) checkPauses('pausesMs', pausesMs);
   checkNumber('alarmAfter', alarmAfter, { min: 1 });
   if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
-  const warn = warnings(table.database.clock);
+  const report = failureReporter(table, options, 'is sent again later');
   return async (message, error) => {
-    const pauseMs = pausesMs[Math.min(message.attempts, pausesMs.length - 1)]!;
+    const { attempts } = message;
+    const pauseMs = pausesMs?.[Math.min(attempts, pausesMs.length - 1)] ?? backOffMs(BACK_OFF, attempts + 1);
     const failed = await table.postpone(message, pauseMs, error);
-    if (onAlarm === undefined) warn(failureText(table, failed));
+    if (onAlarm === undefined) report(error, toFailing(failed));
     else if (failed.attempts >= alarmAfter) tell(() => onAlarm(toFailing(failed)));
   };
 }
 
-/** What is printed of messages that fail: the same for all with one reason. */
-export function failureText({ name }: MessageTable, { reason }: StoredMessage): string {
-  return `messages of ${name} fail, and are sent again later: ${reason}; failing() lists them, and onAlarm reports them`;
+/** Reports failed messages where there is no `onAlarm`. @param fate - what becomes of them */
+export function failureReporter(table: MessageTable, options: ReportOptions, fate: string): Report<[FailingMessage]> {
+  const event = `a message of ${table.name} failed, and ${fate}`;
+  return reporter<[FailingMessage]>({ ...options, clock: table.database.clock }, event, ({ id, attempts }) => ({
+    id,
+    attempts,
+  }));
 }

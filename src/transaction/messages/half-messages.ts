@@ -1,14 +1,24 @@
-import { checkNumber, checkOptions, InvalidOptionError, QuorateError } from '../../core/index.js';
-import { Fence, type FencedOperation } from '../fence.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  QuorateError,
+  reporter,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
+import { BranchFence, type FencedOperation } from '../fence.js';
 import type { Query } from '../sql/query.js';
-import { retryForever, type FailureOptions } from './failures.js';
+import { limitOf } from '../sql/table.js';
+import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
 import { MessageTable, toText, type MessageCount } from './message-table.js';
 import { randomId, toFailing, type FailingMessage } from './message.js';
 import { Outbox, type OutboxMessage } from './outbox.js';
-import { Relay, type RelayOptions } from './relay.js';
+import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
 
-/** Options of {@link HalfMessages}. */
-export interface HalfMessagesOptions {
+/** Options of {@link HalfMessages}. `onError` gets the reason when `send` leaves a message to the check, and is the default for `check`. */
+export interface HalfMessagesOptions extends ReportOptions {
   /**
    * Names the database in which the local transactions run: 1 to 20 letters, digits and _. Each such database needs a name of its own, since
    * checks look for the transactions of a name in one place alone.
@@ -17,7 +27,7 @@ export interface HalfMessagesOptions {
   /** Sends the messages. Its database may be another one than that of the local transactions. */
   readonly outbox: Outbox;
   /** In the database of the local transactions. */
-  readonly fence: Fence;
+  readonly fence: BranchFence;
   /** How long a local transaction may take to begin, in milliseconds: after that time, a check ends it. @defaultValue 6000 */
   readonly checkAfterMs?: number;
 }
@@ -32,21 +42,27 @@ export type CheckOptions = RelayOptions & FailureOptions;
  */
 export class HalfMessages {
   readonly #outbox: Outbox;
-  readonly #fence: Fence;
+  readonly #fence: BranchFence;
   readonly #table: MessageTable;
   readonly #checkAfterMs: number;
+  readonly #reporting: ReportOptions;
+  readonly #report: Report<[id: string]>;
 
   /** @throws InvalidOptionError */
   constructor(options: HalfMessagesOptions) {
     const { producer, outbox, fence, checkAfterMs = 6000 } = checkOptions('options', options);
+    const { onError, log } = checkOptionKeys('HalfMessages', options, 'producer outbox fence checkAfterMs onError log');
     if (typeof producer !== 'string' || !/^\w{1,20}$/.test(producer))
       throw new InvalidOptionError('producer', producer, '1 to 20 letters, digits and _');
     if (!(outbox instanceof Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');
-    if (!(fence instanceof Fence)) throw new InvalidOptionError('fence', fence, 'a Fence');
+    if (!(fence instanceof BranchFence)) throw new InvalidOptionError('fence', fence, 'a BranchFence');
     this.#checkAfterMs = checkNumber('checkAfterMs', checkAfterMs, { min: 0, max: 1e9 });
     this.#outbox = outbox;
     this.#fence = fence;
     this.#table = new MessageTable(outbox.database, `quorate_half_${producer}`, 'due');
+    this.#reporting = { onError, log };
+    const event = `a half message of ${producer} waits for its check`;
+    this.#report = reporter<[string]>({ onError, log, clock: outbox.database.clock }, event, (id) => ({ id }));
   }
 
   /** The statements that create the tables, for your own migrations, in the database of the outbox. */
@@ -63,7 +79,7 @@ export class HalfMessages {
    * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing twice.
    *
    * @returns what `work` returns
-   * @throws what `work` throws, and as {@link Fence.run}; the message is sent if the transaction did commit
+   * @throws what `work` throws, and as {@link BranchFence.run}; the message is sent if the transaction did commit
    * @throws QuorateError with code `checked-too-early`: the transaction began so late that a check had ended it; nothing happened
    */
   async send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
@@ -71,6 +87,7 @@ export class HalfMessages {
     const { clock } = this.#outbox.database;
     const half = { id, key, text: toText(body), due: clock.wall() + this.#checkAfterMs };
     const isNew = await this.#table.add(half);
+    const leaveToCheck = (error: unknown): void => this.#report(error, id);
     let hasFailed = false;
     const attempt = async (query: Query): Promise<Result> => {
       try {
@@ -81,8 +98,8 @@ export class HalfMessages {
       }
     };
     const answer = await this.#fence.run(operationOf(id), attempt).catch(async (error: unknown) => {
-      // An error of COMMIT does not say that nothing happened. If this fails, a check does it later.
-      await (hasFailed ? this.discard(id) : this.#settle(id)).catch(() => {});
+      // An error of COMMIT does not say that nothing happened.
+      await (hasFailed ? this.discard(id) : this.#settle(id)).catch(leaveToCheck);
       throw error;
     });
     if (answer.verdict === 'late') {
@@ -90,7 +107,7 @@ export class HalfMessages {
       throw new QuorateError('checked-too-early', `a check had ended the transaction of message ${id}: ${remedy}`);
     }
     const wasSubmitted = answer.verdict === 'repeated' && isNew;
-    await (wasSubmitted ? this.discard(id) : this.submit(id)).catch(() => {});
+    await (wasSubmitted ? this.discard(id) : this.submit(id)).catch(leaveToCheck);
     return answer.result as Result;
   }
 
@@ -115,12 +132,14 @@ export class HalfMessages {
    * @throws InvalidOptionError
    */
   check(options: CheckOptions = {}): Relay {
+    checkOptionKeys('check', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`);
+    const settings = (options.onError ?? options.log) ? options : { ...options, ...this.#reporting };
     const work = {
       send: ({ id }: { readonly id: string }) => this.#settle(id),
       finish: async () => {},
-      fail: retryForever(this.#table, checkOptions('options', options)),
+      fail: postponing(this.#table, settings),
     };
-    return new Relay(this.#table, work, options);
+    return new Relay(this.#table, work, settings);
   }
 
   /** Releases or removes a message, as its transaction ended; one that has not committed never will. */
@@ -134,8 +153,8 @@ export class HalfMessages {
   }
 
   /** Messages whose checks failed and are repeated, the next first: look why, or call `submit` or `discard`. */
-  async failing({ limit = 100 }: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
-    return (await this.#table.failing(checkNumber('limit', limit, { min: 1 }))).map(toFailing);
+  async failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return (await this.#table.failing(limitOf('failing', options))).map(toFailing);
   }
 }
 

@@ -1,6 +1,6 @@
-import { checkOptions } from '../../core/index.js';
+import { checkOptionKeys, checkOptions } from '../../core/index.js';
 import { trace } from '../../host/internal.js';
-import { Fence, type FencedOperation } from '../fence.js';
+import { BranchFence, type FencedOperation } from '../fence.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery, Query } from '../sql/query.js';
 import { checkName } from '../sql/table.js';
@@ -34,14 +34,14 @@ export interface InboxOptions {
   readonly table?: string;
 }
 
-/** Handles each message once, however often it arrives: a {@link Fence} for messages. */
+/** Handles each message once, however often it arrives: a {@link BranchFence} for messages. */
 export class Inbox {
-  readonly #fence: Fence;
+  readonly #fence: BranchFence;
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: InboxOptions = {}) {
-    const { table = 'quorate_inbox' } = checkOptions('options', options);
-    this.#fence = new Fence(database, { table });
+    const { table = 'quorate_inbox' } = checkOptionKeys('Inbox', checkOptions('options', options), 'table');
+    this.#fence = new BranchFence(database, { table });
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -58,7 +58,7 @@ export class Inbox {
    * Handles a message in a transaction, unless it was handled. If the work throws, nothing happened, and the message can come again.
    *
    * @param work - gets a function that runs statements. What it returns is stored, as JSON, for messages that are repeated
-   * @throws as {@link Fence.run}
+   * @throws as {@link BranchFence.run}
    */
   async run<Result>(
     message: ReceivedMessage,
@@ -74,7 +74,7 @@ export class Inbox {
    * Notes in a transaction of your own that a message is handled. Roll back if the work fails.
    *
    * @returns whether it is the first time; otherwise do nothing
-   * @throws as {@link Fence.enter}
+   * @throws as {@link BranchFence.enter}
    */
   async enter(query: DriverQuery, message: ReceivedMessage): Promise<boolean> {
     return (await this.#fence.enter(query, operationOf(message))) === 'first';

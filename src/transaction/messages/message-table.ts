@@ -1,13 +1,11 @@
-import { InvalidOptionError, QuorateError, reasonOf } from '../../core/index.js';
-import { afterCommit } from '../sql/after-commit.js';
+import { InvalidOptionError, QuorateError } from '../../core/index.js';
 import type { Database } from '../sql/database.js';
-import { faultOf } from '../sql/errors.js';
+import { faultOf, fullReasonOf } from '../sql/errors.js';
 import type { DriverQuery, Query, Row } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
-import { checkName, SqlTable, type ColumnTypes } from '../sql/table.js';
-import { storableReason } from '../sql/text.js';
-import { leaseTable } from './range-leases.js';
-import { rangeOf } from './ranges.js';
+import { afterCommit } from '../sql/statements.js';
+import { checkName, SqlTable, storableReason, type ColumnTypes } from '../sql/table.js';
+import { leaseTable, rangeOf } from './range-leases.js';
 
 /** A message as it is stored. */
 export interface StoredMessage {
@@ -237,7 +235,7 @@ export class MessageTable {
   /** Writes why a message failed, and after how long it is due again: `null` for never. @returns what it is now */
   async postpone(message: StoredMessage, pauseMs: number | null, error: unknown): Promise<StoredMessage> {
     const due = pauseMs === null ? NEVER : Math.ceil(this.database.clock.wall() + pauseMs);
-    const reason = storableReason(reasonOf(error));
+    const reason = storableReason(fullReasonOf(error));
     const failed = { ...message, attempts: message.attempts + 1, due, reason };
     const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;
     await this.#write(text, message.place, failed.attempts, due, reason);

@@ -1,12 +1,12 @@
-import { checkFunction, checkNumber, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
+import { checkFunction, checkOptionKeys, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery } from '../sql/query.js';
-import { warnings } from '../../host/internal.js';
-import { failureText } from './failures.js';
+import { limitOf } from '../sql/table.js';
+import { failureReporter } from './failures.js';
 import { MessageTable, NEVER, toText, type StoredMessage } from './message-table.js';
 import { checkAnswer, randomId, toFailing, type FailingMessage } from './message.js';
 import { checkPauses, type Pauses } from './pauses.js';
-import { Relay, type RelayOptions, type RelayWork } from './relay.js';
+import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 
 /** Options of {@link Notifications}. */
 export interface NotificationsOptions {
@@ -58,7 +58,7 @@ export interface NotificationRelayOptions extends RelayOptions {
   readonly pausesMs?: Pauses;
   /** Signs `id.seconds.text`, for the header `webhook-signature`. @defaultValue none: no signature */
   readonly sign?: (content: string) => string | Promise<string>;
-  /** Called for a notice whose last attempt failed. @defaultValue each reason is printed as a warning, at the first failure */
+  /** Called for a notice whose last attempt failed. @defaultValue `onError` or `log` gets each failure */
   readonly onAlarm?: (notice: FailingMessage) => void;
 }
 
@@ -80,7 +80,11 @@ export class Notifications {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: NotificationsOptions = {}) {
-    const { table = 'quorate_notifications' } = checkOptions('options', options);
+    const { table = 'quorate_notifications' } = checkOptionKeys(
+      'Notifications',
+      checkOptions('options', options),
+      'table',
+    );
     this.#table = new MessageTable(database, table, 'due');
   }
 
@@ -118,11 +122,13 @@ export class Notifications {
   relay<Body = unknown>(send: SendNotice<Body>, options: NotificationRelayOptions = {}): Relay {
     checkFunction('send', send, 'a function that sends a notice');
     const { pausesMs = THREE_DAYS, onAlarm, sign } = checkOptions('options', options);
+    checkOptionKeys('relay', options, `${RELAY_KEYS} pausesMs sign onAlarm`);
     checkPauses('pausesMs', pausesMs);
     if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
     if (sign !== undefined) checkFunction('sign', sign);
     const { clock } = this.#table.database;
-    const warn = warnings(clock);
+    const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
+    const reportGivenUp = failureReporter(this.#table, options, 'is given up');
     const work: RelayWork = {
       send: async (message, signal) => {
         const { id, about, to, body, sequence } = toStatus(message);
@@ -135,7 +141,7 @@ export class Notifications {
       fail: async (message, error) => {
         const pauseMs = pausesMs[message.attempts] ?? null;
         const failed = await this.#table.postpone(message, pauseMs, error);
-        if (onAlarm === undefined) warn(failureText(this.#table, failed));
+        if (onAlarm === undefined) (pauseMs === null ? reportGivenUp : reportPostponed)(error, toFailing(failed));
         else if (pauseMs === null) tell(() => onAlarm(toFailing(failed)));
       },
     };
@@ -143,13 +149,13 @@ export class Notifications {
   }
 
   /** All notices about something, the first one first: what a receiver can ask for that was away, or is in doubt. */
-  async about(about: string, { limit = 100 }: { readonly limit?: number } = {}): Promise<readonly NoticeStatus[]> {
-    return (await this.#table.ofKey(about, checkNumber('limit', limit, { min: 1 }))).map(toStatus);
+  async about(about: string, options: { readonly limit?: number } = {}): Promise<readonly NoticeStatus[]> {
+    return (await this.#table.ofKey(about, limitOf('about', options))).map(toStatus);
   }
 
   /** Notices that failed: first those that are sent again, the next first; then those whose last attempt was in vain. */
-  async failing({ limit = 100 }: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
-    return (await this.#table.failing(checkNumber('limit', limit, { min: 1 }))).map(toFailing);
+  async failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return (await this.#table.failing(limitOf('failing', options))).map(toFailing);
   }
 
   /** Sends a notice that failed now, and again with all pauses. @returns whether there is one with this id */

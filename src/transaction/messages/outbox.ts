@@ -1,11 +1,12 @@
-import { checkBoolean, checkFunction, checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkBoolean, checkFunction, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import { trace } from '../../host/internal.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery } from '../sql/query.js';
-import { retryForever, type FailureOptions } from './failures.js';
+import { limitOf } from '../sql/table.js';
+import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
 import { MessageTable, toText, type MessageCount } from './message-table.js';
 import { checkAnswer, randomId, toFailing, type FailingMessage, type Message } from './message.js';
-import { Relay, type RelayOptions, type RelayWork } from './relay.js';
+import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 import { traced, type TracedMessage } from './traced.js';
 
 /** Options of an {@link Outbox}. */
@@ -58,6 +59,7 @@ export class Outbox {
   /** @throws InvalidOptionError */
   constructor(database: Database, options: OutboxOptions = {}) {
     const { table = 'quorate_outbox', notify = false, traces = false } = checkOptions('options', options);
+    checkOptionKeys('Outbox', options, 'table notify traces');
     if (checkBoolean('notify', notify) && database.dialect !== 'postgres')
       throw new InvalidOptionError('notify', notify, `false for ${database.dialect}: only PostgreSQL has NOTIFY`);
     this.database = database;
@@ -101,6 +103,7 @@ export class Outbox {
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkFunction('send', send, 'a function that sends a message');
+    checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`);
     const work: RelayWork = {
       send: ({ id, key, text, attempts, traceparent }, signal) => {
         const about: TracedMessage = { id, name: this.#table.name, traceparent };
@@ -111,7 +114,7 @@ export class Outbox {
         });
       },
       finish: (messages) => this.#table.remove(messages),
-      fail: retryForever(this.#table, checkOptions('options', options)),
+      fail: postponing(this.#table, options),
     };
     return new Relay(this.#table, work, options);
   }
@@ -122,9 +125,8 @@ export class Outbox {
   }
 
   /** Messages that failed and wait to be sent again, the next first. */
-  async failing({ limit = 100 }: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
-    checkNumber('limit', limit, { min: 1 });
-    return (await this.#table.failing(limit)).map(toFailing);
+  async failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return (await this.#table.failing(limitOf('failing', options))).map(toFailing);
   }
 
   /** Sends a message again now that failed. @returns whether there is one with this id */

@@ -1,8 +1,8 @@
+import { crc32 } from '../../core/index.js';
 import type { Database } from '../sql/database.js';
 import type { Query } from '../sql/query.js';
 import { statement, type Statement } from '../sql/statement.js';
 import { SqlTable, type ColumnTypes } from '../sql/table.js';
-import { RANGES } from './ranges.js';
 
 /** A row: who has a range, or that a relay is there (`name` is `owner` then). Owners count `renewals` up while they live. */
 interface Lease {
@@ -162,4 +162,14 @@ export function leaseTable(database: Database, name: string): SqlTable {
 /** The name of a range in the table. */
 function nameOf(range: number): string {
   return `range ${range}`;
+}
+
+/** Into how many ranges keys are divided: so many processes can share the work. Stored with each message, so it stays. */
+export const RANGES = 16;
+
+const encoder = new TextEncoder();
+
+/** The range of a key: the same in all processes and versions. */
+export function rangeOf(key: string): number {
+  return crc32(encoder.encode(key)) % RANGES;
 }

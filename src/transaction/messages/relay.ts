@@ -1,22 +1,22 @@
 import {
-  checkFunction,
   checkNumber,
   checkOptions,
-  reasonOf,
+  reporter,
   systemRandom,
-  tell,
   type Clock,
+  type Report,
+  type ReportOptions,
 } from '../../core/index.js';
-import { TimeLimit } from '../../resilience/index.js';
-import { warnings } from '../../host/internal.js';
-import { holdProcess, pauseInBackground } from '../../waiting/index.js';
+import { backOffMs, holdProcess, pauseInBackground, WakeablePause, withLimit } from '../../waiting/index.js';
 import { Batch } from './batch.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
-import { RangeLeases } from './range-leases.js';
-import { rangeOf } from './ranges.js';
+import { RangeLeases, rangeOf } from './range-leases.js';
 
-/** Options of what sends messages in the background. */
-export interface RelayOptions {
+/**
+ * Options of what sends messages in the background. `onError` gets errors of the database, and without `onAlarm` those
+ * of messages too. The relay goes on after each.
+ */
+export interface RelayOptions extends ReportOptions {
   /** How many messages are sent at the same time, at most. @defaultValue 16 */
   readonly concurrency?: number;
   /** How long one may take to send, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue 30,000 */
@@ -25,9 +25,10 @@ export interface RelayOptions {
   readonly pollMs?: number;
   /** After how long other processes take over from one that died, in milliseconds. @defaultValue 10,000 */
   readonly ttlMs?: number;
-  /** Called when the database fails; the relay goes on when it is back. @defaultValue each error is printed as a warning */
-  readonly onError?: (error: unknown) => void;
 }
+
+/** The keys of {@link RelayOptions}. */
+export const RELAY_KEYS = 'concurrency timeoutMs pollMs ttlMs onError log';
 
 /** What a {@link Relay} does with messages. */
 export interface RelayWork {
@@ -59,10 +60,10 @@ export class Relay implements AsyncDisposable {
   readonly #work: RelayWork;
   readonly #clock: Clock;
   readonly #leases: RangeLeases;
-  readonly #timeLimit: TimeLimit;
+  readonly #timeoutMs: number;
   readonly #concurrency: number;
   readonly #pollMs: number;
-  readonly #onError: (error: unknown) => void;
+  readonly #report: Report;
   readonly #finished: Batch<StoredMessage>;
   readonly #groups = new Map<string, Group>();
   /** Groups that wait until others have ended. */
@@ -71,7 +72,7 @@ export class Relay implements AsyncDisposable {
   #reads = 0;
   /** Whether there may be more messages than were read. */
   #hasMore = true;
-  #sleep = new AbortController();
+  readonly #pause: WakeablePause;
   readonly #closing = new AbortController();
   #idlers: (() => void)[] = [];
   readonly #end: Promise<void>;
@@ -84,23 +85,23 @@ export class Relay implements AsyncDisposable {
     this.#work = work;
     this.#clock = clock;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 1000 });
-    this.#timeLimit = new TimeLimit({ timeoutMs, clock });
+    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
-    const warn = warnings(clock);
-    const print = (error: unknown): void => warn(`the relay of ${table.name} cannot go on: ${reasonOf(error)}`);
-    this.#onError = checkFunction('onError', options.onError ?? print);
+    this.#pause = new WakeablePause(clock);
+    this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
     const owner = `relay ${systemRandom().toString(36).slice(2)}${systemRandom().toString(36).slice(2)}`;
     this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs);
-    this.#finished = new Batch(BATCH_SIZE, (messages) => this.#persist(() => work.finish(messages)));
+    this.#finished = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
     this.#end = this.#run();
   }
 
   /** Looks for messages now: for when you learn by other ways that there are some, such as LISTEN of PostgreSQL. */
-  readonly wake = (): void => this.#sleep.abort();
+  readonly wake = (): void => this.#pause.wake();
 
   /** Resolves when no message is left that this relay could send now. Those that failed, and wait to be sent again, do not count. */
   idle(): Promise<void> {
+    if (this.#closing.signal.aborted) return this.#end;
     return new Promise((resolve) => {
       this.#idlers.push(resolve);
       this.wake();
@@ -110,7 +111,6 @@ export class Relay implements AsyncDisposable {
   /** Sends no more, waits for what is under way, and lets other relays go on at once. */
   async close(): Promise<void> {
     this.#closing.abort();
-    this.wake();
     await this.#end;
   }
 
@@ -123,22 +123,19 @@ export class Relay implements AsyncDisposable {
     const release = holdProcess(this.#clock);
     this.#table.listeners.add(this.wake);
     while (!this.#closing.signal.aborted) {
-      this.#sleep = new AbortController();
       const idlers = this.#idlers.splice(0);
+      let pauseMs = this.#pollMs;
       const isIdle = await this.#look().catch((error: unknown) => {
-        tell(() => this.#onError(error));
+        pauseMs = this.#failed(error);
         return false;
       });
       if (isIdle) for (const resolve of idlers) resolve();
       else this.#idlers.push(...idlers);
-      await pauseInBackground(this.#clock, this.#pollMs, this.#sleep.signal);
+      await this.#pause.wait(pauseMs, this.#closing.signal);
     }
     this.#table.listeners.delete(this.wake);
-    while (this.#groups.size > 0) {
-      this.#sleep = new AbortController();
-      await pauseInBackground(this.#clock, this.#pollMs, this.#sleep.signal);
-    }
-    await this.#leases.release().catch((error: unknown) => tell(() => this.#onError(error)));
+    while (this.#groups.size > 0) await this.#pause.wait(this.#pollMs);
+    await this.#leases.release().catch(this.#report);
     for (const resolve of this.#idlers) resolve();
     release();
   }
@@ -190,24 +187,30 @@ export class Relay implements AsyncDisposable {
   /** @returns whether the next message of its key may follow */
   async #send(message: StoredMessage): Promise<boolean> {
     try {
-      await this.#timeLimit.run((signal) => this.#work.send(message, signal!));
+      const limit = { clock: this.#clock, timeoutMs: this.#timeoutMs, what: 'the call' };
+      await withLimit(limit, (signal) => this.#work.send(message, signal));
       return true;
     } catch (error) {
-      await this.#persist(() => this.#work.fail(message, error));
+      await this.#write(() => this.#work.fail(message, error));
       return false;
     }
   }
 
   /** Writes something, again until it succeeds or the relay closes: then messages are sent once more. */
-  async #persist(write: () => Promise<void>): Promise<void> {
-    for (;;) {
+  async #write(write: () => Promise<void>): Promise<void> {
+    const { signal } = this.#closing;
+    do {
       try {
         return await write();
       } catch (error) {
-        tell(() => this.#onError(error));
+        await pauseInBackground(this.#clock, this.#failed(error), signal);
       }
-      await pauseInBackground(this.#clock, this.#pollMs, this.#closing.signal);
-      if (this.#closing.signal.aborted) return;
-    }
+    } while (!signal.aborted);
+  }
+
+  /** Reports an error of the database. @returns the pause before the next attempt: at most `pollMs`, to keep the leases */
+  #failed(error: unknown): number {
+    this.#report(error);
+    return backOffMs({ backoffMs: this.#pollMs, maxBackoffMs: this.#pollMs }, 1);
   }
 }

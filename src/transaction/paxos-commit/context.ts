@@ -1,3 +1,4 @@
+import { doubled } from '../../waiting/index.js';
 import type { EffectsInTheMaking } from '../../consensus/index.js';
 import { addEffect, nextRandom, type NodeId } from '../../core/index.js';
 import type { CommitOutput } from '../commit/protocol.js';
@@ -76,7 +77,7 @@ export function forget(pc: PaxosCommit, { name, recorded, roles, decision }: Tra
 /** Waits for an answer; longer each time, but for votes, where participants must see that the leader is alive. */
 export function awaitAnswer(pc: PaxosCommit, { name, attempt, attempts }: Transaction): void {
   const doublings = attempt?.ballot === null ? 0 : Math.min(attempts, MAX_DOUBLINGS);
-  wakeIn(pc, name, pc.options.retryMs * 2 ** doublings);
+  wakeIn(pc, name, doubled(pc.options.retryMs, doublings));
 }
 
 /** A leader is at work, or may be: this node takes over when it has not heard of one for some time. */

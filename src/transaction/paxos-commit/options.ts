@@ -10,7 +10,7 @@ export interface PaxosCommitOptions {
   /**
    * After how long without an answer a message is repeated, or a leader tries a higher ballot. Each time may be twice as long as
    * the one before, up to 16 times this.
-   * @defaultValue 500: far more than two round trips and two writes take in one place
+   * @defaultValue 250: far more than two round trips and two writes take in one place
    */
   readonly retryMs?: number;
   /**
@@ -21,7 +21,7 @@ export interface PaxosCommitOptions {
   /**
    * After how long without word of the leader another node takes over. Each waits up to twice as long, at random, so that one is
    * the first.
-   * @defaultValue 2000: four times `retryMs`, in which a leader that is alive is heard
+   * @defaultValue 2000: eight times `retryMs`, in which a leader that is alive is heard
    */
   readonly leaderTimeoutMs?: number;
   /**

@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../../core/index.js';
 import type { CommitProtocol } from '../commit/protocol.js';
 import { PaxosCommitMachine } from './machine.js';
 import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.js';
@@ -14,6 +15,7 @@ import { initialState, recordsOf, replay, statusOf, type PaxosCommitState } from
 export function paxosCommit(
   options: PaxosCommitOptions,
 ): CommitProtocol<PaxosCommitMessage, PaxosCommitRecord, PaxosCommitState> {
+  checkOptionKeys('paxosCommit', options, 'acceptors retryMs prepareTimeoutMs leaderTimeoutMs maxTransactions');
   const resolved = resolveOptions(options);
   return {
     name: 'paxos-commit',

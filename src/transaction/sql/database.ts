@@ -2,19 +2,18 @@ import {
   checkClock,
   checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   isQuorateError,
   QuorateError,
-  reasonOf,
   systemRandom,
   type Clock,
 } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
-import { announceCommit } from './after-commit.js';
-import { faultOf, isPermanent, isRefusedLogin } from './errors.js';
+import { retryTemporary } from '../../waiting/index.js';
+import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
-import { Statements } from './statements.js';
+import { announceCommit, Statements } from './statements.js';
 
 /** The databases whose SQL this package knows. MariaDB counts as `mysql`. */
 export type SqlDialect = 'postgres' | 'mysql' | 'sqlite';
@@ -49,8 +48,11 @@ export interface DatabaseOptions {
 
 const DIALECTS: readonly unknown[] = ['postgres', 'mysql', 'sqlite'] satisfies SqlDialect[];
 
-/** The pause before the first repeated attempt, in milliseconds; it doubles, up to the second one. */
-const [FIRST_PAUSE_MS, MAX_PAUSE_MS] = [5, 500];
+/** The pauses between the attempts of a transaction. */
+const BACK_OFF = { backoffMs: 8, maxBackoffMs: 750 };
+
+/** The options that all databases share. */
+export const SETTINGS = 'maxRetries clock random';
 
 /** How a transaction begins and ends. */
 export interface TransactionBounds {
@@ -89,6 +91,7 @@ export class Database {
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
     const { dialect, connect, maxRetries = 10, clock, random = systemRandom } = checkOptions('options', options);
+    checkOptionKeys('Database', options, `dialect connect ${SETTINGS}`);
     if (!DIALECTS.includes(dialect)) throw new InvalidOptionError('dialect', dialect, 'postgres, mysql or sqlite');
     this.dialect = dialect;
     this.#connect = checkFunction('connect', connect);
@@ -99,7 +102,7 @@ export class Database {
 
   /**
    * Runs `work` in a transaction. If it throws, nothing of it happens. `work` runs again when the database ends it for the sake of another
-   * transaction, so it should do nothing but queries.
+   * transaction, so it should do nothing but queries. The pauses between attempts keep the process alive.
    *
    * @param bounds - for a transaction that does not end by COMMIT, such as a prepared one
    * @throws what `work` throws
@@ -110,21 +113,17 @@ export class Database {
     work: (query: Query) => Result | Promise<Result>,
     bounds: TransactionBounds = LOCAL[this.dialect],
   ): Promise<Result> {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await this.connection(async (query, discard) => {
-          try {
-            return await this.#attempt(query, work, bounds);
-          } finally {
-            if (bounds.closes === true) discard();
-          }
-        });
-      } catch (error) {
-        if (attempt >= this.#maxRetries || faultOf(error) !== 'conflict') throw error;
-      }
-      const pauseMs = Math.min(FIRST_PAUSE_MS * 2 ** attempt, MAX_PAUSE_MS);
-      await pauseInBackground(this.clock, pauseMs * (0.5 + this.#random()));
-    }
+    const attempt = (): Promise<Result> =>
+      this.connection(async (query, discard) => {
+        try {
+          return await this.#attempt(query, work, bounds);
+        } finally {
+          if (bounds.closes === true) discard();
+        }
+      });
+    const mayRetry = (error: unknown, failures: number): boolean =>
+      failures <= this.#maxRetries && faultOf(error) === 'conflict';
+    return retryTemporary({ ...BACK_OFF, clock: this.clock, random: this.#random }, attempt, mayRetry);
   }
 
   async #attempt<Result>(
@@ -198,6 +197,6 @@ function unavailable(cause: unknown): QuorateError {
     isPermanent(cause) || isRefusedLogin(cause)
       ? 'check host, user, password and database in the settings of the pool'
       : 'try again';
-  const message = `the database cannot be reached: ${reasonOf(cause)}; ${remedy}`;
+  const message = `the database cannot be reached: ${fullReasonOf(cause)}; ${remedy}`;
   return new QuorateError('database-unavailable', message, { cause });
 }

@@ -1,5 +1,6 @@
-import { InvalidOptionError } from '../../core/index.js';
-import { Database, type DatabaseOptions, type SqlConnection } from './database.js';
+import { checkOptionKeys, InvalidOptionError, pickOptions } from '../../core/index.js';
+import { deferred } from '../../waiting/index.js';
+import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
 import type { DriverQuery } from './query.js';
 
 /** Options that all databases share. */
@@ -73,7 +74,7 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
       };
     };
   }
-  return new Database({ ...settings, dialect: 'postgres', connect });
+  return databaseOf('postgres', connect, settings);
 }
 
 /** A pool of `mysql2/promise` or `mariadb`. */
@@ -103,7 +104,7 @@ export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}):
       release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
     };
   };
-  return new Database({ ...settings, dialect: 'mysql', connect });
+  return databaseOf('mysql', connect, settings);
 }
 
 /** How many statements without rows SQLite keeps prepared: to prepare one takes longer than to run it. */
@@ -146,15 +147,17 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
   };
   let last = Promise.resolve();
   const connect = async (): Promise<SqlConnection> => {
-    const before = last;
-    let release = (): void => {};
-    last = new Promise((resolve) => {
-      release = resolve;
-    });
+    const [before, released] = [last, deferred()];
+    last = released.promise;
     await before;
-    return { query, release };
+    return { query, release: () => released.resolve() };
   };
-  return new Database({ ...settings, dialect: 'sqlite', connect });
+  return databaseOf('sqlite', connect, settings);
+}
+
+function databaseOf(dialect: SqlDialect, connect: DatabaseOptions['connect'], settings: DatabaseSettings): Database {
+  checkOptionKeys(`${dialect}Database`, settings, SETTINGS);
+  return new Database({ ...pickOptions({ ...settings }, SETTINGS), dialect, connect });
 }
 
 function checkMethod(value: unknown, method: string, allowed: string): void {

@@ -1,3 +1,5 @@
+import { causesOf, isQuorateError, reasonOf } from '../../core/index.js';
+
 /**
  * What an error of a database means for a transaction. `conflict`: it was rolled back for the sake of another one, and can be run again.
  * `duplicate`: a row with this key is there. `missing`: a table or a column is missing. `lost`: the connection is gone, or leads to a
@@ -55,9 +57,39 @@ const LOST_WORDS =
 /** What triggers say of a row that a branch has changed, and may still undo. */
 export const LOCKED_BY_BRANCH = 'a distributed transaction has changed this row, and has not ended; try again';
 
+/**
+ * An error and the errors that it wraps: an ORM puts that of the driver in `cause`. The list ends with the first error
+ * of this package, which has sorted its own cause already.
+ */
+function layersOf(error: unknown): readonly DriverError[] {
+  const causes = causesOf(error);
+  const own = causes.findIndex((cause) => isQuorateError(cause));
+  return causes.length === 0 ? [Object(error) as DriverError] : causes.slice(0, own + 1 || undefined);
+}
+
+/** How many characters of a wrapping error are kept: an ORM quotes the whole statement. */
+const MAX_WRAPPER_LENGTH = 300;
+
+/** Why something failed, with the words of the errors that it wraps, such as those of the database. */
+export function fullReasonOf(error: unknown): string {
+  let text = reasonOf(error);
+  for (const cause of layersOf(error).slice(1)) {
+    const words = reasonOf(cause);
+    if (!text.includes(words)) text = `${text.slice(0, MAX_WRAPPER_LENGTH).trimEnd()}: ${words}`;
+  }
+  return text;
+}
+
 /** Finds out what an error of a driver means. */
 export function faultOf(error: unknown): SqlFault {
-  const { code, errno, errcode, fatal, message } = Object(error) as DriverError;
+  return (
+    layersOf(error)
+      .map(ownFaultOf)
+      .find((fault) => fault !== 'other') ?? 'other'
+  );
+}
+
+function ownFaultOf({ code, errno, errcode, fatal, message }: DriverError): SqlFault {
   const text = typeof message === 'string' ? message : '';
   if (typeof code === 'string') {
     if (code.startsWith('SQLITE_') || code === 'ERR_SQLITE_ERROR') return sqliteFault(code, errcode, text);
@@ -87,8 +119,11 @@ const SQLITE_PERMANENT_NUMBERS: readonly number[] = [1, 3, 8, 18, 19, 20, 23, 25
 
 /** Whether the same statement would fail again until people change something. */
 export function isPermanent(error: unknown): boolean {
-  const { code, errno, errcode, sqlState, message } = Object(error) as DriverError;
   if (faultOf(error) === 'conflict') return false; // triggers of branches use such errors too
+  return layersOf(error).some(failsAgain);
+}
+
+function failsAgain({ code, errno, errcode, sqlState, message }: DriverError): boolean {
   if (typeof code === 'string' && (code.startsWith('SQLITE_') || code === 'ERR_SQLITE_ERROR')) {
     if (/within a transaction|no transaction is active/.test(String(message))) return false; // another statement left it so
     return SQLITE_PERMANENT.test(code) || SQLITE_PERMANENT_NUMBERS.includes(Number(errcode) & 0xff);
@@ -99,15 +134,49 @@ export function isPermanent(error: unknown): boolean {
 
 /** Whether the server refused the login. Another one may succeed: passwords are changed while transactions are open. */
 export function isRefusedLogin(error: unknown): boolean {
-  const { code, sqlState } = Object(error) as DriverError;
-  return /^28...$/.test(String(sqlState ?? code));
+  return layersOf(error).some(({ code, sqlState }) => /^28...$/.test(String(sqlState ?? code)));
 }
 
 /** Whether the user of a database lacks a permission. */
 export function isForbidden(error: unknown): boolean {
-  const { code, errno, errcode } = Object(error) as DriverError;
-  const isSqlite = code === 'SQLITE_READONLY' || (code === 'ERR_SQLITE_ERROR' && errcode === 8);
-  return isSqlite || code === '42501' || errno === 1142 || errno === 1143;
+  return layersOf(error).some(({ code, errno, errcode }) => {
+    const isSqlite = code === 'SQLITE_READONLY' || (code === 'ERR_SQLITE_ERROR' && errcode === 8);
+    return isSqlite || code === '42501' || errno === 1142 || errno === 1143;
+  });
+}
+
+/** Whether a statement gave up waiting for a row in PostgreSQL, MariaDB or MySQL. */
+export function isLockTimeout(error: unknown): boolean {
+  return layersOf(error).some(({ code, errno }) => code === '55P03' || errno === 1205);
+}
+
+/** Whether a trigger refused to change a row that a branch may still undo. */
+export function isLockedByBranch(error: unknown): boolean {
+  return layersOf(error).some(({ message }) => String(message).includes(LOCKED_BY_BRANCH));
+}
+
+/**
+ * What an error of a statement about a prepared transaction means. `absent`: it is not there, or is still with the
+ * connection that prepared it. `not-now`: another connection is ending it, or the server prepares none. `full`: too many
+ * are prepared.
+ */
+export type PreparedFault = 'absent' | 'not-now' | 'full' | 'exists' | 'rolled-back';
+
+/** By SQLSTATE for PostgreSQL, and by number for MariaDB and MySQL. */
+const PREPARED_FAULTS: Readonly<Record<string, PreparedFault>> = {
+  '42704': 'absent',
+  '55000': 'not-now',
+  '53200': 'full',
+  1397: 'absent',
+  1399: 'absent',
+  1402: 'rolled-back',
+  1440: 'exists',
+};
+
+/** Finds out what an error of a statement about a prepared transaction means; `undefined` for any other error. */
+export function preparedFaultOf(error: unknown): PreparedFault | undefined {
+  const faults = layersOf(error).map(({ code, errno }) => PREPARED_FAULTS[String(errno ?? code)]);
+  return faults.find((fault) => fault !== undefined);
 }
 
 function sqliteFault(code: string, errcode: unknown, message: string): SqlFault {

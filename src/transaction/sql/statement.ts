@@ -1,6 +1,6 @@
-import { QuorateError, reasonOf } from '../../core/index.js';
+import { causesOf, QuorateError, reasonOf } from '../../core/index.js';
 import type { SqlDialect } from './database.js';
-import { faultOf, isForbidden } from './errors.js';
+import { faultOf, fullReasonOf, isForbidden } from './errors.js';
 import { rowsOf, withWrittenNames, type DriverQuery, type Row } from './query.js';
 
 /** A statement with its table and parameters filled in by dialect. */
@@ -29,19 +29,20 @@ export function statement(dialect: SqlDialect, text: string): Statement {
 
 /** Says what to do about errors that would come again. */
 function explained(error: unknown): unknown {
-  const reason = reasonOf(error);
+  const reason = fullReasonOf(error);
+  const words = reasonOf(causesOf(error).at(-1) ?? error); // without the statement, which an ORM quotes
   if (isForbidden(error)) {
     const remedy = 'grant the user of this database SELECT, INSERT, UPDATE and DELETE on the tables of quorate';
     return new QuorateError('no-permission', `a permission is missing: ${reason}; ${remedy}`, { cause: error });
   }
   if (faultOf(error) !== 'missing') return error;
-  if (/\btraceparent\b/.test(reason)) {
+  if (/\btraceparent\b/.test(words)) {
     const remedy = 'call createTable() once, or add the column traceparent of type text';
     return new QuorateError('missing-table', `the option traces needs a column: ${reason}; ${remedy}`, {
       cause: error,
     });
   }
-  const message = /column/i.test(reason)
+  const message = /column/i.test(words)
     ? `a table has other columns than it needs: ${reason}; it was not made by quorate: name another one in the options`
     : `a table is missing: ${reason}; create it once with createTable() or createTables(), or run the statements in schema`;
   return new QuorateError('missing-table', message, { cause: error });

@@ -1,8 +1,7 @@
-import { checkNumber, InvalidOptionError } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
 import type { Database, SqlDialect } from './database.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
-import { storable } from './text.js';
 
 /** The types of columns, which databases name differently. */
 export interface ColumnTypes {
@@ -60,6 +59,12 @@ export function checkName(option: string, name: string): string {
     name,
     `a text of 1 to ${MAX_NAME_LENGTH} whole characters without NUL that does not end with a space`,
   );
+}
+
+/** The option `limit` of a call that lists rows. @throws InvalidOptionError */
+export function limitOf(call: string, options: { readonly limit?: number }): number {
+  const { limit = 100 } = checkOptionKeys(call, options, 'limit');
+  return checkNumber('limit', limit, { min: 1 });
 }
 
 /** Checks that a database is one of this package, and not the pool or the handle of a driver. @throws InvalidOptionError */
@@ -131,4 +136,21 @@ export class SqlTable {
     const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${isOld} RETURNING 1 AS deleted`);
     return (await this.database.connection((query) => remove(query, olderThanMs))).length;
   }
+}
+
+/** Longest text that says why something failed, in characters. */
+const MAX_REASON_LENGTH = 1000;
+
+/**
+ * A text as each database stores it. PostgreSQL refuses the character NUL, and no database keeps half of a character that takes two units of
+ * UTF-16.
+ */
+export function storable(text: string): string {
+  if (/^[\x01-\x7f]*$/.test(text)) return text; // several times as fast
+  return text.replaceAll('\0', '\ufffd').replace(/\p{Surrogate}/gu, '\ufffd');
+}
+
+/** Why something failed, to be stored: errors may quote any bytes, or the whole answer of a server. */
+export function storableReason(reason: string): string {
+  return storable(reason.slice(0, MAX_REASON_LENGTH));
 }

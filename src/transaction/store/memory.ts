@@ -1,8 +1,16 @@
-import { checkClock, checkNumber, checkOptions, OverloadedError, type Clock } from '../../core/index.js';
-import { checkName } from '../sql/table.js';
-import { countByName } from './count.js';
 import {
+  checkClock,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  OverloadedError,
+  type Clock,
+} from '../../core/index.js';
+import { checkName } from '../sql/table.js';
+import {
+  countByName,
   hasEnded,
+  LIST_OPTIONS,
   statesBefore,
   type ClaimOptions,
   type ListOptions,
@@ -41,6 +49,7 @@ export class MemoryTransactionStore implements TransactionStore {
   /** @throws InvalidOptionError */
   constructor(options: MemoryTransactionStoreOptions = {}) {
     const { maxTransactions = 100_000, clock } = checkOptions('options', options);
+    checkOptionKeys('MemoryTransactionStore', options, 'maxTransactions clock');
     this.#maxTransactions = checkNumber('maxTransactions', maxTransactions, { min: 1 });
     this.#clock = checkClock(clock);
   }
@@ -98,7 +107,8 @@ export class MemoryTransactionStore implements TransactionStore {
     return countByName(Array.from(this.#open.values(), (entry) => this.#recordOf(entry)));
   }
 
-  async list({ stuck = false, limit = 100 }: ListOptions = {}): Promise<readonly TransactionRecord[]> {
+  async list(options: ListOptions = {}): Promise<readonly TransactionRecord[]> {
+    const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
     const found = Array.from(this.#open.values()).filter(({ problem }) => !stuck || problem !== null);
     return found.slice(0, limit).map((entry) => this.#recordOf(entry)); // a Map keeps the order in which they were added
   }

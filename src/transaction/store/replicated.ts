@@ -1,8 +1,8 @@
-import { checkNumber } from '../../core/index.js';
+import { checkNumber, checkOptionKeys } from '../../core/index.js';
 import type { Calls } from '../../state/index.js';
 import { checkName } from '../sql/table.js';
 import type { transactionState } from './state.js';
-import type { TransactionStore } from './store.js';
+import { LIST_OPTIONS, type TransactionStore } from './store.js';
 
 /**
  * Keeps transactions in a replicated state: they go on while a majority of its members lives, without a database.
@@ -31,7 +31,10 @@ export function replicatedTransactions(calls: Calls<typeof transactionState>): T
       return calls.update(id, token, change);
     },
     count: () => calls.count(),
-    list: ({ stuck = false, limit = 100 } = {}) => calls.list(stuck, limit),
+    list(options = {}) {
+      const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
+      return calls.list(stuck, limit);
+    },
     clean: async (olderThanMs, limit = 1000) =>
       calls.clean(checkNumber('olderThanMs', olderThanMs, { min: 0 }), checkNumber('limit', limit, { min: 1 })),
   };

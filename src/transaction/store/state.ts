@@ -1,6 +1,6 @@
 import { defineState, map, orderedMap, type CommandState, type QueryState } from '../../state/index.js';
-import { countByName } from './count.js';
 import {
+  countByName,
   hasEnded,
   statesBefore,
   type NewTransaction,

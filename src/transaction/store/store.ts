@@ -1,3 +1,7 @@
+import { InvalidOptionError } from '../../core/index.js';
+import type { Database } from '../sql/database.js';
+import type { Query } from '../sql/query.js';
+
 /**
  * How far a transaction is. `open`: nothing is decided. `committing`, `aborting`: it was decided, and now only this end is possible. `committed`,
  * `aborted`: all is done.
@@ -136,3 +140,45 @@ export const statesBefore: Readonly<Record<TransactionState, readonly Transactio
 export function hasEnded(state: TransactionState): boolean {
   return state === 'committed' || state === 'aborted';
 }
+
+/** @throws InvalidOptionError for what is not a store */
+export function checkStore(store: TransactionStore): TransactionStore {
+  const { claim } = Object(store) as { readonly claim?: unknown };
+  if (typeof claim === 'function') return store;
+  throw new InvalidOptionError('store', store, 'a store of transactions, such as new TransactionTable(database)');
+}
+
+/** Counts transactions that have not ended, by their names. */
+export function countByName(records: readonly TransactionRecord[]): TransactionCount[] {
+  const counts = new Map<string, TransactionCount>();
+  for (const { name, problem, ageMs, dueInMs } of records) {
+    const { open, stuck, oldestMs, overdueMs } = counts.get(name) ?? { open: 0, stuck: 0, oldestMs: 0, overdueMs: 0 };
+    counts.set(name, {
+      name,
+      open: open + 1,
+      stuck: stuck + Number(problem !== null),
+      oldestMs: Math.max(oldestMs, ageMs),
+      overdueMs: Math.max(overdueMs, -dueInMs!),
+    });
+  }
+  return [...counts.values()];
+}
+
+/** A store in a database, which can write in a transaction that is under way there. */
+export interface LocalStore extends TransactionStore {
+  readonly database: Database;
+  /** As `create`. */
+  createIn(query: Query, transaction: NewTransaction): Promise<TransactionRecord | null>;
+  /** As `update`. */
+  updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean>;
+  /** As `update`, for a change that a crash of the database may take back. */
+  updateUnforced?(id: string, token: number, change: TransactionChange): Promise<boolean>;
+}
+
+export function isLocal(store: TransactionStore): store is LocalStore {
+  const { createIn, updateIn, database } = store as Partial<LocalStore>;
+  return typeof createIn === 'function' && typeof updateIn === 'function' && database !== undefined;
+}
+
+/** The keys of {@link ListOptions}. */
+export const LIST_OPTIONS = 'stuck limit';

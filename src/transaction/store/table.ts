@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
 import type { Database } from '../sql/database.js';
 import { faultOf } from '../sql/errors.js';
 import { changedRows, type Query, type Row } from '../sql/query.js';
@@ -17,6 +17,7 @@ import {
 } from './bulk-writes.js';
 import { SharedWrites, type WriteKind } from './shared-writes.js';
 import {
+  LIST_OPTIONS,
   statesBefore,
   type ClaimOptions,
   type ListOptions,
@@ -55,7 +56,11 @@ export class TransactionTable implements TransactionStore {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: TransactionTableOptions = {}) {
-    const { table = 'quorate_transactions' } = checkOptions('options', options);
+    const { table = 'quorate_transactions' } = checkOptionKeys(
+      'TransactionTable',
+      checkOptions('options', options),
+      'table',
+    );
     this.database = database;
     this.#writes = new SharedWrites(database);
     this.#unforcedWrites = new SharedWrites(database);
@@ -288,7 +293,8 @@ export class TransactionTable implements TransactionStore {
     }));
   }
 
-  async list({ stuck = false, limit = 100 }: ListOptions = {}): Promise<readonly TransactionRecord[]> {
+  async list(options: ListOptions = {}): Promise<readonly TransactionRecord[]> {
+    const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
     const which = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
     const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${which} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 1 })}`;
     return (await this.database.connection((query) => this.#run(query, select, []))).map(recordOf);

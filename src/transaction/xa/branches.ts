@@ -1,21 +1,20 @@
 import {
   checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   isQuorateError,
   QuorateError,
 } from '../../core/index.js';
-import type { Branch, BranchContext } from '../branch.js';
-import { Fence } from '../fence.js';
+import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.js';
+import { BranchFence } from '../fence.js';
 import { checkStore, decisionOf, type DecisionStore } from '../decision.js';
 import { endBranch, nameOf, workOn } from '../finish.js';
-import { preparedBranches } from '../prepared.js';
 import type { Database } from '../sql/database.js';
 import type { Query } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
-import { storableReason } from '../sql/text.js';
-import type { BranchWork } from '../work.js';
+import { limitOf, storableReason } from '../sql/table.js';
 import type { BranchId, PreparedBranch, XaEngine } from './engine.js';
 import { KeptConnections } from './kept-connections.js';
 import { mysqlXa } from './mysql.js';
@@ -82,7 +81,7 @@ const BY_HAND = 'by hand';
  * Others may see one branch committed and the other one not yet. If they must not, they lock the rows that they read.
  */
 export class XaBranches {
-  readonly #fence: Fence;
+  readonly #fence: BranchFence;
   readonly #engine: XaEngine;
   readonly #coordinator: string;
   readonly #lockTimeoutMs: number;
@@ -94,6 +93,7 @@ export class XaBranches {
   /** @throws InvalidOptionError */
   constructor(database: Database, options: XaOptions) {
     const given = checkOptions('options', options, 'an object with coordinator');
+    checkOptionKeys('XaBranches', given, 'coordinator lockTimeoutMs maxKept table');
     const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = given;
     if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
       const allowed = 'a UUID, or another random text of 16 to 36 letters, digits, _ and -';
@@ -103,7 +103,7 @@ export class XaBranches {
     this.#table = table;
     this.#lockTimeoutMs = checkNumber('lockTimeoutMs', lockTimeoutMs, { min: 1 });
     this.#maxKept = checkNumber('maxKept', maxKept, { min: 0, integer: true });
-    this.#fence = new Fence(database, { table });
+    this.#fence = new BranchFence(database, { table });
     this.#engine = engineOf(database, table);
     this.#kept = database.dialect === 'mysql' ? KeptConnections.of(database) : null;
   }
@@ -201,8 +201,8 @@ export class XaBranches {
   }
 
   /** The branches that operators ended by hand in this database, the last one first, until `clean` of the fence deletes them. */
-  async settled({ limit = 100 }: { readonly limit?: number } = {}): Promise<readonly SettledBranch[]> {
-    checkNumber('limit', limit, { min: 1 });
+  async settled(options: { readonly limit?: number } = {}): Promise<readonly SettledBranch[]> {
+    const limit = limitOf('settled', options);
     const { dialect } = this.#fence.database;
     const select = `SELECT transaction_id, branch, result FROM ${this.#table} WHERE operation = '${BY_HAND}' ORDER BY created DESC LIMIT ${limit}`;
     const rows = await this.#fence.database.connection((query) => statement(dialect, select)(query));
@@ -224,6 +224,7 @@ export class XaBranches {
       olderThanMs = 60_000,
       orphanAfterMs = 600_000,
     } = checkOptions('options', options, 'an object with store');
+    checkOptionKeys('recover', options, 'store olderThanMs orphanAfterMs');
     checkStore(store);
     checkNumber('olderThanMs', olderThanMs, { min: 0 });
     checkNumber('orphanAfterMs', orphanAfterMs, { min: 0 });

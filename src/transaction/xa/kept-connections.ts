@@ -1,4 +1,4 @@
-import { holdProcess, pauseInBackground } from '../../waiting/index.js';
+import { onDeadline, pauseInBackground, whileHeld } from '../../waiting/index.js';
 import type { Database, TransactionBounds } from '../sql/database.js';
 import type { Query } from '../sql/query.js';
 
@@ -89,7 +89,7 @@ export class KeptConnections {
         resolve(isEnded);
       };
       const { clock } = this.#database;
-      const cancelTimer = clock.after(KEEP_MS, () => {
+      const cancelTimer = onDeadline(clock, KEEP_MS, () => {
         this.#restsUntil = clock.now() + REST_MS;
         this.#take(key)?.release(false);
       });
@@ -122,7 +122,7 @@ export class KeptConnections {
     const isEnded = kept !== undefined && (await end(kept.query).catch(() => false));
     kept?.release(isEnded);
     const closing = this.#closing.get(key);
-    if (closing !== undefined) await closing.finally(holdProcess(this.#database.clock));
+    if (closing !== undefined) await whileHeld(this.#database.clock, closing);
     return isEnded;
   }
 }

@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../core/index.js';
 import { limitWaits } from '../finish.js';
+import { preparedFaultOf } from '../sql/errors.js';
 import type { Query, Row } from '../sql/query.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
 import type { BranchBounds } from './kept-connections.js';
@@ -9,8 +10,6 @@ const FORMAT = 7_697_013;
 
 /** Each of both parts of an id has so many bytes. */
 const MAX_BYTES = 64;
-
-const numberOf = (error: unknown): unknown => (Object(error) as { readonly errno?: unknown }).errno;
 
 function nameOf({ coordinator, transaction, branch }: BranchId): string {
   const parts = [
@@ -41,7 +40,7 @@ export function mysqlXa(fenceTable: string): XaEngine {
         async begin(query) {
           await limitWaits.mysql.begin(query, lockTimeoutMs);
           await query(`XA START ${name}`).catch((error: unknown) => {
-            throw numberOf(error) === 1440 ? alreadyPrepared(id) : error;
+            throw preparedFaultOf(error) === 'exists' ? alreadyPrepared(id) : error;
           });
         },
         async end(query) {
@@ -61,9 +60,9 @@ export function mysqlXa(fenceTable: string): XaEngine {
         // MariaDB says yes and commits nothing if it is just clearing away the connection of the branch.
         return isOwn || decision === 'abort' || (await isCommitted(query, fenceTable, id));
       } catch (error) {
-        const number = numberOf(error);
-        if (number === 1402) return decision === 'abort'; // it was rolled back
-        if (number === 1397 || number === 1399) return false; // not there, or still with the connection that prepared it
+        const fault = preparedFaultOf(error);
+        if (fault === 'rolled-back') return decision === 'abort';
+        if (fault === 'absent') return false;
         throw error;
       }
     },

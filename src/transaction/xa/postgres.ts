@@ -1,5 +1,6 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../core/index.js';
 import type { TransactionBounds } from '../sql/database.js';
+import { preparedFaultOf } from '../sql/errors.js';
 import { commandOf, type Row } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
@@ -7,8 +8,6 @@ import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, ty
 const MAX_BYTES = 199;
 
 const FORM = /^quorate:([\w-]+):([^:]+):([^:]+)$/;
-
-const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: unknown }).code;
 
 function nameOf({ coordinator, transaction, branch }: BranchId): string {
   const name = `quorate:${coordinator}:${encode('the id of the transaction', transaction)}:${encode('the name of the branch', branch)}`;
@@ -54,8 +53,8 @@ export const postgresXa: XaEngine = {
       await query(`${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} PREPARED '${nameOf(id)}'`);
       return true;
     } catch (error) {
-      const code = codeOf(error);
-      if (code === '42704' || code === '55000') return false; // not there, or another connection is ending it
+      const fault = preparedFaultOf(error);
+      if (fault === 'absent' || fault === 'not-now') return false;
       throw error;
     }
   },
@@ -75,10 +74,10 @@ export const postgresXa: XaEngine = {
 function explain(error: unknown): unknown {
   const remedy = 'set max_prepared_transactions in postgresql.conf to at least max_connections, and restart PostgreSQL';
   const options = { cause: error };
-  switch (codeOf(error)) {
-    case '55000':
+  switch (preparedFaultOf(error)) {
+    case 'not-now':
       return new QuorateError('prepare-disabled', `PostgreSQL refuses prepared transactions; ${remedy}`, options);
-    case '53200':
+    case 'full':
       return new OverloadedError('PostgreSQL', 'max_prepared_transactions', options);
     default:
       return error;

@@ -1,13 +1,145 @@
-import type { Tables } from '../table.js';
+import Sqlite from 'libsql';
+import { MemoryJournal } from '../../../src/storage/memory.js';
+import {
+  CommitNode,
+  CommitOperator,
+  paxosCommit,
+  threePhaseCommit,
+  threePhaseCommitThatMaySplit,
+  twoPhaseCommit,
+} from '../../../src/transaction/commit.js';
+import {
+  AtBranches,
+  BranchFence,
+  Coordinator,
+  Database,
+  HalfMessages,
+  HeldBranches,
+  Inbox,
+  inDatabase,
+  MemoryTransactionStore,
+  mysqlDatabase,
+  Notifications,
+  openCoordinator,
+  Outbox,
+  postgresDatabase,
+  saga,
+  sqliteDatabase,
+  TransactionTable,
+  XaBranches,
+} from '../../../src/transaction/index.js';
+import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { MockServer } from '../../transaction/mock-server.js';
+import type { Scene, Tables } from '../table.js';
+
+const fail = (): never => {
+  throw new Error('it is down');
+};
+const never = () => new Promise<never>(() => {});
+const sqlite = (more = {}) => sqliteDatabase(new Sqlite(':memory:'), more);
+const postgres = () => new MockServer('postgres').database;
+const stuck = saga('stuck', (step) => step('pay', fail), { firstPauseMs: 60_000 });
+const failing = saga('failing', (step) => step('pay', fail), { attentionAfter: 1 });
+const sagas = (more = {}) => ({ store: new MemoryTransactionStore(), transactions: [stuck, failing], ...more });
+
+const halfMessages = (more: object, database = sqlite()) =>
+  new HalfMessages({ producer: 'shop', outbox: new Outbox(database), fence: new BranchFence(database), ...more });
+
+const transport = ({ keep }: Scene) => keep(new MemoryNetwork().transport('a'));
+const node = (more: object, scene: Scene) =>
+  CommitNode.open({ transport: transport(scene), journal: new MemoryJournal(), clock: scene.clock, ...more });
 
 export default {
   'quorate/transaction': {
-    plain: `FinalError TransactionAbortedError TransactionOperator inDatabase mysqlDatabase postgresDatabase
-      publishedPauses replicatedTransactions sqliteDatabase transactionState`,
-    rows: {},
+    plain: `FinalError TransactionAbortedError TransactionOperator publishedPauses replicatedTransactions
+      transactionState`,
+    rows: {
+      AtBranches: { make: (more) => new AtBranches(sqlite(), more) },
+      BranchFence: { make: (more) => new BranchFence(sqlite(), more) },
+      Fence: { make: 'the same class as BranchFence' },
+      Coordinator: {
+        make: (more) => new Coordinator(sagas(more)),
+        fails: 'tried by openCoordinator',
+        waits: { run: 'tried by openCoordinator', result: 'tried by openCoordinator' },
+      },
+      openCoordinator: {
+        make: (more) => openCoordinator(sagas(more)),
+        fails: (options, { keep }) => keep(openCoordinator(sagas(options))).start(failing, 't1'),
+        waits: {
+          run: {
+            prepare({ keep }) {
+              const coordinator = keep(openCoordinator(sagas()));
+              return { call: (options) => coordinator.run(stuck, 't1', null, options) };
+            },
+          },
+          result: {
+            async prepare({ keep }) {
+              const coordinator = keep(openCoordinator(sagas()));
+              await coordinator.start(stuck, 't1');
+              return { call: (options) => coordinator.result('t1', options) };
+            },
+          },
+        },
+      },
+      saga: { make: (more) => saga('test', fail, more) },
+      inDatabase: { make: (more) => inDatabase(new BranchFence(sqlite()), { run: fail, ...more }) },
+      HeldBranches: {
+        make: (more) => new HeldBranches(postgres(), { store: { get: fail }, ...more }),
+        async fails(options) {
+          const { database, clock } = new MockServer('postgres');
+          const branch = new HeldBranches(database, { store: { get: fail }, ...options }).branch(() => null);
+          await branch.run({ transaction: 't1', branch: 'a', signal: new AbortController().signal });
+          await clock.run(10_000);
+        },
+      },
+      XaBranches: { make: (more) => new XaBranches(postgres(), { coordinator: 'the-only-coordinator', ...more }) },
+      // Their tables are missing, so their relays fail.
+      HalfMessages: {
+        make: (more) => halfMessages(more),
+        fails: (options, { keep }) => keep(halfMessages(options).check()),
+      },
+      Notifications: {
+        make: (more) => new Notifications(sqlite(), more),
+        fails: (options, { keep }) => keep(new Notifications(sqlite()).relay(fail, options)),
+      },
+      Outbox: {
+        make: (more) => new Outbox(sqlite(), more),
+        fails: (options, { keep }) => keep(new Outbox(sqlite()).relay(fail, options)),
+      },
+      Inbox: { make: (more) => new Inbox(sqlite(), more) },
+      Database: { make: (more) => new Database({ dialect: 'sqlite', connect: fail, ...more }) },
+      mysqlDatabase: { make: (more) => mysqlDatabase({ getConnection: fail }, more) },
+      postgresDatabase: { make: (more) => postgresDatabase({ connect: fail }, more) },
+      sqliteDatabase: { make: (more) => sqlite(more) },
+      MemoryTransactionStore: { make: (more) => new MemoryTransactionStore(more) },
+      TransactionTable: { make: (more) => new TransactionTable(sqlite(), more) },
+    },
   },
   'quorate/transaction/commit': {
     plain: `DecisionTable replicatedDecisions`,
-    rows: {},
+    rows: {
+      CommitNode: {
+        make: node,
+        fails: async (options, scene) => {
+          const participant = { prepare: fail, commit() {}, abort() {} };
+          await scene.keep(await node({ participant, ...options }, scene)).commit('t1', ['a']);
+        },
+        waits: {
+          commit: {
+            async prepare(scene) {
+              const opened = scene.keep(
+                await node({ participant: { prepare: never, commit() {}, abort() {} } }, scene),
+              );
+              return { call: (options) => opened.commit('t1', ['a'], options) };
+            },
+          },
+        },
+      },
+      CommitOperator: { make: (more, scene) => new CommitOperator(transport(scene), more) },
+      paxosCommit: { make: (more) => paxosCommit({ acceptors: ['a'], ...more }) },
+      threePhaseCommit: { make: (more) => threePhaseCommit(more) },
+      threePhaseCommitThatMaySplit: { make: (more) => threePhaseCommitThatMaySplit(more) },
+      twoPhaseCommit: { make: (more) => twoPhaseCommit(more) },
+    },
   },
 } satisfies Tables;

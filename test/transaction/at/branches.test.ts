@@ -1,4 +1,5 @@
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { systemClock } from '../../../src/core/index.js';
 import {
   AtBranches,
   openCoordinator,
@@ -9,6 +10,7 @@ import {
   type Step,
 } from '../../../src/transaction/index.js';
 import { onEachDatabase } from '../databases.js';
+import { withClock } from '../intercept.js';
 import { Moment } from '../moment.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
@@ -20,6 +22,9 @@ onEachDatabase('a branch that undoes itself', (here) => {
   const run = (text: string) => here.database.connection((query) => query(text));
   const rowsOf = async (table: string): Promise<unknown[][]> =>
     (await run(`SELECT * FROM ${table} ORDER BY 1`)).map((row) => Object.values(row));
+  /** Branches that give up a locked row twenty times as soon. */
+  const hasty = () =>
+    new AtBranches(withClock(here.database, { ...systemClock, after: (ms, call) => systemClock.after(ms / 20, call) }));
   const start = async () => coordinator.context(await coordinator.begin(), 'branch');
   const create = async (name: string, columns: string): Promise<void> => {
     await run(`CREATE TABLE ${name} (${columns})`);
@@ -79,7 +84,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
       expect((await rowsOf('accounts'))[0]).toEqual([1, 120, 'Ann']);
     });
 
-    it('T39, 21: undoes several changes of a row, new rows, deleted rows and changed keys, in reverse order', async () => {
+    it('undoes several changes of a row, new rows, deleted rows and changed keys, in reverse order', async () => {
       const before = await rowsOf('accounts');
       await undone(
         'UPDATE accounts SET balance = 1 WHERE id = 1',
@@ -106,7 +111,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
       expect(await rowsOf('accounts')).toEqual(before);
     });
 
-    it('T11, T41: does no work after it was cancelled, and nothing more when it is confirmed after that', async () => {
+    it('does no work after it was cancelled, and nothing more when it is confirmed after that', async () => {
       const [early, late] = [await start(), await start()];
       await credit.cancel(early);
       await expect(credit.run(early)).rejects.toMatchObject({ code: 'branch-ended' });
@@ -146,7 +151,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
       },
     );
 
-    it('T35, T42: changes nothing, and keeps its locks, when others changed a row in spite of the triggers', async () => {
+    it('changes nothing, and keeps its locks, when others changed a row in spite of the triggers', async () => {
       const context = await start();
       await credit.run(context);
       await changeAside('UPDATE accounts SET balance = 55 WHERE id = 1');
@@ -161,7 +166,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
       expect((await rowsOf('accounts'))[0]).toEqual([1, 55, 'Ann']);
     });
 
-    it('T36, T38: other writers, and readers that ask for the lock, wait until it has ended', async () => {
+    it('other writers, and readers that ask for the lock, wait until it has ended', async () => {
       const context = await start();
       await credit.run(context);
       expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']); // ordinary readers do not
@@ -177,9 +182,9 @@ onEachDatabase('a branch that undoes itself', (here) => {
       expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']);
     });
 
-    it('T37: two transactions that want the same rows in opposite order both end', async () => {
+    it('two transactions that want the same rows in opposite order both end', async () => {
       const change = (id: number) =>
-        at.branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
+        hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
       const [one, two] = [change(1), change(2)];
       const decisions = await Promise.all([coordinator.run({ one, two }), coordinator.run({ two, one })]);
       const committed = decisions.filter((decision) => decision === 'commit').length;
@@ -188,7 +193,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
 
     it("Seata's deadlockTest: two transactions that have what the other one waits for both end", async () => {
       const change = (id: number) =>
-        at.branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
+        hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
       const both = new Moment();
       let begun = 0;
       const changeTwo = saga('change two', async (step: Step, [first, second]: [number, number]) => {
@@ -230,7 +235,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
     });
   });
 
-  it('20: undoes several changes of a row though the database sets a column at each', async () => {
+  it('undoes several changes of a row though the database sets a column at each', async () => {
     const onUpdate = here.dialect === 'mysql' ? ' DEFAULT 0 ON UPDATE CURRENT_TIMESTAMP(6)' : '';
     const type = here.dialect === 'mysql' ? 'timestamp(6) NULL' : 'varchar(40)';
     await run(
@@ -248,7 +253,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
     expect(await run('SELECT note FROM notes')).toEqual([{ note: 'a' }]);
   });
 
-  it('22, T40: restores values exactly that JavaScript or text would change, by a binary key', async () => {
+  it('restores values exactly that JavaScript or text would change, by a binary key', async () => {
     const [binary, time, double] = {
       postgres: ['bytea', 'timestamptz', 'float8'],
       mysql: ['varbinary(4)', 'datetime(6)', 'double'],
@@ -268,7 +273,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
     expect(await run('SELECT name FROM things')).toEqual([{ name: 'Ab ' }]);
   });
 
-  it('23: undoes a cascade, or refuses a table with one', async () => {
+  it('undoes a cascade, or refuses a table with one', async () => {
     await create('parents', 'id int PRIMARY KEY');
     await run(
       'CREATE TABLE children (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES parents (id) ON DELETE CASCADE)',

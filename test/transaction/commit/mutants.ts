@@ -108,4 +108,25 @@ export const commitMutants: readonly Mutant[] = [
     find: "if (joined.phase !== 'prepared') return;",
     replace: 'if (isDecided(joined.phase)) return;',
   },
+  {
+    name: 'a checkpoint leaves out what is prepared',
+    suite: 'test/transaction/commit/journal.test.ts',
+    file: 'transaction/commit/two-phase/state.ts',
+    find: "if (phase === 'prepared') yield { type: 'prepared',",
+    replace: "if (phase === 'preparing') yield { type: 'prepared',",
+  },
+  {
+    name: 'a checkpoint leaves out what operators did',
+    suite: 'test/transaction/commit/journal.test.ts',
+    file: 'transaction/commit/journal.ts',
+    find: 'of this.settlements.all)',
+    replace: 'of this.settlements.all.slice(1))',
+  },
+  {
+    name: 'a participant that is closed is not told again',
+    suite: 'test/transaction/commit/node.test.ts',
+    file: 'transaction/commit/repeated-calls.ts',
+    find: 'throw problemOf(what, cause);',
+    replace: 'throw cause;',
+  },
 ];

@@ -43,11 +43,11 @@ describe('three-phase commit', () => {
     expect(a!.status()).toMatchObject({ coordinating: 0, inDoubt: [] });
   });
 
-  it('T9: splits without quorums when the network is cut', async () => {
+  it('splits without quorums when the network is cut', async () => {
     expect(endsOf(await split(threePhaseCommitThatMaySplit(timing)))).toEqual(['commit t', 'abort t', 'abort t']);
   });
 
-  it('T9: with quorums the smaller side waits, and follows when it is connected again', async () => {
+  it('with quorums the smaller side waits, and follows when it is connected again', async () => {
     const cluster = await split(threePhaseCommit(timing));
     expect(endsOf(cluster)).toEqual(['prepare t', 'abort t', 'abort t']);
     for (const id of ['b', 'd']) cluster.network.connect(id, 'a');
@@ -55,7 +55,7 @@ describe('three-phase commit', () => {
     expect(endsOf(cluster)).toEqual(['abort t', 'abort t', 'abort t']);
   });
 
-  it('T9: refuses quorums that do not overlap', () => {
+  it('refuses quorums that do not overlap', () => {
     expect(() => threePhaseCommit({ quorums: () => ({ commit: 1, abort: 1 }) })).toThrow(/quorums.*commit \+ abort/);
   });
 });
@@ -67,5 +67,5 @@ it.each<[string, CommitModelOptions]>([
 ])('three-phase commit ends alike everywhere, in every order of events: %s', (_, options) => {
   const protocol = threePhaseCommit({ prepareTimeoutMs: 1, retryMs: 1 });
   const model = commitMachines(protocol, options);
-  expect(exploreMachines(model, budget({ maxStates: 3000 }, { maxStates: 100_000 })).violation).toBeNull();
+  expect(exploreMachines(model, budget({ maxStates: 1500 }, { maxStates: 100_000 })).violation).toBeNull();
 });

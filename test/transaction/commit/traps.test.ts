@@ -25,13 +25,13 @@ async function inDoubt(): Promise<Awaited<ReturnType<typeof open>>> {
 }
 
 describe('two-phase commit', () => {
-  it('T1: a participant that voted yes remembers it after a crash', async () => {
+  it('a participant that voted yes remembers it after a crash', async () => {
     const { cluster, a } = await inDoubt();
     await cluster.crash(a);
     expect((await cluster.open('a', quick)).status().inDoubt).toEqual(['t']);
   });
 
-  it('T1: work that was prepared, and for which the node did not vote, is aborted after a crash', async () => {
+  it('work that was prepared, and for which the node did not vote, is aborted after a crash', async () => {
     const cluster = new Cluster();
     const a = await cluster.open('a', quick);
     await cluster.crash(a);
@@ -41,14 +41,14 @@ describe('two-phase commit', () => {
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
   });
 
-  it('T2: a coordinator that crashed before its decision has aborted', async () => {
+  it('a coordinator that crashed before its decision has aborted', async () => {
     const { cluster } = await inDoubt();
     await cluster.open('c', quick);
     await cluster.clock.run(500);
     expect([cluster.ledgers.a!.calls.at(-1), cluster.ledgers.b!.calls.at(-1)]).toEqual(['abort t', 'abort t']);
   });
 
-  it('T2: a coordinator that crashed after its decision goes on with it', async () => {
+  it('a coordinator that crashed after its decision goes on with it', async () => {
     const { cluster, c } = await open();
     const call = c.commit('t', ['a', 'b']);
     await cluster.clock.run(2.5);
@@ -61,13 +61,13 @@ describe('two-phase commit', () => {
     expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
   });
 
-  it('T3: participants in doubt never decide by themselves', async () => {
+  it('participants in doubt never decide by themselves', async () => {
     const { cluster, a, b } = await inDoubt();
     await cluster.clock.run(60_000);
     expect([a.status().inDoubt, b.status().inDoubt]).toEqual([['t'], ['t']]);
   });
 
-  it('T4: a participant in doubt learns a commit from another one', async () => {
+  it('a participant in doubt learns a commit from another one', async () => {
     const { cluster, c } = await open();
     const call = c.commit('t', ['a', 'b']);
     await cluster.clock.run(2.5);
@@ -78,7 +78,7 @@ describe('two-phase commit', () => {
     expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
   });
 
-  it('T4: a participant that has not voted refuses for the sake of one that is in doubt', async () => {
+  it('a participant that has not voted refuses for the sake of one that is in doubt', async () => {
     const { cluster, a, c } = await open();
     cluster.network.disconnect('b', 'c');
     const call = c.commit('t', ['a', 'b']);
@@ -90,7 +90,7 @@ describe('two-phase commit', () => {
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
   });
 
-  it('T4: a participant does not refuse while the coordinator may only be slow', async () => {
+  it('a participant does not refuse while the coordinator may only be slow', async () => {
     const { cluster, c } = await open();
     let vote = (): void => {};
     cluster.ledgers.b!.prepare = () => new Promise((resolve) => (vote = () => resolve('yes'))) as never;
@@ -100,7 +100,7 @@ describe('two-phase commit', () => {
     expect(await cluster.within(10, call)).toBe('committed');
   });
 
-  it('T5: decisions that come again change nothing', async () => {
+  it('decisions that come again change nothing', async () => {
     const { cluster, c } = await open();
     cluster.network.disconnect('a', 'c');
     const call = c.commit('t', ['a', 'b']);
@@ -110,7 +110,7 @@ describe('two-phase commit', () => {
     expect(cluster.ledgers.a!.calls.filter((called) => called === 'commit t')).toHaveLength(1);
   });
 
-  it('T6: a participant that decided by other means is reported', async () => {
+  it('a participant that decided by other means is reported', async () => {
     const { cluster, c } = await open();
     cluster.ledgers.a!.ending = 'aborted';
     const reports: unknown[] = [];
@@ -119,14 +119,14 @@ describe('two-phase commit', () => {
     expect(reports).toEqual([{ transaction: 't', participant: 'a', decision: 'committed', outcome: 'aborted' }]);
   });
 
-  it('T7: a participant that only read hears nothing of the decision', async () => {
+  it('a participant that only read hears nothing of the decision', async () => {
     const { cluster, c } = await open();
     cluster.ledgers.a!.vote = 'read-only';
     expect(await cluster.within(100, c.commit('t', ['a', 'b']))).toBe('committed');
     expect(cluster.ledgers.a!.calls).toEqual(['prepare t']);
   });
 
-  it('T7: a participant that voted read-only does not refuse for others, who may have committed', async () => {
+  it('a participant that voted read-only does not refuse for others, who may have committed', async () => {
     const { cluster, b, c } = await open();
     cluster.ledgers.a!.vote = 'read-only';
     const call = c.commit('t', ['a', 'b']);
@@ -137,7 +137,7 @@ describe('two-phase commit', () => {
     expect(b.status().inDoubt).toEqual(['t']);
   });
 
-  it('T8: a coordinator keeps a commit until all have acknowledged it', async () => {
+  it('a coordinator keeps a commit until all have acknowledged it', async () => {
     const { cluster, c } = await open();
     const call = c.commit('t', ['a', 'b']);
     await cluster.clock.run(2.5);

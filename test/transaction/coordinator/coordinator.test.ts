@@ -17,7 +17,7 @@ const transfer = (credit: () => unknown = () => scene.note('credit')()) =>
     return amount;
   });
 
-it('14: another process goes on after a crash, and repeats no step that was stored', async () => {
+it('another process goes on after a crash, and repeats no step that was stored', async () => {
   const kind = transfer();
   const dying = scene.openDying([kind], 2); // the beginning, and the result of the first step
   void dying.run(kind, 't1', 5).catch(() => {});
@@ -29,7 +29,7 @@ it('14: another process goes on after a crash, and repeats no step that was stor
   await scene.settle(next.close());
 });
 
-it('T12, T14: a coordinator that stops undoes nothing, and the next one goes on at once', async () => {
+it('a coordinator that stops undoes nothing, and the next one goes on at once', async () => {
   const hang = ({ signal }: { signal: AbortSignal }) =>
     new Promise((_, reject) => signal.addEventListener('abort', () => reject(new FinalError('given up'))));
   let credit: unknown = hang;

@@ -130,7 +130,7 @@ it.each(cases)(
   },
 );
 
-it('T24: runs a step again only if its result was not stored', async () => {
+it('runs a step again only if its result was not stored', async () => {
   for (let writes = 1; writes <= 6; writes++) {
     const stored = await runWithCrashes(false, 0, [[writes, true]]);
     expect(stored.end).toBe('committed room 7');

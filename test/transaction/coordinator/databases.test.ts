@@ -1,6 +1,6 @@
 import { beforeAll, expect, it } from 'vitest';
 import {
-  Fence,
+  BranchFence,
   FinalError,
   inDatabase,
   openCoordinator,
@@ -14,11 +14,11 @@ import {
 import { onEachDatabase } from '../databases.js';
 
 onEachDatabase('sagas', (here) => {
-  let fence: Fence;
+  let fence: BranchFence;
   let store: TransactionTable;
   let count = 0;
   beforeAll(async () => {
-    fence = new Fence(here.database);
+    fence = new BranchFence(here.database);
     store = new TransactionTable(here.database);
     await fence.createTable();
     await store.createTables();
@@ -96,7 +96,7 @@ onEachDatabase('sagas', (here) => {
   });
 
   it('aborts at once without the table of the fence, and says how to create it', async () => {
-    const without = new Fence(here.database, { table: 'no_fence' });
+    const without = new BranchFence(here.database, { table: 'no_fence' });
     const kind = saga('without', (step: Step) => step('debit', inDatabase(without, { run: () => null })));
     await using coordinator = openCoordinator({ store, transactions: [kind] });
     const message = /step debit failed: .*no_fence.*createTable\(\)/s;
@@ -104,7 +104,7 @@ onEachDatabase('sagas', (here) => {
   });
 
   it('reports at once an undo that lacks the table of the fence, and goes on when it is there', async () => {
-    const late = new Fence(here.database, { table: 'late_fence' });
+    const late = new BranchFence(here.database, { table: 'late_fence' });
     const undone: string[] = [];
     const cancel = () => void undone.push('debit');
     const kind = saga('late', async (step: Step) => {
@@ -160,7 +160,7 @@ onEachDatabase('sagas', (here) => {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
   });
 
-  it('T10, T11: after an abort undoes what was done, and keeps the rest from being done later', async () => {
+  it('after an abort undoes what was done, and keeps the rest from being done later', async () => {
     const [from, to] = [await open(), await open()];
     const id = `pay ${from}`;
     await fence.run({ transaction: id, branch: 'debit', operation: 'run' }, add(from, -3));
@@ -174,7 +174,7 @@ onEachDatabase('sagas', (here) => {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([10, 10]);
   });
 
-  it('T13: cancels once when many cancel at the same time what was never tried', async () => {
+  it('cancels once when many cancel at the same time what was never tried', async () => {
     const owner = await open();
     const branch = inDatabase(fence, { run: add(owner, 1), cancel: add(owner, -1) });
     const context = { transaction: `t ${owner}`, branch: 'debit', signal: new AbortController().signal };
@@ -182,7 +182,7 @@ onEachDatabase('sagas', (here) => {
     expect(await moneyOf(owner)).toBe(10);
   });
 
-  it('T14: can cancel what left no trace in the database', async () => {
+  it('can cancel what left no trace in the database', async () => {
     const owner = await open();
     const cancelled: string[] = [];
     const context = { transaction: `t ${owner}`, branch: 'debit', signal: new AbortController().signal };

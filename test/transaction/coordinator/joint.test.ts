@@ -1,6 +1,6 @@
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import {
-  Fence,
+  BranchFence,
   inDatabase,
   openCoordinator,
   saga,
@@ -12,6 +12,7 @@ import {
   type Row,
   type Step,
 } from '../../../src/transaction/index.js';
+import { budget } from '../../budget.js';
 import { cutConnection } from '../cut.js';
 import { onEachDatabase, serversHere } from '../databases.js';
 import { intercept, type Interceptor } from '../intercept.js';
@@ -21,7 +22,7 @@ onEachDatabase('sagas with their store beside them', (here) => {
   let count = 0;
   let id: string;
   beforeAll(async () => {
-    await new Fence(here.database).createTable();
+    await new BranchFence(here.database).createTable();
     await new TransactionTable(here.database).createTables();
     await here.database.connection((query) => query('CREATE TABLE moves (id varchar(40), amount integer)'));
   });
@@ -37,7 +38,7 @@ onEachDatabase('sagas with their store beside them', (here) => {
     return rows.map((row: Row) => Number(row['amount']));
   };
   const transferBy = (database: Database) => {
-    const fence = new Fence(database);
+    const fence = new BranchFence(database);
     return saga('transfer', async (step: Step, result: string) => {
       await step('debit', inDatabase(fence, { run: move(-1), cancel: move(1) }));
       await step('credit', inDatabase(fence, { run: move(1), cancel: move(-1) }));
@@ -76,7 +77,7 @@ onEachDatabase('sagas with their store beside them', (here) => {
     let [runs, failures] = [0, 0];
     const count = (database: Database) =>
       saga('count', async (step: Step) => {
-        return (await step('count', inDatabase(new Fence(database), { run: () => ++runs }))) * 10;
+        return (await step('count', inDatabase(new BranchFence(database), { run: () => ++runs }))) * 10;
       });
     const { coordinator, kind } = await openQuiet(count, async (text, run) => {
       if (text !== 'COMMIT' || runs === 0 || failures++ > 0) return run();
@@ -93,7 +94,9 @@ onEachDatabase('sagas with their store beside them', (here) => {
       await query('CREATE TABLE parents (id integer PRIMARY KEY)');
       await query('CREATE TABLE children (parent integer REFERENCES parents (id) DEFERRABLE INITIALLY DEFERRED)');
     });
-    const insert = inDatabase(new Fence(here.database), { run: (query) => query('INSERT INTO children VALUES (1)') });
+    const insert = inDatabase(new BranchFence(here.database), {
+      run: (query) => query('INSERT INTO children VALUES (1)'),
+    });
     const kind = saga('insert', (step: Step) => step('insert', insert));
     await using coordinator = open(here.database, [kind]);
     await expect(coordinator.run(kind, id)).rejects.toMatchObject({ code: 'transaction-aborted' });
@@ -133,7 +136,7 @@ onEachDatabase('sagas with their store beside them', (here) => {
     expect([await second.result(id), await moves()]).toEqual(['a', [-1, 1]]);
   });
   it('are done once, whichever statement a connection ends at', async () => {
-    for (let at = 0, isOver = false; !isOver; at++) {
+    for (let at = 0, isOver = false; !isOver; at += budget(3, 1)) {
       for (const when of ['before', 'after'] as const) {
         id = `move ${++count}`;
         const cut = cutConnection(here.database, at, when);
@@ -156,7 +159,7 @@ onEachDatabase(
   'a saga with its store beside it',
   (here) => {
     it('is seen by operators while its first step takes long', async () => {
-      const [fence, store] = [new Fence(here.database), new TransactionTable(here.database)];
+      const [fence, store] = [new BranchFence(here.database), new TransactionTable(here.database)];
       await fence.createTable();
       await store.createTables();
       let end = (): void => {};

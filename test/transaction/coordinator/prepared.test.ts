@@ -1,7 +1,7 @@
+import { preparedBranches } from '../../../src/transaction/branch.js';
 import { beforeEach, expect, it } from 'vitest';
 import { MAX_TOGETHER } from '../../../src/transaction/coordinator/finish.js';
 import { FinalError, saga, type Branch, type Step, type TransactionStore } from '../../../src/transaction/index.js';
-import { preparedBranches } from '../../../src/transaction/prepared.js';
 import { pauseInBackground } from '../../../src/waiting/index.js';
 import { dyingStore, Scene } from './scene.js';
 

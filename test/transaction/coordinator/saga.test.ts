@@ -43,10 +43,10 @@ it('takes no input for a function without one, and requires it for others', asyn
   expect(await scene.settle(coordinator.run(plain, 't1'))).toBe('first');
   await coordinator.start(plain, 't1');
   // @ts-expect-error the input is missing
-  void coordinator.run(other, 't2');
+  const open = expect(coordinator.run(other, 't2')).rejects.toMatchObject({ code: 'closed' });
   // @ts-expect-error the input is missing
   void coordinator.start(other, 't3');
-  await scene.settle(coordinator.close());
+  await scene.settle(Promise.all([coordinator.close(), open]));
 });
 
 it('undoes steps in reverse order when one fails for good', async () => {
@@ -162,7 +162,7 @@ it.each(final)('does not repeat a step after %s', async (_, error) => {
   expect(attempts).toBe(1);
 });
 
-it('T26: undoes all when a step has failed as often as it may', async () => {
+it('undoes all when a step has failed as often as it may', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
     await step('credit', fail(new Error('down')), { maxAttempts: 3, undo: scene.note('undo credit') });
@@ -171,14 +171,14 @@ it('T26: undoes all when a step has failed as often as it may', async () => {
   expect(scene.log).toEqual(['debit', 'undo credit', 'undo debit']);
 });
 
-it('T19: undoes a step that may have happened before it was refused', async () => {
+it('undoes a step that may have happened before it was refused', async () => {
   const errors = [new RequestError('timeout', 'no answer', { outcome: 'unknown' }), new FinalError('no money')];
   const failing = run((step) => step('debit', () => fail(errors.shift())(), { undo: scene.note('undo debit') }));
   await expect(failing).rejects.toThrow('no money');
   expect(scene.log).toEqual(['undo debit']);
 });
 
-it('T20: undoes parallel steps in reverse order, after those that were under way', async () => {
+it('undoes parallel steps in reverse order, after those that were under way', async () => {
   let finish = (): void => {};
   const slow = new Promise<void>((resolve) => (finish = resolve));
   const failing = run((step) =>
@@ -195,7 +195,7 @@ it('T20: undoes parallel steps in reverse order, after those that were under way
   expect(scene.log).toEqual(['first', 'slow', 'undo slow', 'undo first']);
 });
 
-it('T21: an undo that fails does not keep others from being undone', async () => {
+it('an undo that fails does not keep others from being undone', async () => {
   let isBroken = true;
   const kind = saga(
     'test',
@@ -222,7 +222,7 @@ it('T21: an undo that fails does not keep others from being undone', async () =>
   await scene.settle(coordinator.close());
 });
 
-it('T22: after a pivot it repeats steps until they succeed, and undoes nothing', async () => {
+it('after a pivot it repeats steps until they succeed, and undoes nothing', async () => {
   let refusals = 1;
   const kind = saga(
     'test',
@@ -241,7 +241,7 @@ it('T22: after a pivot it repeats steps until they succeed, and undoes nothing',
   await scene.settle(coordinator.close());
 });
 
-it('T23: a time limit tells the steps that are under way, and undoes all', async () => {
+it('a time limit tells the steps that are under way, and undoes all', async () => {
   const failing = run(
     async (step) => {
       await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });

@@ -3,7 +3,7 @@ import { RequestError } from '../../../src/host/index.js';
 import { FinalError, saga, type SagaOptions, type Step } from '../../../src/transaction/index.js';
 import { Scene } from './scene.js';
 
-/** Traps by their numbers in a list of what went wrong in other projects, and cases that dtm tests, by their names there. */
+/** What went wrong in other projects, and cases that dtm tests, by their names there. */
 let scene: Scene;
 beforeEach(() => {
   scene = new Scene();
@@ -29,7 +29,7 @@ const seat = (confirm: () => unknown = scene.note('confirm')) => ({
   cancel: scene.note('cancel'),
 });
 
-it('8: a confirmation that fails is repeated, and cancels nothing', async () => {
+it('a confirmation that fails is repeated, and cancels nothing', async () => {
   const errors = [new FinalError('the seat is gone')];
   const confirm = () => (errors.length > 0 ? fail(errors.shift()!)() : scene.note('confirm')());
   const kind = saga('test', (step: Step) => step('seat', seat(confirm)));
@@ -44,7 +44,7 @@ it('8: a confirmation that fails is repeated, and cancels nothing', async () => 
   await scene.settle(coordinator.close());
 });
 
-it.each(['committing', 'committed'])('9: goes on when the store fails as "%s" is written', async (state) => {
+it.each(['committing', 'committed'])('goes on when the store fails as "%s" is written', async (state) => {
   let failures = 3;
   const update = scene.store.update.bind(scene.store);
   vi.spyOn(scene.store, 'update').mockImplementation((id, token, change) =>
@@ -58,7 +58,7 @@ it.each(['committing', 'committed'])('9: goes on when the store fails as "%s" is
   await scene.settle(coordinator.close());
 });
 
-it('11: a run that is asked for again after a crash in its rollback goes on with the rollback', async () => {
+it('a run that is asked for again after a crash in its rollback goes on with the rollback', async () => {
   let isRefused = true;
   const kind = saga('test', async (step: Step) => {
     for (const name of ['first', 'second']) await step(name, scene.note(name), { undo: scene.note(`undo ${name}`) });
@@ -76,7 +76,7 @@ it('11: a run that is asked for again after a crash in its rollback goes on with
   await scene.settle(next.close());
 });
 
-it('12: an undo is not told to give up, though its transaction was', async () => {
+it('an undo is not told to give up, though its transaction was', async () => {
   const run = async (step: Step): Promise<void> => {
     await step('first', scene.note('first'), {
       undo: (_, { signal }) => scene.note(`undo, ${signal.aborted ? 'told' : 'not told'} to give up`)(),
@@ -87,7 +87,7 @@ it('12: an undo is not told to give up, though its transaction was', async () =>
   expect(scene.log).toEqual(['first', 'undo, not told to give up']);
 });
 
-it('13, T17: parallel steps of one name get their own results and errors after a crash, whichever ended first', async () => {
+it('parallel steps of one name get their own results and errors after a crash, whichever ended first', async () => {
   const kind = saga('test', async (step: Step) => {
     const book = (ms: number) => async () => {
       await new Promise<void>((resolve) => scene.clock.after(ms, resolve));
@@ -106,7 +106,7 @@ it('13, T17: parallel steps of one name get their own results and errors after a
   await scene.settle(next.close());
 });
 
-it('17: old transactions are deleted as fast as new ones end, and no more than a thousand at once', async () => {
+it('old transactions are deleted as fast as new ones end, and no more than a thousand at once', async () => {
   const { store } = scene;
   const clean = vi.spyOn(store, 'clean');
   for (let i = 0; i < 5000; i++) {

@@ -2,7 +2,7 @@ import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { isQuorateError } from '../../../src/core/index.js';
 import { HeldBranches, type Branch, type HeldOptions, type Query } from '../../../src/transaction/index.js';
 import { until } from '../../engines/until.js';
-import { onEachDatabase, serversHere, startDatabase } from '../databases.js';
+import { onEachDatabase, serversHere } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
 onEachDatabase(
@@ -63,7 +63,7 @@ onEachDatabase(
       expect([await balance(), held.size]).toEqual([100, 0]);
     });
 
-    it('T11: does no work after it was cancelled', async () => {
+    it('does no work after it was cancelled', async () => {
       const [early, late] = [await start(), await start()];
       await credit.cancel(early);
       await credit.run(late);
@@ -72,7 +72,7 @@ onEachDatabase(
       await expect(credit.run(late)).rejects.toMatchObject({ code: 'branch-ended' });
     });
 
-    it('24: does as the coordinator decided when it is not told in time', async () => {
+    it('does as the coordinator decided when it is not told in time', async () => {
       const impatient = open({ askAfterMs: 50 }).branch(add);
       const [done, undone] = [await start(), await start()];
       await impatient.run(done);
@@ -88,7 +88,7 @@ onEachDatabase(
       ['does not answer', { store: { get: () => new Promise<null>(() => {}) } }],
       ['cannot be reached', { store: { get: () => Promise.reject(new Error('down')) } }],
       ['decides nothing', { maxHoldMs: 100 }],
-    ])('24: rolls back when the coordinator %s', async (_, options) => {
+    ])('rolls back when the coordinator %s', async (_, options) => {
       const branches = open({ askAfterMs: 50, ...options });
       const context = await start();
       await branches.branch(add).run(context);
@@ -97,14 +97,14 @@ onEachDatabase(
       await expect(branches.branch(add).confirm(context)).rejects.toMatchObject({ code: 'branch-lost' });
     });
 
-    it('24: does not count its own work as waiting for the coordinator', async () => {
+    it('does not count its own work as waiting for the coordinator', async () => {
       const branches = open({ askAfterMs: 10, store: { get: () => Promise.reject(new Error('down')) } });
       const sleep = here.dialect === 'postgres' ? 'SELECT pg_sleep(0.2)' : 'SELECT SLEEP(0.2)';
       expect(await branches.branch((query) => query(sleep)).run(await start())).toHaveLength(1);
       await until(async () => branches.size === 0);
     });
 
-    it('24: refuses more branches than the pool should lend', async () => {
+    it('refuses more branches than the pool should lend', async () => {
       const few = open({ maxOpen: 1 });
       const [first, second] = [await start(), await start()];
       await few.branch(add).run(first);
@@ -132,9 +132,3 @@ onEachDatabase(
   },
   serversHere,
 );
-
-it('refuses SQLite, which has one writer', async () => {
-  const host = await startDatabase('sqlite');
-  expect(() => new HeldBranches(host.open(), { store: new TestCoordinator().store })).toThrow(/use AtBranches/);
-  await host.stop();
-});

@@ -8,7 +8,7 @@ import postgres from 'postgres';
 import { isQuorateError, systemClock } from '../../../src/core/index.js';
 import {
   AtBranches,
-  Fence,
+  BranchFence,
   inDatabase,
   mysqlDatabase,
   openCoordinator,
@@ -63,7 +63,7 @@ const database = intercept(open(address), async (statement, run) => {
 
 const add = (account: number, amount: number) => (query: Query) =>
   query(`UPDATE accounts SET balance = balance + ${amount} WHERE id = ${account}`);
-const [fence, at] = [new Fence(database), new AtBranches(database)];
+const [fence, at] = [new BranchFence(database), new AtBranches(database)];
 const change = (account: number, amount: number): Branch<unknown> => {
   const run = add(account, amount);
   if (kind === 'saga') return inDatabase(fence, { run, cancel: add(account, -amount) });

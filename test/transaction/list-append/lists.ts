@@ -1,6 +1,6 @@
 import {
   AtBranches,
-  Fence,
+  BranchFence,
   HeldBranches,
   inDatabase,
   XaBranches,
@@ -38,7 +38,7 @@ export class Lists {
   async create(): Promise<void> {
     const columns = 'name varchar(9) PRIMARY KEY, items text NOT NULL';
     await this.#database.connection((query) => query(`CREATE TABLE ${this.#table} (${columns})`));
-    await new Fence(this.#database).createTable();
+    await new BranchFence(this.#database).createTable();
     if (this.#kind === 'AT') await new AtBranches(this.#database).install(this.#table);
   }
 
@@ -58,11 +58,11 @@ export class Lists {
     switch (this.#kind) {
       case 'saga':
         return (steps) =>
-          inDatabase(new Fence(database), { run: work(steps), cancel: (query) => this.#remove(query, steps) });
+          inDatabase(new BranchFence(database), { run: work(steps), cancel: (query) => this.#remove(query, steps) });
       case 'TCC': {
         const isAppend = ([, what]: ListStep): boolean => typeof what === 'number';
         return (steps) =>
-          inDatabase(new Fence(database), {
+          inDatabase(new BranchFence(database), {
             run: async (query) => [
               ...(await work(steps.filter((step) => !isAppend(step)))(query)),
               ...appendsOf(steps),

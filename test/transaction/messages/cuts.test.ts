@@ -1,6 +1,13 @@
 import { beforeAll, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/testing/index.js';
-import { Fence, HalfMessages, Inbox, Outbox, type Database, type Message } from '../../../src/transaction/index.js';
+import {
+  BranchFence,
+  HalfMessages,
+  Inbox,
+  Outbox,
+  type Database,
+  type Message,
+} from '../../../src/transaction/index.js';
 import { budget } from '../../budget.js';
 import { onEachDatabase } from '../databases.js';
 import { cut, intercept } from '../intercept.js';
@@ -58,7 +65,7 @@ async function atEachStatement(faults: Faults, attempt: (name: string) => Promis
 
 onEachDatabase('a connection is cut at any statement', (here) => {
   beforeAll(async () => {
-    for (const table of [new Fence(here.database), new Inbox(here.database), new Outbox(here.database)])
+    for (const table of [new BranchFence(here.database), new Inbox(here.database), new Outbox(here.database)])
       await table.createTable();
     await here.database.connection((query) => query('CREATE TABLE handled (place integer, message varchar(40))'));
   });
@@ -69,10 +76,10 @@ onEachDatabase('a connection is cut at any statement', (here) => {
     return rows.map(({ message }) => message as string).filter((message) => message.startsWith(`${name} `));
   };
 
-  it('T30: each message is handled once, and in order', { timeout: 120_000 }, async () => {
+  it('each message is handled once, and in order', { timeout: 120_000 }, async () => {
     const faults = new Faults(false);
     const database = faults.of(here.database);
-    const [fence, inbox, outbox] = [new Fence(database), new Inbox(database), new Outbox(database)];
+    const [fence, inbox, outbox] = [new BranchFence(database), new Inbox(database), new Outbox(database)];
     const receive = ({ id, body }: Message<string>): Promise<unknown> =>
       inbox.run({ consumer: 'test', id }, (query) => query(insert(body)));
     await using relay = outbox.relay(receive, { pollMs: 5, pausesMs: [0] });
@@ -96,7 +103,7 @@ onEachDatabase('a connection is cut at any statement', (here) => {
     const sent = new Set<string>();
     const living = new Outbox(intercept(here.database, (_, run) => run(), clock));
     const producer = (database: Database): HalfMessages =>
-      new HalfMessages({ producer: 'cut', outbox: new Outbox(database), fence: new Fence(database) });
+      new HalfMessages({ producer: 'cut', outbox: new Outbox(database), fence: new BranchFence(database) });
     await producer(here.database).createTable();
     await using check = producer(living.database).check();
     await using relay = living.relay(({ id }) => void sent.add(id));

@@ -1,6 +1,12 @@
 import { beforeEach, expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/testing/index.js';
-import { Fence, HalfMessages, Outbox, type Database, type FailingMessage } from '../../../src/transaction/index.js';
+import {
+  BranchFence,
+  HalfMessages,
+  Outbox,
+  type Database,
+  type FailingMessage,
+} from '../../../src/transaction/index.js';
 import { onEachDatabase } from '../databases.js';
 import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
 
@@ -15,12 +21,12 @@ onEachDatabase('half messages', (here) => {
     local = withClock(here.database, clock);
     outbox = new Outbox(local, { table: `half_outbox_${number}` });
     await outbox.createTable();
-    await new Fence(local).createTable();
+    await new BranchFence(local).createTable();
     await here.database.connection((query) => query('CREATE TABLE IF NOT EXISTS orders (id varchar(40))'));
     await producer().createTable();
   });
   const producer = (interceptor: Interceptor = (_, run) => run(), database = local): HalfMessages => {
-    const fence = new Fence(intercept(database, interceptor, clock));
+    const fence = new BranchFence(intercept(database, interceptor, clock));
     return new HalfMessages({ producer: `p${number}`, outbox, fence });
   };
   const order = (halfMessages: HalfMessages, id = `order-${number}`): Promise<string> =>
@@ -63,12 +69,12 @@ onEachDatabase('half messages', (here) => {
       intercept(local, () => Promise.reject(cut())),
       { table: `half_outbox_${number}` },
     );
-    const halfMessages = new HalfMessages({ producer: `p${number}`, outbox: away, fence: new Fence(local) });
+    const halfMessages = new HalfMessages({ producer: `p${number}`, outbox: away, fence: new BranchFence(local) });
     await expect(order(halfMessages)).rejects.toMatchObject({ code: 'database-unavailable', outcome: 'failed' });
     expect(await outcome()).toEqual({ orders: 0, sent: [] });
   });
 
-  it('T31, MsgDoAndSubmitBusiLater: refuses a transaction that begins after its check', async () => {
+  it('MsgDoAndSubmitBusiLater: refuses a transaction that begins after its check', async () => {
     let hasWaited = false;
     const wait: Interceptor = async (_, run) => {
       if (!hasWaited) {
@@ -94,7 +100,7 @@ onEachDatabase('half messages', (here) => {
     expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
   });
 
-  it('T32, trap 18: keeps a message whose checks fail, and says so', async () => {
+  it('keeps a message whose checks fail, and says so', async () => {
     const halfMessages = producer(() => Promise.reject(cut())); // the database of the orders is away
     await expect(order(halfMessages)).rejects.toMatchObject({ code: 'database-unavailable' });
     const alarms: FailingMessage[] = [];
@@ -113,8 +119,8 @@ onEachDatabase('half messages', (here) => {
     expect((await outcome()).sent).toEqual([id]);
   });
 
-  it('T33: refuses a producer without a name of its own', () => {
-    const options = { outbox, fence: new Fence(local) };
+  it('refuses a producer without a name of its own', () => {
+    const options = { outbox, fence: new BranchFence(local) };
     expect(() => new HalfMessages({ ...options } as never)).toThrow('producer is undefined');
   });
 });

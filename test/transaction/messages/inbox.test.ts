@@ -9,7 +9,7 @@ onEachDatabase('an inbox', (here) => {
     await inbox.createTable();
   });
 
-  it('T30: handles a message once for each consumer, and repeats the answer', async () => {
+  it('handles a message once for each consumer, and repeats the answer', async () => {
     let handled = 0;
     const receive = (consumer: string): Promise<unknown> =>
       inbox.run({ consumer, id: 'order-7' }, () => ({ handled: ++handled }));

@@ -27,7 +27,7 @@ onEachDatabase('notifications', (here) => {
   const add = (id: string, about = 'order-7'): Promise<string> =>
     database.transaction((query) => notifications.add(query, { id, about, to: 'https://shop.example', body: { id } }));
 
-  it('T34: sends a notice with the same id until it is received, for days', async () => {
+  it('sends a notice with the same id until it is received, for days', async () => {
     await add('paid');
     const attempts: [days: number, id: string][] = [];
     await using relay = notifications.relay(({ id }) => {
@@ -65,7 +65,7 @@ onEachDatabase('notifications', (here) => {
     expect(await notifications.about('order-7')).toMatchObject([{ state: 'received' }]);
   });
 
-  it('trap 19: a notice that fails holds back no other, and the sequence tells which is older', async () => {
+  it('a notice that fails holds back no other, and the sequence tells which is older', async () => {
     await add('created');
     await add('paid');
     const received: Notice[] = [];

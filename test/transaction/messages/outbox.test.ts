@@ -40,7 +40,7 @@ onEachDatabase('an outbox', (here) => {
     expect(await outbox.status()).toEqual({ waiting: 0, failing: 0, oldestMs: 0 });
   });
 
-  it('T27: sends nothing of a transaction that was rolled back', async () => {
+  it('sends nothing of a transaction that was rolled back', async () => {
     const failure = new Error('no money');
     const failing = database.transaction(async (query) => {
       await outbox.add(query, { key: 'a', body: 'a1' });
@@ -151,7 +151,7 @@ onEachDatabase('an outbox', (here) => {
     expect([signal.aborted, sent]).toEqual([true, ['a1']]);
   });
 
-  it('trap 16: never sends more at the same time than it may', async () => {
+  it('never sends more at the same time than it may', async () => {
     await add(...'abcdefghijklmnopqrstuvwxyz');
     let [underWay, most] = [0, 0];
     const options = { concurrency: 3 };
@@ -202,7 +202,7 @@ onEachDatabase('an outbox', (here) => {
   describe('with several relays', () => {
     const keys = [...'abcdefghijklmnopqrstuvwxyz'];
 
-    it('traps 15, T29: divides the keys, so that none is sent twice or out of order', async () => {
+    it('divides the keys, so that none is sent twice or out of order', async () => {
       const counts = [0, 0];
       const count = (relay: 0 | 1) => (message: Message<string>) => {
         counts[relay]!++;
@@ -260,7 +260,7 @@ onEachDatabase('an outbox', (here) => {
     expect((await outbox.status()).waiting).toBe(1);
   });
 
-  it('T28: sends what was added early and committed late', async () => {
+  it('sends what was added early and committed late', async () => {
     if (here.dialect === 'sqlite') return; // one transaction after another
     await using relay = outbox.relay(send);
     const late = new Moment();

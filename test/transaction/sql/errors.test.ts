@@ -1,9 +1,10 @@
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, it } from 'vitest';
-import { Database, Fence, mysqlDatabase, postgresDatabase } from '../../../src/transaction/index.js';
+import { QuorateError } from '../../../src/core/index.js';
+import { Database, BranchFence, mysqlDatabase, postgresDatabase } from '../../../src/transaction/index.js';
 import { isFinal } from '../../../src/transaction/coordinator/errors.js';
-import { isPermanent } from '../../../src/transaction/sql/errors.js';
+import { faultOf, fullReasonOf, isPermanent } from '../../../src/transaction/sql/errors.js';
 import { onEachDatabase, serversHere } from '../databases.js';
 
 const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
@@ -35,6 +36,45 @@ it('a file of SQLite that may only be read stays so', () => {
   expect(isPermanent(error({ code: 'ERR_SQLITE_ERROR', errcode: 8 }))).toBe(true);
 });
 
+const byOrm = (cause: Error): Error => new Error(`Failed query: UPDATE ${'x'.repeat(2000)}`, { cause });
+
+it.each([
+  [{ code: '40P01' }, 'conflict', false],
+  [{ errno: 1213, sqlState: '40001' }, 'conflict', false],
+  [{ code: '23505' }, 'duplicate', true],
+  [{ errno: 1146, sqlState: '42S02' }, 'missing', true],
+  [{ code: '23514' }, 'other', true],
+  [{ errno: 3819, sqlState: 'HY000' }, 'other', true],
+  [{ code: '57P01' }, 'lost', false],
+])('reads %o by itself, and behind two wrappers', (fields, fault, permanent) => {
+  for (const found of [error(fields), byOrm(byOrm(error(fields)))])
+    expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
+});
+
+it('does not sort the cause of an error of this package again', () => {
+  const timeout = new QuorateError('lock-timeout', 'it waited too long', { cause: error({ code: '55P03' }) });
+  expect([faultOf(timeout), faultOf(byOrm(timeout))]).toEqual(['other', 'other']);
+});
+
+it('keeps the words of the database, once, however long the statement is', () => {
+  const refused = error({ code: '23514' }, 'violates check constraint');
+  expect(fullReasonOf(byOrm(refused)).slice(0, 1000)).toMatch(/^Failed query: .*: violates check constraint$/);
+  expect(fullReasonOf(new Error(`no: ${refused.message}`, { cause: refused }))).toBe('no: violates check constraint');
+});
+
+it.each([
+  ['no-permission', { code: '42501' }],
+  ['no-permission', { errno: 1142 }],
+  ['missing-table', { code: '42P01' }],
+])('says %s for %o from the query of an ORM', async (code, fields) => {
+  const fence = new BranchFence(new Database({ dialect: 'postgres', connect: () => expect.unreachable() }));
+  const query = () => Promise.reject(byOrm(error(fields, 'the words of the database')));
+  await expect(fence.enter(query, { transaction: 't1', branch: 'a', operation: 'run' })).rejects.toMatchObject({
+    code,
+    message: expect.stringContaining('the words of the database') as string,
+  });
+});
+
 onEachDatabase(
   'permissions',
   (here) => {
@@ -59,7 +99,7 @@ onEachDatabase(
     const operation = { transaction: 't1', branch: 'debit', operation: 'run' };
 
     it('says what to grant when the user may not use a table', async () => {
-      await new Fence(here.database).createTable();
+      await new BranchFence(here.database).createTable();
       await here.database.connection(async (query) => {
         if (here.dialect === 'postgres') return query('CREATE ROLE guest LOGIN');
         await query('CREATE TABLE notes (note integer)');
@@ -67,7 +107,7 @@ onEachDatabase(
         return query("GRANT SELECT ON test.notes TO guest@'%'");
       });
       const main = here.dialect === 'postgres' ? 'postgres' : 'test';
-      const refused = await errorOf(asGuest(main, (database) => new Fence(database).run(operation, () => null)));
+      const refused = await errorOf(asGuest(main, (database) => new BranchFence(database).run(operation, () => null)));
       expect(refused).toMatchObject({
         code: 'no-permission',
         message: expect.stringMatching(/quorate_fence.*grant/) as string,

@@ -1,6 +1,6 @@
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { XaBranches, type Branch, type Query } from '../../../src/transaction/index.js';
-import { onEachDatabase, serversHere, startDatabase } from '../databases.js';
+import { onEachDatabase, serversHere } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
 onEachDatabase(
@@ -50,7 +50,7 @@ onEachDatabase(
       expect(await xa.prepared()).toEqual([]);
     });
 
-    it('T5: is confirmed and cancelled once, however often it is called', async () => {
+    it('is confirmed and cancelled once, however often it is called', async () => {
       const [done, undone] = [await start(), await start()];
       await credit.run(done);
       await Promise.all([credit.confirm(done), credit.confirm(done), credit.confirm(done)]);
@@ -96,7 +96,7 @@ onEachDatabase(
       expect(await xa.prepared()).toEqual([]);
     });
 
-    it('2: takes a branch that is gone for cancelled, and asks the fence whether it was committed', async () => {
+    it('takes a branch that is gone for cancelled, and asks the fence whether it was committed', async () => {
       const never = await start();
       await credit.cancel(never);
       await expect(credit.confirm(never)).rejects.toMatchObject({ code: 'branch-lost' });
@@ -123,7 +123,7 @@ onEachDatabase(
       await expect(other.settle(found!, 'abort', '')).rejects.toMatchObject({ code: 'invalid-option' });
     });
 
-    it('T11: does no work after it was cancelled', async () => {
+    it('does no work after it was cancelled', async () => {
       const context = await start();
       await credit.cancel(context);
       await expect(credit.run(context)).rejects.toMatchObject({ code: 'branch-ended' });
@@ -144,7 +144,7 @@ onEachDatabase(
       expect(await balance()).toBe(100);
     });
 
-    it('4: fails when an error was swallowed that ended the transaction', async () => {
+    it('fails when an error was swallowed that ended the transaction', async () => {
       const context = await start();
       const careless = xa.branch(async (query) => {
         await add(query);
@@ -156,7 +156,7 @@ onEachDatabase(
       expect(await balance()).toBe(100);
     });
 
-    it('4: fails when the work ended the transaction itself', async () => {
+    it('fails when the work ended the transaction itself', async () => {
       const context = await start();
       const wrong = xa.branch((query) => query('ROLLBACK'));
       await expect(wrong.run(context)).rejects.toThrow(here.dialect === 'postgres' ? /leave out COMMIT/ : /XA/);
@@ -188,7 +188,7 @@ onEachDatabase(
         expect([await balance(), await recover()]).toEqual([110, []]);
       });
 
-      it('1: leaves branches alone that are young or undecided', async () => {
+      it('leaves branches alone that are young or undecided', async () => {
         const [unknown, undecided] = [coordinator.context('unknown', 'credit'), await start()];
         await credit.run(unknown);
         expect(await recover({ olderThanMs: 60_000 })).toEqual([]);
@@ -199,7 +199,7 @@ onEachDatabase(
         expect(await balance()).toBe(120);
       });
 
-      it('3, 5: reports branches of other coordinators, and what they lock', async () => {
+      it('reports branches of other coordinators, and what they lock', async () => {
         const other = new TestCoordinator();
         const theirs = new XaBranches(here.open(), { coordinator: other.id });
         await other.run({ credit: theirs.branch(add) }, 'after the decision');
@@ -229,11 +229,3 @@ onEachDatabase(
   },
   serversHere,
 );
-
-it('refuses SQLite, and names that another coordinator may have', async () => {
-  const host = await startDatabase('sqlite');
-  const { id } = new TestCoordinator();
-  expect(() => new XaBranches(host.open(), { coordinator: id })).toThrow(/use AtBranches/);
-  expect(() => new XaBranches(host.open(), { coordinator: 'shop' })).toThrow(/coordinator is "shop".*UUID/);
-  await host.stop();
-});

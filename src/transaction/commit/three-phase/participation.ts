@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../core/index.js';
-import type { RoleEffects } from '../effects.js';
+import type { RoleEffects } from '../looping-machine.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
 import type { Attempt } from '../two-phase/messages.js';
 import type { ResolvedThreePhaseOptions } from './options.js';

@@ -1,7 +1,6 @@
 import { count, nodeId, parseKind, parseList, type Kinds, type Parse } from '../../../consensus/index.js';
-import type { NodeId } from '../../../core/index.js';
-import { isTransactionName, MAX_PARTICIPANTS } from '../names.js';
-import { oneOf } from '../one-of.js';
+import { checkOptionKeys, type NodeId } from '../../../core/index.js';
+import { isTransactionName, MAX_PARTICIPANTS, oneOf } from '../names.js';
 import type { CommitDecision } from '../participant.js';
 import type { CommitProtocol, CommitStatus } from '../protocol.js';
 import { ThreePhaseMachine } from './machine.js';
@@ -32,6 +31,8 @@ const PHASES = ['prepared', 'pre-committed', 'pre-aborted', 'committed', 'aborte
 const standing = /* @__PURE__ */ oneOf<Standing>(...PHASES, 'unknown');
 const ATTEMPT = { transaction, attempt: count };
 
+const KEYS = 'prepareTimeoutMs retryMs maxTransactions';
+
 const MESSAGES: Kinds<ThreePhaseMessage> = {
   prepare: { ...ATTEMPT, participants },
   vote: { ...ATTEMPT, vote: /* @__PURE__ */ oneOf<'yes' | 'no'>('yes', 'no') },
@@ -54,6 +55,7 @@ const RECORDS: Kinds<ThreePhaseRecord> = {
  * @throws InvalidOptionError naming the option, the value and what is allowed; also for quorums that do not overlap
  */
 export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCommit {
+  checkOptionKeys('threePhaseCommit', options, `${KEYS} quorums`);
   return protocolOf(resolveThreePhaseOptions(options));
 }
 
@@ -62,6 +64,7 @@ export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCom
  * other abort. For lessons and tests only.
  */
 export function threePhaseCommitThatMaySplit(options: Omit<ThreePhaseOptions, 'quorums'> = {}): ThreePhaseCommit {
+  checkOptionKeys('threePhaseCommitThatMaySplit', options, KEYS);
   return protocolOf(withoutQuorumChecks({ ...options, quorums: () => ({ commit: 1, abort: 1 }) }));
 }
 

@@ -1,7 +1,6 @@
 import { count, nodeId, parseKind, parseList, truth, type Kinds, type Parse } from '../../../consensus/index.js';
 import type { NodeId } from '../../../core/index.js';
-import { isTransactionName, MAX_PARTICIPANTS } from '../names.js';
-import { oneOf } from '../one-of.js';
+import { isTransactionName, MAX_PARTICIPANTS, oneOf } from '../names.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import { MAX_SETTLED } from './participation.js';

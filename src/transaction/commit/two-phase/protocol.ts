@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../../../core/index.js';
 import type { CommitProtocol } from '../protocol.js';
 import { TwoPhaseMachine } from './machine.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
@@ -15,6 +16,7 @@ export type TwoPhaseCommit = CommitProtocol<TwoPhaseMessage, TwoPhaseRecord, Two
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
+  checkOptionKeys('twoPhaseCommit', options, 'prepareTimeoutMs retryMs maxTransactions decisions coordinators');
   const resolved = resolveTwoPhaseOptions(options);
   return {
     name: 'two-phase-commit',

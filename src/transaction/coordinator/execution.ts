@@ -1,21 +1,20 @@
-import { InvalidOptionError, isQuorateError, QuorateError, reasonOf, type Clock } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
-import type { Branch, RecallingBranch } from '../branch.js';
-import { preparedBranches } from '../prepared.js';
+import { checkOptionKeys, InvalidOptionError, isQuorateError, QuorateError, type Clock } from '../../core/index.js';
+import { backOffMs, pauseInBackground, waitAtMost } from '../../waiting/index.js';
+import { preparedBranches, type Branch, type JointWork, type RecallingBranch } from '../branch.js';
+import { fullReasonOf } from '../sql/errors.js';
 import type { Query } from '../sql/query.js';
 import { checkResponse, isFinal, restoredError } from './errors.js';
-import type { JointWork } from './joint-work.js';
 import { ClaimLost, encodeResult, MARK, NotCommitted, type Ledger, type StoredResult } from './ledger.js';
 import type { AnySaga, FunctionStepOptions, SagaOptions, Step, StepContext } from './saga.js';
 
 /** A step that the function of a transaction has called. */
-export interface PlayedStep {
+export interface ExecutedStep {
   readonly label: string;
   readonly branch: Branch<unknown> & Partial<RecallingBranch<unknown>>;
   readonly isPivot: boolean;
   /** Whether it had an effect, as far as is known. */
   effect: 'none' | 'possible' | 'done';
-  /** Why it was tried in vain last. */
+  /** The reason for the last failed attempt. */
   problem?: string;
 }
 
@@ -33,14 +32,14 @@ export type Interruption =
   | { readonly type: 'lost' | 'stop' };
 
 /** How the function ended, or why it did not. */
-export type Played =
+export type ExecutionEnd =
   /** With the result as it is stored. */
   | { readonly type: 'returned'; readonly output: string }
   | { readonly type: 'threw'; readonly error: unknown }
   | Interruption;
 
-/** What a play needs of its coordinator. */
-export interface PlaySettings {
+/** What an execution needs of its coordinator. */
+export interface ExecutionSettings {
   readonly clock: Clock;
   readonly random: () => number;
 }
@@ -55,27 +54,27 @@ const REPLAY_MS = 5000;
 const never = <T>(): Promise<T> => new Promise<T>(() => {});
 
 /** Runs the function of a transaction once, with the results that are stored. */
-export class Play {
+export class Execution {
   /** In the order in which they were called. */
-  readonly steps: PlayedStep[] = [];
+  readonly steps: ExecutedStep[] = [];
   readonly #definition: AnySaga;
   readonly #ledger: Ledger;
-  readonly #settings: PlaySettings;
+  readonly #settings: ExecutionSettings;
   readonly #controller = new AbortController();
   readonly #counts = new Map<string, number>();
   readonly #running = new Set<Promise<unknown>>();
   #isRewinding = false;
   #interruption: Interruption | null = null;
-  #end: (played: Played) => void = () => {};
+  #end: (end: ExecutionEnd) => void = () => {};
 
-  constructor(definition: AnySaga, ledger: Ledger, settings: PlaySettings) {
+  constructor(definition: AnySaga, ledger: Ledger, settings: ExecutionSettings) {
     this.#definition = definition;
     this.#ledger = ledger;
     this.#settings = settings;
   }
 
   /** Runs the function, and the steps that are not done. */
-  run(input: unknown): Promise<Played> {
+  run(input: unknown): Promise<ExecutionEnd> {
     return new Promise((resolve) => {
       this.#end = resolve;
       if (this.#interruption !== null) return resolve(this.#interruption);
@@ -112,9 +111,7 @@ export class Play {
   /** Tells steps that are under way to give up, and waits for them, but not for longer than `limitMs`. */
   async endSteps(limitMs: number): Promise<void> {
     this.#controller.abort(new QuorateError('interrupted', 'the transaction stops here'));
-    const limit = new AbortController();
-    const all = this.rest().then(() => limit.abort());
-    await Promise.race([all, pauseInBackground(this.#settings.clock, limitMs, limit.signal)]);
+    await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.rest());
   }
 
   /** Resolves when no step is under way. */
@@ -156,9 +153,10 @@ export class Play {
 
   async #begin(name: string, action: unknown, options: FunctionStepOptions<unknown>): Promise<unknown> {
     const label = this.#labelOf(name);
+    checkOptionKeys('step', options, 'pivot maxAttempts isFinal undo');
     let result: unknown;
     const branch = branchOf(action, options, () => result);
-    const step: PlayedStep = { label, branch, isPivot: options.pivot === true, effect: 'none' };
+    const step: ExecutedStep = { label, branch, isPivot: options.pivot === true, effect: 'none' };
     const stored = this.#ledger.resultOf(label);
     if (stored === undefined && this.#interruption !== null) return STOPPED;
     this.steps.push(step);
@@ -191,7 +189,7 @@ export class Play {
   }
 
   /** Finds out whether a step without a stored result was done. */
-  async #recall(step: PlayedStep): Promise<unknown> {
+  async #recall(step: ExecutedStep): Promise<unknown> {
     step.effect = 'possible';
     if (step.branch.recall === undefined) return STOPPED;
     const recalled = await this.#recalled(step);
@@ -199,13 +197,13 @@ export class Play {
     return recalled === null ? STOPPED : recalled[0];
   }
 
-  async #recalled(step: PlayedStep): Promise<readonly [unknown] | null> {
+  async #recalled(step: ExecutedStep): Promise<readonly [unknown] | null> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await step.branch.recall!(this.#contextOf(step));
       } catch (error) {
         if (attempt === 3 || isFinal(error)) {
-          const problem = `it cannot be found out whether ${step.label} was done: ${reasonOf(error)}`;
+          const problem = `it cannot be found out whether ${step.label} was done: ${fullReasonOf(error)}`;
           this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem, isFinal: isFinal(error) });
           throw new ClaimLost(problem, { cause: error });
         }
@@ -214,7 +212,7 @@ export class Play {
     }
   }
 
-  async #repeat(step: PlayedStep, options: FunctionStepOptions<unknown>): Promise<unknown> {
+  async #repeat(step: ExecutedStep, options: FunctionStepOptions<unknown>): Promise<unknown> {
     const { maxAttempts = Infinity, isFinal: isFinalToo } = options;
     const { clock } = this.#settings;
     const signal = this.#controller.signal;
@@ -234,7 +232,7 @@ export class Play {
         }
         await this.#ledger.begin(); // it is to go on after a crash
         const pauseMs = this.#pauseMs(attempt);
-        const problem = (step.problem = `${step.label} fails: ${reasonOf(error)}`);
+        const problem = (step.problem = `${step.label} fails: ${fullReasonOf(error)}`);
         const needsAttention = attempt >= this.#definition.options.attentionAfter;
         if (needsAttention || pauseMs > HELD_PAUSE_MS) this.interrupt({ type: 'pause', attempts: attempt, problem });
         else await pauseInBackground(clock, pauseMs, signal);
@@ -243,7 +241,7 @@ export class Play {
     }
   }
 
-  async #do(step: PlayedStep): Promise<unknown> {
+  async #do(step: ExecutedStep): Promise<unknown> {
     const work = step.isPivot ? null : this.#ledger.jointWorkOf(step.branch);
     if (work !== null) {
       try {
@@ -265,19 +263,19 @@ export class Play {
   }
 
   /** Whether the next write comes at once, and may be the decision. A crash before it aborts the transaction, as one right after PREPARE does. */
-  #mayStoreLater({ branch }: PlayedStep): boolean {
+  #mayStoreLater({ branch }: ExecutedStep): boolean {
     const isLast = this.#running.size === 1 && this.#interruption === null;
     return isLast && preparedBranches.has(branch) && branch.recall === undefined && this.#ledger.state === 'open';
   }
 
-  #done(step: PlayedStep, value: string): unknown {
+  #done(step: ExecutedStep, value: string): unknown {
     this.#ledger.attempts = 0;
     step.effect = 'done';
     return (JSON.parse(value) as StoredResult).value; // what a resumed function would get
   }
 
   /** Does a step in one transaction with what is written before and after it. The function may get the result before COMMIT. */
-  #doJointly(step: PlayedStep, work: JointWork): Promise<unknown> {
+  #doJointly(step: ExecutedStep, work: JointWork): Promise<unknown> {
     return new Promise((resolve, reject) => {
       let value: string | null = null;
       let isGiven = false;
@@ -304,14 +302,14 @@ export class Play {
   /** What the function got may be wrong, so it begins again with what is stored. */
   #restart(error: NotCommitted): Interruption {
     const attempts = this.#ledger.attempts + 1;
-    return { type: 'pause', attempts, problem: `a step did not commit: ${reasonOf(error)}` };
+    return { type: 'pause', attempts, problem: `a step did not commit: ${fullReasonOf(error)}` };
   }
 
   #pauseMs(attempts: number): number {
     return pauseMsAfter(attempts, this.#definition.options, this.#settings.random);
   }
 
-  #contextOf({ label }: PlayedStep): StepContext {
+  #contextOf({ label }: ExecutedStep): StepContext {
     return contextOf(this.#ledger.id, label, '', this.#controller.signal);
   }
 }
@@ -329,7 +327,7 @@ function branchOf(action: unknown, { undo }: FunctionStepOptions<unknown>, resul
   throw new InvalidOptionError('a step', action, 'a function, or a branch with run, confirm or cancel');
 }
 
-function replay(step: PlayedStep, { value, error, hadEffect }: StoredResult): unknown {
+function replay(step: ExecutedStep, { value, error, hadEffect }: StoredResult): unknown {
   step.effect = error === undefined ? 'done' : hadEffect === true ? 'possible' : 'none';
   if (error !== undefined) throw restoredError(error);
   return value;
@@ -340,8 +338,7 @@ export function contextOf(transaction: string, label: string, operation: string,
   return { transaction, branch: label, key: `${transaction}/${label}${operation && `/${operation}`}`, signal };
 }
 
-/** The pause after so many attempts in vain. */
+/** The pause after so many failed attempts. */
 export function pauseMsAfter(attempts: number, options: Required<SagaOptions>, random: () => number): number {
-  const pauseMs = Math.min(options.firstPauseMs * 2 ** Math.min(attempts - 1, 30), options.maxPauseMs);
-  return pauseMs * (0.5 + random() / 2);
+  return backOffMs({ backoffMs: options.firstPauseMs, maxBackoffMs: options.maxPauseMs }, attempts, random);
 }
