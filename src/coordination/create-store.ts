@@ -1,13 +1,21 @@
-import { checkNumber, checkOptions, ClosedError, isQuorateError, type Cancel, type Clock } from '../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  ClosedError,
+  isQuorateError,
+  pickOptions,
+  type Cancel,
+  type Clock,
+  type Report,
+} from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
-import { checkSignal, holdProcess, onAbort, withAnySignal } from '../waiting/index.js';
+import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../waiting/index.js';
+import { keepOptions, randomOf, reporterOf, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.js';
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
-import { linkAbort } from './link-abort.js';
-import { persist } from './retry.js';
 import { checkTtl, keepSession, loseSession, type Session, type SessionOptions } from './session.js';
-import { noteAttempt, partOf } from './setbacks.js';
 import type {
   CoordinationStore,
   Enqueued,
@@ -17,15 +25,40 @@ import type {
   PutOptions,
   StoreCapabilities,
   WatchEvent,
+  WatchOptions,
   WriteOptions,
 } from './store.js';
-import { watchFeed } from './watch-feed.js';
-import { watchPolling } from './watch-polling.js';
-import { watchReplay } from './watch-replay.js';
+import { retryWatch } from './waits.js';
+import { eventsOf } from './watches.js';
 
-/** Makes a store of an engine: checks what callers give, keeps sessions alive, and lets watches go on after gaps. */
-export function createStore(engine: StoreEngine): CoordinationStore {
-  return new EngineStore(engine);
+/**
+ * Makes a store of an engine: checks what callers give, keeps sessions alive, and lets watches go on after gaps.
+ *
+ * @throws InvalidOptionError
+ */
+export function createStore(engine: StoreEngine, options: StoreOptions = {}): CoordinationStore {
+  const store = new EngineStore(engine);
+  keepOptions(store, checkOptionKeys('createStore', checkOptions('options', options), STORE_KEYS));
+  return store;
+}
+
+/** The keys of {@link StoreOptions}. */
+export const STORE_KEYS = 'onError log random';
+
+/** Makes a store of an engine once its first request has succeeded. Otherwise closes the engine. */
+export async function startStore(
+  engine: StoreEngine,
+  options: StoreOptions,
+  firstRequest: () => Promise<unknown>,
+): Promise<CoordinationStore> {
+  try {
+    const store = createStore(engine, pickOptions(options, STORE_KEYS));
+    await firstRequest();
+    return store;
+  } catch (error) {
+    await engine.close();
+    throw error;
+  }
 }
 
 class EngineStore implements CoordinationStore {
@@ -60,11 +93,12 @@ class EngineStore implements CoordinationStore {
 
   async openSession(options: SessionOptions = {}): Promise<Session> {
     const { clock, minTtlMs } = this.#engine;
+    const signal = this.#begin(checkOptionKeys('openSession', options, 'ttlMs signal onError log'));
     const ttlMs = checkTtl(options, minTtlMs);
-    const signal = this.#begin(options);
+    const report = reporterOf(this, options, SESSION_FAILED);
     const openedAt = clock.now();
     const opened = await this.#engine.openSession(ttlMs, signal);
-    const session = keepSession({ clock, openedAt, session: opened });
+    const session = keepSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
     this.#sessions.add(session);
     onAbort(session.signal, () => this.#sessions.delete(session));
     if (this.#over.signal.aborted) await session.close();
@@ -73,7 +107,7 @@ class EngineStore implements CoordinationStore {
 
   async get(key: string, options: CallOptions = {}): Promise<Entry | null> {
     checkKey(this, key);
-    return this.#engine.get(key, this.#begin(options));
+    return this.#engine.get(key, this.#begin(checkOptionKeys('get', options, 'signal')));
   }
 
   /** Not async, which would cost each put a frame and a promise. */
@@ -81,7 +115,7 @@ class EngineStore implements CoordinationStore {
     try {
       checkKey(this, key);
       checkValue(this, value);
-      const signal = this.#begin(options);
+      const signal = this.#begin(checkOptionKeys('put', options, 'ifRevision guard session signal'));
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
       const written = this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
       return session === undefined
@@ -94,13 +128,13 @@ class EngineStore implements CoordinationStore {
 
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkKey(this, key);
-    const signal = this.#begin(options);
+    const signal = this.#begin(checkOptionKeys('delete', options, 'ifRevision guard signal'));
     return this.#engine.delete(key, checkWriteOptions(this, options), signal);
   }
 
   async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
     checkPrefix(this, prefix);
-    const signal = this.#begin(options);
+    const signal = this.#begin(checkOptionKeys('list', options, 'limit signal'));
     const { limit } = options;
     if (limit === undefined) return this.#engine.list(prefix, signal);
     const { entries, revision } = await this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
@@ -110,7 +144,7 @@ class EngineStore implements CoordinationStore {
   async previous(prefix: string, revision: bigint, options: CallOptions = {}): Promise<Entry | null> {
     checkPrefix(this, prefix);
     checkRevision('revision', revision);
-    const signal = this.#begin(options);
+    const signal = this.#begin(checkOptionKeys('previous', options, 'signal'));
     if (this.#engine.previous !== undefined) return this.#engine.previous(prefix, revision, signal);
     return previousIn(await this.#engine.list(prefix, signal), revision);
   }
@@ -122,14 +156,15 @@ class EngineStore implements CoordinationStore {
     options: EnqueueOptions = {},
   ): Promise<Enqueued> {
     checkPrefix(this, prefix);
+    const signal = this.#begin(checkOptionKeys('enqueue', options, 'session signal'));
+    const { session } = options;
     if (this.#engine.enqueue === undefined) {
-      const revision = await this.put(prefix + name, value, { ...options, ifRevision: 0n });
-      return { revision, previous: await this.previous(prefix, revision, options) };
+      const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
+      return { revision, previous: await this.previous(prefix, revision, { signal }) };
     }
     checkKey(this, prefix + name);
     checkValue(this, value);
-    const signal = this.#begin(options);
-    const { session } = checkWriteOptions(this, options);
+    session?.requireValid();
     try {
       return await this.#engine.enqueue(prefix, name, value, session?.id, signal);
     } catch (error) {
@@ -137,18 +172,23 @@ class EngineStore implements CoordinationStore {
     }
   }
 
-  watch(prefix: string, options: CallOptions = {}): AsyncIterable<WatchEvent> {
+  watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
-    return this.#watchUntil(prefix, this.#begin(options));
+    const signal = this.#begin(checkOptionKeys('watch', options, 'signal onError log'));
+    return this.#watchUntil(prefix, signal, reporterOf(this, options, WATCH_FAILED));
   }
 
-  async *#watchUntil(prefix: string, signal: AbortSignal | undefined): AsyncGenerator<WatchEvent, void, undefined> {
+  async *#watchUntil(
+    prefix: string,
+    signal: AbortSignal | undefined,
+    report: Report,
+  ): AsyncGenerator<WatchEvent, void, undefined> {
     const over = new AbortController();
     const unlink = linkAbort(over, [signal, this.#over.signal]);
     let release = this.#holdProcess();
     try {
-      for await (const event of this.#watch(prefix, partOf(signal, over.signal))) {
-        noteAttempt(signal);
+      over.signal.throwIfAborted();
+      for await (const event of eventsOf({ store: this, engine: this.#engine, prefix, signal: over.signal, report })) {
         release(); // the reader may never ask again
         yield event;
         release = this.#holdProcess();
@@ -164,31 +204,17 @@ class EngineStore implements CoordinationStore {
     return this.#engine.isInProcess === true ? () => {} : holdProcess(this.clock);
   }
 
-  #watch(prefix: string, signal: AbortSignal): AsyncIterable<WatchEvent> {
-    const engine = this.#engine;
-    const common = { clock: engine.clock, signal, list: (until?: AbortSignal) => engine.list(prefix, until) };
-    if (engine.changesAfter !== undefined) {
-      return watchReplay({
-        ...common,
-        changesAfter: (revision, until) => engine.changesAfter!(prefix, revision, until),
-      });
-    }
-    if (engine.subscribe !== undefined) {
-      return watchFeed({ ...common, subscribe: (push, gap) => engine.subscribe!(prefix, push, gap) });
-    }
-    return watchPolling({ ...common, changed: (listing) => engine.changed!(prefix, listing, signal) });
-  }
-
   async untilGone(key: string, options: CallOptions = {}): Promise<void> {
     checkKey(this, key);
     const engine = this.#engine;
+    const given = this.#begin(checkOptionKeys('untilGone', options, 'signal'));
     if (engine.untilGone !== undefined) {
-      const given = this.#begin(options);
+      const report = reporterOf(this, {}, WATCH_FAILED);
       return withAnySignal([given, this.#over.signal], (signal) =>
-        persist(engine.clock, partOf(given, signal), () => engine.untilGone!(key, signal)),
+        retryWatch(this, signal, report, () => engine.untilGone!(key, signal)),
       ).finally(this.#holdProcess());
     }
-    for await (const event of this.watch(key, options)) {
+    for await (const event of this.watch(key, { signal: given })) {
       if (event.type === 'delete' && event.key === key) return;
       if (event.type === 'resync' && !event.entries.some((entry) => entry.key === key)) return;
     }

@@ -1,5 +1,5 @@
 import { ClosedError, OverloadedError, TimeoutError, type Clock } from '../core/index.js';
-import { holdProcess, onAbort, onDeadline } from '../waiting/index.js';
+import { deferred, watchLimit } from '../waiting/index.js';
 
 /** What {@link EngineCalls} are made with. */
 export interface EngineCallsOptions {
@@ -16,7 +16,7 @@ const MOST_OPEN = 10_000;
 /** The calls of an engine that are under way. Each ends when it has its answer, when its time is over or its signal aborts, and on closing. */
 export class EngineCalls {
   readonly #options: EngineCallsOptions;
-  readonly #open = new Set<AbortController>();
+  readonly #open = new Set<(reason: unknown) => void>();
   #isClosed = false;
 
   constructor(options: EngineCallsOptions) {
@@ -33,20 +33,21 @@ export class EngineCalls {
     const { engine, clock, timeoutMs } = this.#options;
     if (this.#isClosed) throw this.#closedError();
     if (this.#open.size >= MOST_OPEN) throw new OverloadedError(`the calls to ${engine}`, MOST_OPEN);
-    given?.throwIfAborted();
     const call = new AbortController();
-    this.#open.add(call);
-    const cancel = onDeadline(clock, timeoutMs, () => call.abort(new TimeoutError(engine, timeoutMs)));
-    const unwatch = given && onAbort(given, () => call.abort(given.reason));
-    const givenUp = new Promise<never>((_, reject) => onAbort(call.signal, () => reject(call.signal.reason)));
-    const release = holdProcess(clock);
+    const { promise, resolve, reject } = deferred<Result>();
+    const giveUp = (reason: unknown): void => {
+      reject(reason);
+      call.abort(reason);
+    };
+    const timeOut = (): void => giveUp(new TimeoutError(engine, timeoutMs));
+    const end = watchLimit({ clock, timeoutMs, signal: given }, timeOut, giveUp);
+    this.#open.add(giveUp);
     try {
-      return await Promise.race([action(call.signal), givenUp]);
+      action(call.signal).then(resolve, reject);
+      return await promise;
     } finally {
-      release();
-      cancel();
-      unwatch?.();
-      this.#open.delete(call);
+      end();
+      this.#open.delete(giveUp);
     }
   }
 
@@ -54,7 +55,7 @@ export class EngineCalls {
   close(): void {
     this.#isClosed = true;
     const reason = this.#closedError();
-    for (const call of this.#open) call.abort(reason);
+    for (const giveUp of this.#open) giveUp(reason);
   }
 
   #closedError(): ClosedError {

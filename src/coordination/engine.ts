@@ -1,8 +1,7 @@
 import type { Clock } from '../core/index.js';
 import type { Entry } from './entry.js';
 import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.js';
-import type { StoreChange } from './watch-feed.js';
-import type { ChangesAfter } from './watch-replay.js';
+import type { ChangesAfter, StoreChange } from './watches.js';
 
 /** On what a write depends, and what its key is bound to. */
 export interface WriteConditions {
@@ -79,9 +78,15 @@ export interface StoreEngine {
    * have it, or `changesAfter`.
    *
    * @param gap - to be called when changes may have been missed: then there is a new subscription
+   * @param options - `signal` gives up subscribing; `report` takes an outage that the engine bridges by itself
    * @returns a function that ends it
    */
-  subscribe?(prefix: string, push: (change: StoreChange) => void, gap: () => void): Promise<() => void>;
+  subscribe?(
+    prefix: string,
+    push: (change: StoreChange) => void,
+    gap: () => void,
+    options?: { readonly signal: AbortSignal; readonly report: (error: unknown) => void },
+  ): Promise<() => void>;
   /**
    * Waits for changes of the keys under a prefix after a revision: in place of `subscribe`, for engines that remember them. May answer
    * without any after a while.

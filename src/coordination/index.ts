@@ -5,8 +5,9 @@
  * @module coordination
  */
 export { Barrier } from './recipes/barrier.js';
+export type { StoreOptions } from './background.js';
 export { createStore } from './create-store.js';
-export type { LockOptions } from './deadline.js';
+export type { LockOptions } from './waits.js';
 export { Election } from './recipes/election.js';
 export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
 export { StoredEntry } from './entry.js';
@@ -36,9 +37,8 @@ export type { RegisteredInstance, ServiceInstance } from './recipes/service-inst
 export type { ServiceRegistration, ServiceRegistry } from './recipes/service-registry.js';
 export type { Session, SessionOptions } from './session.js';
 export { Settings } from './recipes/settings.js';
-export type { SetOptions, SettingsOptions } from './recipes/settings.js';
+export type { SetOptions, SettingsOptions, SettingsVersion } from './recipes/settings.js';
 export type { SettingsCache } from './recipes/settings-cache.js';
-export type { SettingsVersion } from './recipes/settings-version.js';
 export type {
   CoordinationStore,
   Enqueued,
@@ -49,11 +49,12 @@ export type {
   PutOptions,
   StoreCapabilities,
   WatchEvent,
+  WatchOptions,
   WriteOptions,
 } from './store.js';
-export type { StoreChange } from './watch-feed.js';
-export type { ChangesAfter } from './watch-replay.js';
+export type { ChangesAfter, StoreChange } from './watches.js';
 export type { TaskState } from './recipes/tasks/record.js';
+export type { TaskFailure } from './recipes/tasks/rules.js';
 export type { Task } from './recipes/tasks/task.js';
 export { Tasks } from './recipes/tasks/tasks.js';
 export type { AddTaskOptions, TasksOptions, TaskStatus, WorkOptions } from './recipes/tasks/tasks.js';

@@ -1,5 +1,5 @@
 import type { Clock } from '../core/index.js';
-import { onAbort, pauseInBackground } from '../waiting/index.js';
+import { deferred, onAbort, pauseInBackground } from '../waiting/index.js';
 
 /** What a {@link Lookout} is made with. */
 export interface LookoutOptions {
@@ -58,8 +58,8 @@ export class Lookout {
       revision > since && (isWhole ? key === prefix : key.startsWith(prefix));
     if (this.#hints.some(isMeant)) await this.#dropFalseHints();
     if (this.#hints.some(isMeant) || signal.aborted) return;
-    let waiter!: Waiter;
-    const woken = new Promise<void>((resolve, reject) => (waiter = { isMeant, revision: since, resolve, reject }));
+    const { promise: woken, resolve, reject } = deferred();
+    const waiter = { isMeant, revision: since, resolve, reject };
     const unwatch = onAbort(signal, waiter.resolve);
     this.#waiters.add(waiter);
     if (!this.#isPolling) void this.#poll();

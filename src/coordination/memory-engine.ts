@@ -1,14 +1,15 @@
-import { checkClock, type Clock } from '../core/index.js';
+import { checkClock, checkOptionKeys, checkOptions, pickOptions, type Clock } from '../core/index.js';
 import { pauseInBackground } from '../waiting/index.js';
-import { createStore } from './create-store.js';
+import type { StoreOptions } from './background.js';
+import { createStore, STORE_KEYS } from './create-store.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
 import { StoredEntry, type Entry } from './entry.js';
 import { conflictError, notHeldError, SessionLostError } from './errors.js';
 import type { CoordinationStore, Listing, StoreCapabilities } from './store.js';
-import type { StoreChange } from './watch-feed.js';
+import type { StoreChange } from './watches.js';
 
 /** Options of {@link memoryStore}. */
-export interface MemoryStoreOptions {
+export interface MemoryStoreOptions extends StoreOptions {
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
 }
@@ -17,8 +18,9 @@ export interface MemoryStoreOptions {
  * A store in the memory of this process, for tests: all that use it share the object. Nothing survives the process, and no other
  * process sees it.
  */
-export function memoryStore({ clock }: MemoryStoreOptions = {}): CoordinationStore {
-  return createStore(new MemoryEngine(checkClock(clock)));
+export function memoryStore(options: MemoryStoreOptions = {}): CoordinationStore {
+  const { clock } = checkOptionKeys('memoryStore', checkOptions('options', options), `clock ${STORE_KEYS}`);
+  return createStore(new MemoryEngine(checkClock(clock)), pickOptions(options, STORE_KEYS));
 }
 
 interface Row {

@@ -8,4 +8,4 @@ export { connectStore } from './node/connect.js';
 export type { ConnectStoreOptions } from './node/connect.js';
 export { openStore } from './node/member.js';
 export type { OpenStoreOptions } from './node/member.js';
-export { stopOnSignals } from '../state/node.js';
+export { stopOnSignals } from '../waiting/shutdown.js';

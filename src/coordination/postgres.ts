@@ -5,4 +5,4 @@
  */
 export { connectPostgres } from './postgres/connect.js';
 export type { PostgresOptions } from './postgres/connect.js';
-export type { PostgresQuery, PostgresRow, PostgresValue } from './postgres/query.js';
+export type { PostgresQuery, PostgresRow, PostgresValue } from './postgres/engine.js';

@@ -3,17 +3,20 @@ import {
   checkOptions,
   ClosedError,
   isQuorateError,
-  TimeoutError,
+  reasonOf,
   type Cancel,
   type Clock,
+  type Report,
+  type ReportOptions,
 } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
-import { onDeadline, pauseInBackground } from '../waiting/index.js';
+import { backOffMs, onDeadline, waitAtMost, whileHeld, withLimit } from '../waiting/index.js';
+import { unlessAway, whenLasting } from './background.js';
 import type { EngineSession } from './engine.js';
 import { SessionLostError } from './errors.js';
 
-/** Options of `openSession`. */
-export interface SessionOptions extends CallOptions {
+/** Options of `openSession`. Renewals that keep failing and the loss are reported, by default as the store does. */
+export interface SessionOptions extends CallOptions, ReportOptions {
   /**
    * How long the session lives after its owner was last heard, in milliseconds; 1000 to 86,400,000. Longer survives longer pauses of the
    * owner, shorter frees its locks sooner.
@@ -52,6 +55,8 @@ interface Opened {
   readonly clock: Clock;
   /** When the request that opened it was sent, by this clock. */
   readonly openedAt: number;
+  readonly report: Report;
+  readonly random: (() => number) | undefined;
 }
 
 /** @throws InvalidOptionError */
@@ -87,12 +92,18 @@ class KeptSession implements Session {
   readonly #session: EngineSession;
   readonly #clock: Clock;
   readonly #over = new AbortController();
+  readonly #report: Report;
+  readonly #random: (() => number) | undefined;
+  /** Since the last renewal that succeeded. */
+  #outage: { readonly error: unknown; readonly report: Report } | null = null;
   #validUntil = 0;
   #cancelRenewal: Cancel = () => {};
   #cancelExpiry: Cancel = () => {};
   #ending: Promise<void> | null = null;
 
-  constructor({ session, clock, openedAt }: Opened) {
+  constructor({ session, clock, openedAt, report, random }: Opened) {
+    this.#report = report;
+    this.#random = random;
     this.id = session.id;
     this.#session = session;
     this.#clock = clock;
@@ -135,34 +146,38 @@ class KeptSession implements Session {
     const clock = this.#clock;
     const intervalMs = this.#session.ttlMs / RENEWALS;
     const sentAt = clock.now();
-    let pauseMs = intervalMs / 10;
-    const late = new AbortController();
-    const cancel = onDeadline(clock, intervalMs, () =>
-      late.abort(new TimeoutError('a renewal of the session', intervalMs)),
-    );
+    let pauseMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
+    const limit = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessEnd: true };
     try {
-      const isAlive = await this.#session.renew(late.signal);
+      const isAlive = await withLimit(limit, (signal) => this.#session.renew(signal));
       if (this.#over.signal.aborted) return;
       if (!isAlive) return this.lose(ENDED);
       this.#extend(sentAt);
+      this.#outage = null;
       pauseMs = Math.max(sentAt + intervalMs - clock.now(), pauseMs);
     } catch (error) {
+      if (this.#over.signal.aborted) return;
       if (isQuorateError(error, 'session-lost')) return this.lose(ENDED);
       // Without an answer it lives on until its time is over: ask again soon.
-    } finally {
-      cancel();
+      this.#outage = { error, report: this.#outage?.report ?? whenLasting(clock, this.#report) };
+      this.#outage.report(error);
     }
     if (this.#over.signal.aborted) return;
     this.#cancelRenewal = clock.after(pauseMs, () => void this.#renew());
   }
 
   #expire(): void {
-    this.lose('no renewal was answered in time, or this process was paused');
+    const cause = this.#outage?.error;
+    const detail = cause === undefined ? ', or this process was paused' : ` (${reasonOf(cause)})`;
+    this.lose(`no renewal was answered in time${detail}`, cause);
     void this.#end(); // what is left of it would keep others waiting
   }
 
-  lose(why: string): void {
-    this.#stop(new SessionLostError(why));
+  lose(why: string, cause?: unknown): void {
+    if (this.#over.signal.aborted) return;
+    const error = new SessionLostError(why, { cause });
+    this.#stop(error);
+    this.#report(error);
   }
 
   #stop(reason: unknown): void {
@@ -173,15 +188,14 @@ class KeptSession implements Session {
 
   /** Does not wait for an engine that does not answer: that ends it when its time is over. */
   #end(): Promise<void> {
-    if (this.#ending !== null) return this.#ending;
-    const ended = this.#session.end().catch(() => {});
-    return (this.#ending = Promise.race([ended, pauseInBackground(this.#clock, END_WITHIN_MS)]));
+    const limit = { clock: this.#clock, timeoutMs: END_WITHIN_MS, letsProcessEnd: true };
+    return (this.#ending ??= waitAtMost(limit, this.#session.end().catch(unlessAway(this.#report))));
   }
 
   async close(): Promise<void> {
     const isLost = this.#over.signal.aborted;
     this.#stop(new ClosedError('the session'));
-    if (!isLost || this.#ending !== null) await this.#end();
+    if (!isLost || this.#ending !== null) await whileHeld(this.#clock, this.#end());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

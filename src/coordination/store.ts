@@ -1,4 +1,4 @@
-import type { Clock } from '../core/index.js';
+import type { Clock, ReportOptions } from '../core/index.js';
 import type { CallOptions } from '../host/index.js';
 import type { Entry } from './entry.js';
 import type { Session, SessionOptions } from './session.js';
@@ -65,6 +65,9 @@ export interface ListOptions extends CallOptions {
 
 /** Options of {@link CoordinationStore.enqueue}. */
 export type EnqueueOptions = Pick<PutOptions, 'session' | 'signal'>;
+
+/** Options of {@link CoordinationStore.watch}. An outage that lasts is reported, by default as the store does. */
+export interface WatchOptions extends CallOptions, ReportOptions {}
 
 /** A place in a queue. */
 export interface Enqueued {
@@ -133,7 +136,7 @@ export interface CoordinationStore extends AsyncDisposable {
    * aborts or the store closes, and rejects then. When the engine does not answer it waits, and goes on. The process stays
    * alive while the next event is awaited.
    */
-  watch(prefix: string, options?: CallOptions): AsyncIterable<WatchEvent>;
+  watch(prefix: string, options?: WatchOptions): AsyncIterable<WatchEvent>;
   /**
    * Waits until a key is gone, or finds that it is not there. When the engine does not answer it goes on waiting. Costs less than to watch
    * the key: other keys may begin with it.

@@ -6,6 +6,8 @@ const handOver = 'test/coordination/recipes/hand-over.test.ts';
 const fence = 'test/coordination/recipes/fence.test.ts';
 const leases = 'test/coordination/embedded/leases.test.ts';
 const history = 'test/coordination/embedded/history.test.ts';
+const reports = 'test/coordination/reports.test.ts';
+const rare = 'test/coordination/recipes/rare-cases.test.ts';
 
 /** Bugs by which a lock has two owners or none, or a resource lets the wrong one in. Most were found in other libraries. */
 export const coordinationMutants: readonly Mutant[] = [
@@ -19,7 +21,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'lets the log number leases, as that of a new cluster does again',
     suite: leases,
-    file: 'coordination/embedded/grant.ts',
+    file: 'coordination/embedded/access.ts',
     find: 'grant(ttlMs, String(++last))',
     replace: 'grant(ttlMs)',
   },
@@ -48,7 +50,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'forgets a request that may arrive late',
     suite: mutex,
     file: 'coordination/recipes/queue-place.ts',
-    find: 'if (mayArrive) void deleteLater(store, session, key);',
+    find: 'if (mayArrive) void deleteLater(options, key);',
     replace: '',
   },
   {
@@ -69,7 +71,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'takes the lock when the process before it gives up',
     suite: mutex,
     file: 'coordination/recipes/queue-lock.ts',
-    find: 'rival = await persist(store.clock, signal, look)) {',
+    find: 'rival = await retryCall(store, signal, look)) {',
     replace: 'rival = null as Entry | null) {\n      void look;',
   },
   {
@@ -170,5 +172,68 @@ export const coordinationMutants: readonly Mutant[] = [
     file: 'coordination/embedded/service.ts',
     find: 'if (leader !== id) throw new NotLeaderError(leader);',
     replace: '',
+  },
+  {
+    name: 'writes when any one condition of a transaction holds',
+    suite: 'test/coordination/embedded/transact.test.ts',
+    file: 'coordination/embedded/transaction.ts',
+    find: 'compare.every(',
+    replace: 'compare.length === 0 || compare.some(',
+  },
+  {
+    name: 'renews a lease whose end is proposed',
+    suite: leases,
+    file: 'coordination/embedded/lease-keeper.ts',
+    find: 'ttlMs === 0 || this.#due.has(id)',
+    replace: 'ttlMs === 0',
+  },
+  {
+    name: 'sorts versions of settings as texts',
+    suite: rare,
+    file: 'coordination/recipes/settings.ts',
+    find: "`${version}`.padStart(16, '0')",
+    replace: 'version',
+  },
+  {
+    name: 'ends a key with a lease that it had before',
+    suite: 'test/coordination/embedded/state.test.ts',
+    file: 'coordination/embedded/write.ts',
+    find: "before[4] !== '' && before[4] !== lease)",
+    replace: "before[4] !== '' && lease === '')",
+  },
+  {
+    name: "takes another process's task for its own after a lost answer",
+    suite: rare,
+    file: 'coordination/recipes/tasks/table.ts',
+    find: 'entry?.text === text ?',
+    replace: 'entry !== null ?',
+  },
+  {
+    name: "takes another process's number for its own",
+    suite: rare,
+    file: 'coordination/recipes/node-numbers.ts',
+    find: 'entry?.text === value ? entry.revision : null',
+    replace: 'entry?.revision ?? null',
+  },
+  {
+    name: 'loses a session in silence',
+    suite: reports,
+    file: 'coordination/session.ts',
+    find: '    this.#report(error);\n',
+    replace: '',
+  },
+  {
+    name: 'gives up the task of a dead worker in silence',
+    suite: reports,
+    file: 'coordination/recipes/tasks/rules.ts',
+    find: ' this.reportFailure(task.record, error);',
+    replace: ' return null;',
+  },
+  {
+    name: 'repeats a write on etcd whose answer was lost',
+    suite: 'test/coordination/requests.test.ts',
+    file: 'coordination/requests/endpoints.ts',
+    find: "(isRepeatable || error.outcome === 'failed')",
+    replace: '(isRepeatable || error.outcome !== null)',
   },
 ];

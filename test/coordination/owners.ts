@@ -1,5 +1,10 @@
 import { createStore } from '../../src/coordination/create-store.js';
-import { unavailableError, type CoordinationStore, type StoreEngine } from '../../src/coordination/index.js';
+import {
+  unavailableError,
+  type CoordinationStore,
+  type StoreEngine,
+  type StoreOptions,
+} from '../../src/coordination/index.js';
 import { MemoryEngine } from '../../src/coordination/memory-engine.js';
 import type { Clock } from '../../src/core/index.js';
 import { SimulatedProcess } from './simulated-process.js';
@@ -9,8 +14,12 @@ import { VirtualTime } from '../virtual-time.js';
 export class Owners extends VirtualTime {
   readonly #engine = new MemoryEngine(this.clock);
 
-  constructor() {
+  readonly #options: StoreOptions;
+
+  /** @param options - of all stores. Most tests cause failures on purpose, so by default they are not printed. */
+  constructor(options: StoreOptions = { onError: () => {} }) {
     super(0);
+    this.#options = options;
   }
 
   /** The engine as another process reaches it. */
@@ -20,7 +29,7 @@ export class Owners extends VirtualTime {
 
   /** The store of another process. */
   open(changes: Partial<StoreEngine> = {}): CoordinationStore {
-    return createStore({ ...this.client(), ...changes });
+    return createStore({ ...this.client(), ...changes }, this.#options);
   }
 
   /** The store of a process that can be paused: then none of its timers fires. */

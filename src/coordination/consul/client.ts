@@ -2,9 +2,8 @@ import { QuorateError, type Clock } from '../../core/index.js';
 import { withAnySignal } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import { SessionLostError, unavailableError } from '../errors.js';
-import { readText } from '../requests/body.js';
 import { Endpoints } from '../requests/endpoints.js';
-import { networkError, type Fetch } from '../requests/fetch.js';
+import { networkError, readAnswerText, type Fetch } from '../requests/fetch.js';
 
 /** What a {@link ConsulClient} is made with. */
 export interface ConsulClientOptions {
@@ -57,7 +56,7 @@ export class ConsulClient {
       const url = `${endpoint}/v1/${path}`;
       try {
         const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) });
-        return readAnswer(request, await readText(response), response, url);
+        return readAnswer(request, await readAnswerText(response), response, url);
       } catch (error) {
         throw networkError('Consul', url, error, signal);
       }

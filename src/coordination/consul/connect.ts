@@ -1,5 +1,13 @@
-import { checkClock, checkNumber, checkOptions, InvalidOptionError, type Clock } from '../../core/index.js';
-import { createStore } from '../create-store.js';
+import {
+  checkClock,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  type Clock,
+} from '../../core/index.js';
+import type { StoreOptions } from '../background.js';
+import { startStore, STORE_KEYS } from '../create-store.js';
 import { checkEndpoints } from '../requests/endpoints.js';
 import { checkFetch, type Fetch } from '../requests/fetch.js';
 import type { CoordinationStore } from '../store.js';
@@ -7,7 +15,7 @@ import { ConsulClient } from './client.js';
 import { ConsulEngine } from './engine.js';
 
 /** Options of {@link connectConsul}. */
-export interface ConsulOptions {
+export interface ConsulOptions extends StoreOptions {
   /** The URLs of agents. One of them is used at a time. @defaultValue `'http://127.0.0.1:8500'` */
   readonly endpoints?: string | readonly string[];
   /** The ACL token. @defaultValue none */
@@ -32,6 +40,7 @@ export interface ConsulOptions {
  */
 export async function connectConsul(options: ConsulOptions = {}): Promise<CoordinationStore> {
   const { endpoints = EXAMPLE, token = '', prefix = '', callTimeoutMs = 5000 } = checkOptions('options', options);
+  checkOptionKeys('connectConsul', options, `endpoints token prefix minTtlMs fetch callTimeoutMs clock ${STORE_KEYS}`);
   if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
   if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'an ACL token, a text');
   const clock = checkClock(options.clock);
@@ -44,13 +53,7 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
   });
   const minTtlMs = checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 });
   const engine = new ConsulEngine({ client, prefix, minTtlMs, clock });
-  try {
-    await engine.get('quorate'); // whether it is there or not, Consul answers
-  } catch (error) {
-    client.close();
-    throw error;
-  }
-  return createStore(engine);
+  return startStore(engine, options, () => engine.get('quorate')); // whether it is there or not, Consul answers
 }
 
 const EXAMPLE = 'http://127.0.0.1:8500';

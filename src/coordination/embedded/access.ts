@@ -1,11 +1,11 @@
-import { QuorateError, type Clock } from '../../core/index.js';
+import { isQuorateError, isTemporary, pickOptions, QuorateError, systemRandom, type Clock } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
-import type { CallSettings, Calls } from '../../state/index.js';
-import { createStore } from '../create-store.js';
-import { pauseAfter } from '../retry.js';
+import type { Calls, CallSettings, StateClient } from '../../state/index.js';
+import type { StoreOptions } from '../background.js';
+import { createStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
+import { retryCall, signalOf } from '../waits.js';
 import { EmbeddedEngine } from './engine.js';
-import type { GrantLease } from './grant.js';
 import type { StoreStatus } from './service.js';
 import type { storeState } from './state.js';
 import type { WatchAnswer, WatchRequest } from './watch-hub.js';
@@ -27,11 +27,32 @@ export interface StoreAccess {
   close(): Promise<void>;
 }
 
+/** Grants a lease, and resolves with its id. */
+export type GrantLease = (ttlMs: number, signal?: AbortSignal) => Promise<string>;
+
+/**
+ * Grants leases whose ids count up from a random number. The log would number them by their index, and so would a new cluster in its place:
+ * an old owner would then renew the lease of another.
+ */
+export function granting(client: Pick<StateClient<typeof storeState>, 'with'>, random = systemRandom): GrantLease {
+  let last: number | undefined;
+  return async (ttlMs, signal) => {
+    last ??= Math.floor((1 + random()) * 2 ** 48);
+    for (;;) {
+      try {
+        return await client.with({ signal }).grant(ttlMs, String(++last));
+      } catch (error) {
+        if (!isQuorateError(error, 'lease-exists')) throw error;
+      }
+    }
+  };
+}
+
 const accesses = new WeakMap<CoordinationStore, StoreAccess>();
 
 /** Makes the store of an access. */
-export function createEmbeddedStore(access: StoreAccess): CoordinationStore {
-  const store = createStore(new EmbeddedEngine(access));
+export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
+  const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
   accesses.set(store, access);
   return store;
 }
@@ -55,15 +76,10 @@ const STATUS_WITHIN_MS = 10_000;
  *
  * @throws QuorateError with code `not-supported` for another store; the last error when no leader answers for 10 s
  */
-export async function storeStatus(store: CoordinationStore, { signal }: CallOptions = {}): Promise<StoreStatus> {
+export async function storeStatus(store: CoordinationStore, options?: CallOptions): Promise<StoreStatus> {
+  const signal = signalOf('storeStatus', options);
   const access = accessOf(store);
   const deadline = store.clock.now() + STATUS_WITHIN_MS;
-  for (let failures = 0; ; failures++) {
-    try {
-      return await access.status(signal);
-    } catch (error) {
-      if (store.clock.now() > deadline) throw error;
-      await pauseAfter(error, failures, store.clock, signal);
-    }
-  }
+  const mayRetry = (error: unknown): boolean => isTemporary(error) && store.clock.now() <= deadline;
+  return retryCall(store, signal, () => access.status(signal), mayRetry);
 }

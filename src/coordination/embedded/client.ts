@@ -1,8 +1,7 @@
-import { checkClock } from '../../core/index.js';
+import { checkClock, type ReportOptions } from '../../core/index.js';
 import { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../../state/index.js';
 import type { CoordinationStore } from '../store.js';
-import { createEmbeddedStore } from './access.js';
-import { granting } from './grant.js';
+import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { GROUP } from './replica.js';
 import type { StoreStatus } from './service.js';
 import { storeState } from './state.js';
@@ -28,14 +27,15 @@ export function openStoreClient(options: StoreClientOptions): CoordinationStore 
 /** The store that a client of its state reaches. */
 export function storeOf(
   client: StateClient<typeof storeState>,
-  { clock, random }: Pick<ClientSettings, 'clock' | 'random'>,
+  options: Pick<ClientSettings, 'clock' | 'random'> & ReportOptions,
 ): CoordinationStore {
-  return createEmbeddedStore({
+  const { clock, random } = options;
+  const access: StoreAccess = {
     clock: checkClock(clock),
     with: (settings) => client.with(settings),
     watch: async (watch, signal) => {
-      const options = { timeoutMs: WATCH_MS + GRACE_MS, ...(signal && { signal }) };
-      return (await client.ask({ watch }, options)) as WatchAnswer;
+      const limit = { timeoutMs: WATCH_MS + GRACE_MS, ...(signal && { signal }) };
+      return (await client.ask({ watch }, limit)) as WatchAnswer;
     },
     grant: granting(client, random),
     renew: async (renew, signal) => (await client.ask({ renew }, { signal })) as readonly number[],
@@ -43,5 +43,6 @@ export function storeOf(
     revoke: (id) => client.state.revoke(id),
     status: async (signal) => (await client.ask('status', signal && { signal })) as StoreStatus,
     close: () => client.close(),
-  });
+  };
+  return createEmbeddedStore(access, options);
 }

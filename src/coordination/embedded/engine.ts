@@ -1,13 +1,11 @@
-import { isQuorateError, type Clock } from '../../core/index.js';
+import { isQuorateError, QuorateError, type Clock } from '../../core/index.js';
 import type { Calls } from '../../state/index.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
 import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
-import type { StoreChange } from '../watch-feed.js';
-import type { ChangesAfter } from '../watch-replay.js';
+import type { ChangesAfter, StoreChange } from '../watches.js';
 import type { StoreAccess } from './access.js';
-import { answerTo, errorOf } from './answer-to.js';
 import { fromBinary, keyText, toBinary } from './binary-text.js';
 import type { Change, KeyRow } from './read.js';
 import { rangeOf } from './rows.js';
@@ -149,4 +147,25 @@ export function toEntry([key, [value, , revision]]: KeyRow): Entry {
 function toChange([key, revision, row]: Change): StoreChange {
   if (row !== null) return { type: 'put', entry: toEntry([key, row]) };
   return { type: 'delete', key: keyText(key), revision: BigInt(revision) };
+}
+
+/** What a call does with the store. */
+type Kind = 'reads' | 'writes';
+
+/** Waits for the answer to a call of the user. @throws as `errorOf` says */
+export async function answerTo<Result>(call: string, kind: Kind, answer: Promise<Result>): Promise<Result> {
+  try {
+    return await answer;
+  } catch (error) {
+    throw errorOf(call, kind, error);
+  }
+}
+
+/** When there is no answer in time, the error names the call of the user, and not the function of the state that stands for it. */
+function errorOf(call: string, kind: Kind, error: unknown): unknown {
+  if (!isQuorateError(error, 'timeout')) return error;
+  const { outcome, cause } = error;
+  const remedy =
+    kind === 'writes' && outcome === 'unknown' ? '. It may have happened: read before you write again' : '';
+  return new QuorateError('timeout', error.message.replace(/^\w+/, call) + remedy, { outcome, cause });
 }

@@ -1,17 +1,21 @@
-import { isQuorateError, type Clock } from '../../core/index.js';
+import type { Clock, Report } from '../../core/index.js';
 import { NotLeaderError } from '../../host/index.js';
 import type { Replica, ReplicaNode } from '../../state/index.js';
-import { Deadlines, pauseInBackground } from '../../waiting/index.js';
+import { Deadlines, retryForever } from '../../waiting/index.js';
+import { whenLasting } from '../background.js';
 import type { storeState } from './state.js';
 
 /** What a {@link LeaseKeeper} needs. */
 export interface LeaseKeeperOptions {
   readonly replica: Pick<Replica<typeof storeState, ReplicaNode>, 'state' | 'local' | 'node'>;
   readonly clock: Clock;
+  readonly random: (() => number) | undefined;
+  /** Gets commands that keep failing. */
+  readonly report: Report;
 }
 
-/** The pause after an attempt that failed, in milliseconds. */
-const RETRY_MS = 200;
+/** The pauses after commands that failed. */
+const PAUSES = { backoffMs: 200, maxBackoffMs: 1000 };
 
 /** How many leases one command ends. */
 const MOST_AT_ONCE = 1000;
@@ -23,6 +27,7 @@ const MOST_AT_ONCE = 1000;
 export class LeaseKeeper {
   readonly #replica: LeaseKeeperOptions['replica'];
   readonly #clock: Clock;
+  readonly #options: LeaseKeeperOptions;
   /** When each lease ends, by this member's clock. */
   readonly #ends = new Map<string, number>();
   readonly #deadlines: Deadlines<string>;
@@ -39,7 +44,8 @@ export class LeaseKeeper {
   /** Ends when this member has a number, or does not lead. */
   #takeover: Promise<void>;
 
-  constructor({ replica, clock }: LeaseKeeperOptions) {
+  constructor(options: LeaseKeeperOptions) {
+    const { replica, clock } = (this.#options = options);
     this.#replica = replica;
     this.#clock = clock;
     this.#deadlines = new Deadlines({
@@ -62,17 +68,20 @@ export class LeaseKeeper {
   async #leaderChanged(): Promise<void> {
     const run = ++this.#run;
     this.#forget();
-    while (this.#leads && run === this.#run) {
-      try {
-        const number = await this.#replica.state.keep();
-        if (run !== this.#run) return;
-        this.#number = number;
-        return this.applied();
-      } catch (error) {
-        if (!isQuorateError(error)) throw error;
-      }
-      await pauseInBackground(this.#clock, RETRY_MS, this.#over.signal);
-    }
+    await this.#retry(async () => {
+      if (!this.#leads || run !== this.#run) return;
+      const number = await this.#replica.state.keep();
+      if (run !== this.#run) return;
+      this.#number = number;
+      this.applied();
+    });
+  }
+
+  /** Repeats an attempt until it succeeds, or the member is closed. */
+  async #retry(attempt: () => Promise<void>): Promise<void> {
+    const { clock, random, report } = this.#options;
+    const options = { ...PAUSES, clock, random, signal: this.#over.signal };
+    await retryForever(options, attempt, whenLasting(clock, report)).catch(() => this.#forget());
   }
 
   #forget(): void {
@@ -151,14 +160,12 @@ export class LeaseKeeper {
     this.#isEnding = true;
     await Promise.resolve(); // more may be due now
     while (this.#number !== null && this.#due.size > 0) {
-      const ids = [...this.#due].slice(0, MOST_AT_ONCE);
-      try {
+      await this.#retry(async () => {
+        if (this.#number === null) return;
+        const ids = [...this.#due].slice(0, MOST_AT_ONCE);
         await this.#replica.state.expire(this.#number, ids);
         for (const id of ids) this.#due.delete(id);
-      } catch (error) {
-        if (!isQuorateError(error)) throw error;
-        await pauseInBackground(this.#clock, RETRY_MS, this.#over.signal);
-      }
+      });
     }
     this.#isEnding = false;
   }

@@ -1,4 +1,4 @@
-import { checkClock } from '../../core/index.js';
+import { checkClock, reporter, type ReportOptions } from '../../core/index.js';
 import { NotLeaderError } from '../../host/index.js';
 import {
   openReplica,
@@ -9,10 +9,9 @@ import {
   type ReplicaNode,
   type ReplicaOptions,
 } from '../../state/index.js';
-import { withDeadline } from '../deadline.js';
+import { withLimit } from '../../waiting/index.js';
 import type { CoordinationStore } from '../store.js';
-import { createEmbeddedStore } from './access.js';
-import { granting } from './grant.js';
+import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { StoreService, type StoreContents, type StoreStatus } from './service.js';
 import { storeState } from './state.js';
 
@@ -77,18 +76,20 @@ export interface StoreSettings {
 
 /** Opens a member whose replica is opened by a function. */
 export async function openMemberBy<Node extends ReplicaNode>(
-  { clock: given, random, group = GROUP }: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group'>,
+  options: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group'> & ReportOptions,
   open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
 ): Promise<StoreMember<Node>> {
-  const clock = checkClock(given);
+  const { random, group = GROUP } = options;
+  const clock = checkClock(options.clock);
+  const report = reporter(options, 'the leader of the store cannot end leases');
   let service: StoreService | null = null;
   const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
     if (service === null) throw new NotLeaderError(null); // it is being opened
     return service.answer(body, signal);
   };
   const replica = await open({ state: storeState, group, onRequest });
-  const opened = (service = new StoreService(replica, clock));
-  const store = createEmbeddedStore({
+  const opened = (service = new StoreService(replica, { clock, random, report }));
+  const access: StoreAccess = {
     clock,
     with: (settings) => replica.with(settings),
     watch: (request, signal) => opened.watch(request, signal),
@@ -96,18 +97,16 @@ export async function openMemberBy<Node extends ReplicaNode>(
     renew: (renew, signal) => replica.ask({ renew }, { signal }) as Promise<readonly number[]>,
     left: (left) => replica.ask({ left }) as Promise<readonly number[]>,
     revoke: (id) => {
-      const options = { timeoutMs: REVOKE_WITHIN_MS };
-      return withDeadline(clock, 'the end of a session', options, (signal) =>
-        replica.with({ ...(signal && { signal }) }).revoke(id),
-      );
+      const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the end of a session' };
+      return withLimit(limit, (signal) => replica.with({ signal }).revoke(id));
     },
     status: (signal) => replica.ask('status', signal && { signal }) as Promise<StoreStatus>,
     async close() {
       opened.close();
       await replica.stop();
     },
-  });
-  return Object.assign(store, {
+  };
+  return Object.assign(createEmbeddedStore(access, options), {
     node: replica.node,
     transport: replica.transport,
     journal: replica.journal,

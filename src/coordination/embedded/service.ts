@@ -1,7 +1,7 @@
-import { MalformedError, type Clock, type NodeId } from '../../core/index.js';
+import { MalformedError, type NodeId } from '../../core/index.js';
 import { NotLeaderError, type ReplicatedLogStatus } from '../../host/index.js';
 import type { Replica, ReplicaNode } from '../../state/index.js';
-import { LeaseKeeper } from './lease-keeper.js';
+import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
 import type { storeState } from './state.js';
 import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
 
@@ -57,10 +57,10 @@ export class StoreService {
   readonly #keeper: LeaseKeeper;
   readonly #unsubscribe: () => void;
 
-  constructor(replica: Replica<typeof storeState, ReplicaNode>, clock: Clock) {
+  constructor(replica: Replica<typeof storeState, ReplicaNode>, options: Omit<LeaseKeeperOptions, 'replica'>) {
     this.#replica = replica;
-    this.#hub = new WatchHub(replica.local, clock);
-    this.#keeper = new LeaseKeeper({ replica, clock });
+    this.#hub = new WatchHub(replica.local, options.clock);
+    this.#keeper = new LeaseKeeper({ ...options, replica });
     this.#unsubscribe = replica.onApplied(() => {
       this.#hub.applied();
       this.#keeper.applied();

@@ -1,13 +1,13 @@
-import { checkList, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkList, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkKey, checkPrefix, checkRevision, checkValue } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Listing } from '../store.js';
+import { signalOf } from '../waits.js';
 import { accessOf } from './access.js';
-import { answerTo } from './answer-to.js';
 import { toBinary } from './binary-text.js';
-import { toEntry } from './engine.js';
+import { answerTo, toEntry } from './engine.js';
 import { rangeOf } from './rows.js';
 import type { Comparison, Operation } from './transaction.js';
 
@@ -54,7 +54,8 @@ export async function transact(
 ): Promise<TransactionOutcome> {
   const access = accessOf(store);
   const { if: conditions = [], then, else: otherwise = [] } = checkOptions('transaction', transaction);
-  const answer = access.with(options).transact({
+  checkOptionKeys('a transaction', transaction, 'if then else');
+  const answer = access.with({ signal: signalOf('transact', options) }).transact({
     compare: checkList('if', conditions, 'conditions').map((condition) => toComparison(store, condition)),
     success: checkList('then', then, 'steps').map((step) => toOperation(store, step)),
     failure: checkList('else', otherwise, 'steps').map((step) => toOperation(store, step)),
@@ -102,7 +103,7 @@ export async function listAt(
   const range = rangeOf(toBinary(checkPrefix(store, prefix)));
   const at = Number(checkRevision('revision', revision));
   const listing = accessOf(store)
-    .with(options)
+    .with({ signal: signalOf('listAt', options) })
     .range({ ...range, revision: at });
   const { rows } = await answerTo('listAt', 'reads', listing);
   return { entries: rows.map(toEntry), revision };

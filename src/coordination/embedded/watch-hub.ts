@@ -68,6 +68,7 @@ export class WatchHub {
 
   /** Resolves with the changes of a range after a revision, as soon as there are some. */
   async changes({ after, ...range }: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
+    signal?.throwIfAborted();
     const { revision } = this.#local.head();
     const changes = after > revision ? null : this.#local.changesAfter(after, range);
     if (changes === null || changes.length > 0 || revision - after > PROGRESS_REVISIONS) return { changes, revision };

@@ -1,8 +1,8 @@
-import { isQuorateError, QuorateError } from '../../core/index.js';
+import { isQuorateError, meaningOf, QuorateError, readBody } from '../../core/index.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import type { Operation, OperationResult } from '../embedded/transaction.js';
 import type { CoordinationStore } from '../store.js';
-import { compact, Fields, malformed } from './json.js';
+import { compact, Fields } from './json.js';
 import {
   fromDelete,
   fromPut,
@@ -32,24 +32,23 @@ export function etcdGateway(store: CoordinationStore): GatewayHandler {
   const access = accessOf(store);
   return async (request) => {
     try {
-      return await answer(access, request);
+      return await answer(store, access, request);
     } catch (error) {
       return refuse(error);
     }
   };
 }
 
-async function answer(access: StoreAccess, request: Request): Promise<Response> {
+async function answer(store: CoordinationStore, access: StoreAccess, request: Request): Promise<Response> {
   const path = new URL(request.url).pathname.replace(/^\/v3beta\//, '/v3/');
   if (request.method === 'GET') return answerGet(access, path);
   if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
   const method = methods[path];
   if (method === undefined && path !== '/v3/watch') return notFound('POST', path);
-  const text = await request.text();
-  if (text.length > MAX_REQUEST_BYTES) throw malformed('request is too large');
+  const text = new TextDecoder().decode(await readBody(request.body, MAX_REQUEST_BYTES, 'send less at once'));
   const fields = new Fields(parseJson(text));
   if (method !== undefined) return Response.json(await method(access, fields, request.signal));
-  return new Response(lines(answerWatch(access, fields.object('create_request'), request.signal)), {
+  return new Response(lines(answerWatch(store, fields.object('create_request'), request.signal)), {
     headers: { 'content-type': 'application/json' },
   });
 }
@@ -156,24 +155,27 @@ function noLease(): QuorateError {
   return new QuorateError('session-lost', 'requested lease not found');
 }
 
-/** Codes of gRPC with their HTTP status, and what etcd says, by our codes. */
-const refusals: Readonly<Record<string, readonly [code: number, status: number, message?: string] | undefined>> = {
-  malformed: [3, 400],
-  'too-large': [3, 400, 'etcdserver: request is too large'],
-  'duplicate-key': [3, 400, 'etcdserver: duplicate key given in txn request'],
-  'no-such-key': [3, 400, 'etcdserver: key not found'],
-  'session-lost': [5, 404, 'etcdserver: requested lease not found'],
-  'lease-exists': [9, 412, 'etcdserver: lease already exists'],
-  'store-full': [8, 429, 'etcdserver: mvcc: database space exceeded'],
-  compacted: [11, 400, 'etcdserver: mvcc: required revision has been compacted'],
-  'future-revision': [11, 400, 'etcdserver: mvcc: required revision is a future revision'],
+/** What etcd says, by our codes. Its clients compare these texts. */
+const etcdTexts: Readonly<Record<string, string | undefined>> = {
+  'too-large': 'etcdserver: request is too large',
+  'duplicate-key': 'etcdserver: duplicate key given in txn request',
+  'no-such-key': 'etcdserver: key not found',
+  'session-lost': 'etcdserver: requested lease not found',
+  'lease-exists': 'etcdserver: lease already exists',
+  'store-full': 'etcdserver: mvcc: database space exceeded',
+  compacted: 'etcdserver: mvcc: required revision has been compacted',
+  'future-revision': 'etcdserver: mvcc: required revision is a future revision',
 };
+
+/** The HTTP status that etcd gives to a code of gRPC. @defaultValue 400 */
+const statuses: Readonly<Record<number, number | undefined>> = { 5: 404, 8: 429, 9: 412, 13: 500, 14: 503 };
 
 function refuse(error: unknown): Response {
   const { code: name = '', message = String(error) } = Object(error) as Partial<QuorateError>;
-  const known = refusals[name];
-  const [code, status, text = message] = known ?? [isQuorateError(error) ? 14 : 13, isQuorateError(error) ? 503 : 500];
-  return Response.json({ error: text, message: text, code }, { status });
+  const text = etcdTexts[name] ?? message;
+  const isEtcds = name in etcdTexts || name === 'malformed';
+  const code = isEtcds ? meaningOf(error).grpc : isQuorateError(error) ? 14 : 13;
+  return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
 }
 
 /** A body of one JSON object for each line. */

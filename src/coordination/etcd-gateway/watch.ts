@@ -1,7 +1,9 @@
 import { isQuorateError } from '../../core/index.js';
-import type { StoreAccess } from '../embedded/access.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
+import { accessOf, type StoreAccess } from '../embedded/access.js';
 import type { Change, KeyRange } from '../embedded/read.js';
-import { persist } from '../retry.js';
+import type { CoordinationStore } from '../store.js';
+import { retryWatch } from '../waits.js';
 import { compact, keyValue, type Fields } from './json.js';
 import { toRange } from './requests.js';
 
@@ -17,7 +19,11 @@ interface WatchSettings {
 }
 
 /** Answers a watch, one JSON object for each line, for as long as it is read. */
-export async function* answerWatch(access: StoreAccess, create: Fields, signal: AbortSignal): AsyncGenerator<object> {
+export async function* answerWatch(
+  store: CoordinationStore,
+  create: Fields,
+  signal: AbortSignal,
+): AsyncGenerator<object> {
   const start = create.number('start_revision');
   const settings: WatchSettings = {
     start,
@@ -28,20 +34,21 @@ export async function* answerWatch(access: StoreAccess, create: Fields, signal: 
       .map((filter) => (typeof filter === 'number' ? ['NOPUT', 'NODELETE'][filter]! : String(filter))),
     notesProgress: create.flag('progress_notify'),
   };
-  const calls = access.with({ signal });
+  const calls = accessOf(store).with({ signal });
   const { revision } = await calls.head();
   yield { result: { header: headerOf(revision), created: true } };
-  yield* follow(access, settings, start > 0 ? Math.min(start - 1, revision) : revision, signal);
+  yield* follow(store, settings, start > 0 ? Math.min(start - 1, revision) : revision, signal);
 }
 
 async function* follow(
-  access: StoreAccess,
+  store: CoordinationStore,
   settings: WatchSettings,
   from: number,
   signal: AbortSignal,
 ): AsyncGenerator<object> {
+  const [access, report] = [accessOf(store), reporterOf(store, {}, WATCH_FAILED)];
   for (let after = from; ;) {
-    const answer = await persist(access.clock, signal, () => access.watch({ ...settings.range, after }, signal));
+    const answer = await retryWatch(store, signal, report, () => access.watch({ ...settings.range, after }, signal));
     const header = headerOf(answer.revision);
     if (answer.changes === null) {
       const { compacted } = await access.with({ signal }).head();

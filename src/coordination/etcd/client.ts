@@ -1,12 +1,10 @@
 import { isQuorateError, type Clock } from '../../core/index.js';
-import { onAbort } from '../../waiting/index.js';
-import type { User } from '../check-user.js';
+import { linkAbort, onAbort } from '../../waiting/index.js';
+import type { User } from '../checks.js';
 import { EngineCalls } from '../engine-calls.js';
 import { unavailableError } from '../errors.js';
-import { linkAbort } from '../link-abort.js';
-import { readLines, readText } from '../requests/body.js';
 import { Endpoints } from '../requests/endpoints.js';
-import { networkError, type Fetch } from '../requests/fetch.js';
+import { networkError, readAnswerText, readLines, type Fetch } from '../requests/fetch.js';
 import { readAnswer } from './answers.js';
 
 /** What an {@link EtcdClient} is made with. */
@@ -83,9 +81,10 @@ export class EtcdClient {
   open<Answer, Result>(request: EtcdRequest<Answer, Result>, end: AbortSignal): Promise<EtcdStream<Result>> {
     const { path, body, decode } = request;
     const cut = new AbortController();
-    return this.#calls.run(end, (until) =>
-      this.#authorized(
-        { path, body, signal: AbortSignal.any([end, until, cut.signal]), isRepeatable: true },
+    return this.#calls.run(end, (until) => {
+      linkAbort(cut, [end, until]); // neither outlives the stream
+      return this.#authorized(
+        { path, body, signal: cut.signal, isRepeatable: true },
         async (response, url, endpoint) => {
           const others = readEach(response, url, decode);
           const { value, done } = await others.next();
@@ -93,8 +92,8 @@ export class EtcdClient {
           if (!end.aborted) onAbort(end, linkAbort(cut, [this.#endpoints.untilSilent(endpoint)]));
           return { first: value, others };
         },
-      ),
-    );
+      );
+    });
   }
 
   /** Rejects calls under way, and later ones. */
@@ -148,7 +147,7 @@ export class EtcdClient {
 }
 
 function readWhole<Answer, Result>(decode: (answer: Answer) => Result): Read<Result> {
-  return async (response, url) => readAnswer(await readText(response), response.status, url, decode);
+  return async (response, url) => readAnswer(await readAnswerText(response), response.status, url, decode);
 }
 
 async function* readEach<Answer, Result>(

@@ -1,6 +1,14 @@
-import { checkClock, checkNumber, checkOptions, InvalidOptionError, type Clock } from '../../core/index.js';
-import { checkUser } from '../check-user.js';
-import { createStore } from '../create-store.js';
+import {
+  checkClock,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  type Clock,
+} from '../../core/index.js';
+import type { StoreOptions } from '../background.js';
+import { checkUser } from '../checks.js';
+import { startStore, STORE_KEYS } from '../create-store.js';
 import { checkEndpoints } from '../requests/endpoints.js';
 import { checkFetch, type Fetch } from '../requests/fetch.js';
 import type { CoordinationStore } from '../store.js';
@@ -9,7 +17,7 @@ import { EtcdEngine } from './engine.js';
 import { Keys } from './keys.js';
 
 /** Options of {@link connectEtcd}. */
-export interface EtcdOptions {
+export interface EtcdOptions extends StoreOptions {
   /**
    * The URLs of the servers, such as `https://10.0.0.1:2379`. One of them is used at a time.
    *
@@ -37,6 +45,7 @@ export interface EtcdOptions {
  */
 export async function connectEtcd(options: EtcdOptions = {}): Promise<CoordinationStore> {
   const { endpoints = EXAMPLE, prefix = '', callTimeoutMs = 5000 } = checkOptions('options', options);
+  checkOptionKeys('connectEtcd', options, `endpoints username password prefix fetch callTimeoutMs clock ${STORE_KEYS}`);
   if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
   const clock = checkClock(options.clock);
   const client = new EtcdClient({
@@ -46,14 +55,8 @@ export async function connectEtcd(options: EtcdOptions = {}): Promise<Coordinati
     callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }),
     clock,
   });
-  const engine = new EtcdEngine(client, new Keys(prefix), clock);
-  try {
-    await engine.list('', undefined, 1);
-  } catch (error) {
-    client.close();
-    throw error;
-  }
-  return createStore(engine);
+  const engine = new EtcdEngine(client, new Keys(prefix), clock, options.random);
+  return startStore(engine, options, () => engine.list('', undefined, 1));
 }
 
 const EXAMPLE = 'http://127.0.0.1:2379';

@@ -4,11 +4,11 @@ import type { Entry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';
 import { toBase64 } from '../requests/base64.js';
 import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
-import type { StoreChange } from '../watch-feed.js';
+import type { StoreChange } from '../watches.js';
 import type { Header, RangeAnswer, TxnAnswer } from './answers.js';
 import type { EtcdClient } from './client.js';
 import type { Keys } from './keys.js';
-import { followRange } from './watch.js';
+import { followRange, type RangeWatch } from './watch.js';
 
 /** How many entries etcd lists in one answer: more take it so long that others wait. */
 const PAGE = 10_000;
@@ -35,8 +35,10 @@ export class EtcdEngine implements StoreEngine {
   readonly clock: Clock;
   readonly #client: EtcdClient;
   readonly #keys: Keys;
+  readonly #random: (() => number) | undefined;
 
-  constructor(client: EtcdClient, keys: Keys, clock: Clock) {
+  constructor(client: EtcdClient, keys: Keys, clock: Clock, random?: () => number) {
+    this.#random = random;
     this.#client = client;
     this.#keys = keys;
     this.clock = clock;
@@ -163,8 +165,14 @@ export class EtcdEngine implements StoreEngine {
     return first === undefined ? null : this.#keys.entry(first);
   }
 
-  subscribe(prefix: string, push: (change: StoreChange) => void, gap: () => void): Promise<() => void> {
-    return followRange({ client: this.#client, keys: this.#keys, clock: this.clock, prefix, push, gap });
+  subscribe(
+    prefix: string,
+    push: (change: StoreChange) => void,
+    gap: () => void,
+    options?: Pick<RangeWatch, 'signal' | 'report'>,
+  ): Promise<() => void> {
+    const parts = { client: this.#client, keys: this.#keys, clock: this.clock, random: this.#random };
+    return followRange({ ...parts, ...options!, prefix, push, gap }); // the store always gives them
   }
 
   async close(): Promise<void> {

@@ -1,8 +1,7 @@
-import type { Clock } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
-import { linkAbort } from '../link-abort.js';
-import { persist } from '../retry.js';
-import { revisionOf, type StoreChange } from '../watch-feed.js';
+import { isTemporary, type Clock, type Report } from '../../core/index.js';
+import { backOffMs, linkAbort, onDeadline, pauseInBackground, retryTemporary } from '../../waiting/index.js';
+import { whenLasting } from '../background.js';
+import { revisionOf, type StoreChange } from '../watches.js';
 import { refusedWatchError, type WatchAnswer } from './answers.js';
 import type { EtcdClient, EtcdStream } from './client.js';
 import type { Keys } from './keys.js';
@@ -12,6 +11,11 @@ export interface RangeWatch {
   readonly client: EtcdClient;
   readonly keys: Keys;
   readonly clock: Clock;
+  readonly random: (() => number) | undefined;
+  /** Gives up opening the first stream. */
+  readonly signal: AbortSignal;
+  /** Gets outages that last. */
+  readonly report: Report;
   readonly prefix: string;
   push(change: StoreChange): void;
   /** Is called when changes were missed. Then the watch is over. */
@@ -24,24 +28,31 @@ export interface RangeWatch {
  */
 const STREAM_MS = 60_000;
 
-/** The pause before a stream that ended is opened again, in milliseconds. */
-const PAUSE_MS = 50;
+/** The pauses before a stream that ended is opened again. */
+const PAUSES = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /** Tells the changes of some keys, across cuts. Resolves once none is missed; what it returns ends it. */
 export async function followRange(watch: RangeWatch): Promise<() => void> {
   const over = new AbortController();
-  const stream = await open(watch, 0n, over.signal);
+  const unlink = linkAbort(over, [watch.signal]);
+  const stream = await open(watch, 0n, over.signal).finally(unlink);
   void follow(watch, stream, over.signal);
   return () => over.abort();
 }
 
 async function follow(watch: RangeWatch, first: Stream, over: AbortSignal): Promise<void> {
-  const { clock } = watch;
+  const { clock, random } = watch;
   let { revision } = first.first;
+  const reopen = (): Promise<Stream> => {
+    const failed = whenLasting(clock, watch.report);
+    const attempt = (): Promise<Stream> => openAgain(watch, revision, over);
+    const mayRetry = (error: unknown): boolean => isTemporary(error) && (failed(error), true);
+    return retryTemporary({ ...PAUSES, clock, random, signal: over }, attempt, mayRetry);
+  };
   try {
-    for (let stream = first; ; stream = await persist(clock, over, () => openAgain(watch, revision, over))) {
+    for (let stream = first; ; stream = await reopen()) {
       if (stream.first.revision < revision) return watch.gap(); // etcd has lost data, and would wait for that revision
-      const cancel = clock.after(STREAM_MS, stream.end);
+      const cancel = onDeadline(clock, STREAM_MS, stream.end);
       try {
         for await (const { changes, revision: upTo, isOver } of stream.others) {
           if (isOver) return watch.gap();
@@ -54,7 +65,7 @@ async function follow(watch: RangeWatch, first: Stream, over: AbortSignal): Prom
         cancel();
         stream.end();
       }
-      await pauseInBackground(clock, PAUSE_MS, over);
+      await pauseInBackground(clock, backOffMs(PAUSES, 1, random), over);
     }
   } catch {
     watch.gap(); // the next subscription fails with the reason

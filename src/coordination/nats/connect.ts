@@ -1,5 +1,15 @@
-import { checkClock, checkList, checkNumber, checkOptions, InvalidOptionError, type Clock } from '../../core/index.js';
-import { createStore } from '../create-store.js';
+import {
+  checkClock,
+  checkList,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  type Clock,
+} from '../../core/index.js';
+import { backOffMs } from '../../waiting/index.js';
+import { driverReporter, type StoreOptions } from '../background.js';
+import { startStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { NatsLink } from './connection.js';
 import { NatsEngine } from './engine.js';
@@ -7,12 +17,16 @@ import { storeError } from './errors.js';
 import { loadNats } from './load.js';
 
 /** Options of {@link connectNats}. */
-export interface NatsOptions {
+export interface NatsOptions extends StoreOptions {
   /** Where the servers are, such as `['nats://host:4222']`. They run with JetStream. */
   readonly servers: string | readonly string[];
   /** The name of the user. @defaultValue none */
-  readonly user?: string;
+  readonly username?: string;
   /** The password of the user. @defaultValue none */
+  readonly password?: string;
+  /** @deprecated use `username` */
+  readonly user?: string;
+  /** @deprecated use `password` */
   readonly pass?: string;
   /** In place of user and password. @defaultValue none */
   readonly token?: string;
@@ -39,8 +53,8 @@ const HEADER_BYTES = 4096;
 /** The largest value, whatever the server takes. */
 const MAX_VALUE_BYTES = 512 * 1024;
 
-/** How long the client waits before it connects again, in milliseconds: sessions are lost meanwhile. */
-const RECONNECT_MS = 250;
+/** The pauses of the client before it connects again: short, since sessions are lost meanwhile. */
+const RECONNECTS = { backoffMs: 350, maxBackoffMs: 350 };
 
 /**
  * Opens a store in a bucket of NATS 2.9 or newer.
@@ -52,17 +66,27 @@ const RECONNECT_MS = 250;
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectNats(options: NatsOptions): Promise<CoordinationStore> {
-  const { servers, user, pass, token, bucket = 'quorate', replicas = 1 } = checkOptions('options', options);
-  const { callTimeoutMs = 5000, pollMs = 1000 } = options;
+  const { servers, token, bucket = 'quorate', replicas = 1 } = checkOptions('options', options);
+  checkOptionKeys(
+    'connectNats',
+    options,
+    `servers username password user pass token bucket replicas pollMs callTimeoutMs clock ${STORE_KEYS}`,
+  );
+  const { username: user = options.user, password: pass = options.pass, callTimeoutMs = 5000, pollMs = 1000 } = options;
   const list = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
   if (list.some((server) => server.includes('@'))) {
-    throw new InvalidOptionError('servers', 'a url with a password', 'without one; use the options user and pass');
+    throw new InvalidOptionError(
+      'servers',
+      'a url with a password',
+      'without one; use the options username and password',
+    );
   }
   if (!/^[\w-]+$/.test(bucket)) throw new InvalidOptionError('bucket', bucket, 'letters, digits, - and _');
   checkNumber('replicas', replicas, { min: 1, max: 5 });
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 });
   checkNumber('pollMs', pollMs, { min: 1 });
   const clock = checkClock(options.clock);
+  const report = driverReporter(options, clock);
   const { connect, headers, jetstream } = await loadNats();
   const connection = await connect({
     servers: [...list],
@@ -72,14 +96,16 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
     timeout: callTimeoutMs,
     maxReconnectAttempts: -1,
     ignoreAuthErrorAbort: true, // a server that just started may not know its users yet
-    reconnectTimeWait: RECONNECT_MS,
+    reconnectTimeWait: RECONNECTS.backoffMs / 2,
+    reconnectDelayHandler: () => backOffMs(RECONNECTS, 1, options.random),
   }).catch((error: unknown) => {
     throw storeError(error, 'failed');
   });
   const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // the engine gives up first
   const manager = await client.jetstreamManager(false);
   const engine = new NatsEngine({
-    link: new NatsLink(connection, { client, manager }),
+    link: new NatsLink(connection, { client, manager }, report),
+    report,
     headers,
     bucket,
     replicas,
@@ -88,11 +114,5 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
     pollMs,
     maxValueBytes: Math.min(MAX_VALUE_BYTES, (connection.info?.max_payload ?? Infinity) - HEADER_BYTES),
   });
-  try {
-    await engine.create();
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
-  return createStore(engine);
+  return startStore(engine, options, () => engine.create());
 }

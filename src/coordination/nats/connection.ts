@@ -1,5 +1,5 @@
-import { isQuorateError } from '../../core/index.js';
-import { onAbort } from '../../waiting/index.js';
+import { isQuorateError, type Report } from '../../core/index.js';
+import { deferred, onAbort, unlessAborted } from '../../waiting/index.js';
 import { storeError } from './errors.js';
 import type { JetStreamClient, JetStreamManager, NatsConnection } from './load.js';
 
@@ -19,49 +19,44 @@ export class NatsLink {
   /** Aborts when the connection is cut. */
   #cut = new AbortController();
   #isUp = true;
-  #up: Promise<void> = Promise.resolve();
+  #up = deferred();
+  readonly #report: Report;
 
-  constructor(connection: NatsConnection, jetStream: JetStream) {
+  constructor(connection: NatsConnection, jetStream: JetStream, report: Report) {
+    this.#report = report;
     this.#connection = connection;
     this.#jetStream = jetStream;
-    void this.#follow();
+    this.#follow().catch(report);
   }
 
   async #follow(): Promise<void> {
-    let resolve = (): void => {};
-    for await (const { type } of this.#connection.status()) {
+    for await (const status of this.#connection.status()) {
+      const { type } = status;
+      if (type === 'error') this.#report(storeError(status.error, 'unknown'));
       if (type === 'disconnect' && this.#isUp) {
         this.#isUp = false;
-        this.#up = new Promise((connected) => (resolve = connected));
+        this.#up = deferred();
         this.#cut.abort(storeError(new Error('the connection was cut'), 'unknown'));
       }
       if (type === 'reconnect') {
         this.#cut = new AbortController();
         this.#isUp = true;
-        resolve();
+        this.#up.resolve();
       }
     }
   }
 
   /** Does something on JetStream, once there is a connection. @throws QuorateError as of `CoordinationStore` */
   async run<Result>(signal: AbortSignal, action: (jetStream: JetStream) => Promise<Result>): Promise<Result> {
-    while (!this.#isUp) {
-      await this.#up;
-      signal.throwIfAborted();
-    }
-    const cut = this.#cut.signal;
-    let reject!: (reason: unknown) => void;
-    const failed = new Promise<never>((_, fail) => (reject = fail));
-    const unwatch = [
-      onAbort(cut, () => reject(cut.reason)),
-      onAbort(signal, () => {
-        if (isQuorateError(signal.reason, 'timeout')) void this.#connection.reconnect().catch(() => {}); // perhaps it is cut off
-      }),
-    ];
+    while (!this.#isUp) await unlessAborted(this.#up.promise, signal);
+    const unwatch = onAbort(signal, () => {
+      // Perhaps it is cut off. This fails only on a closed connection.
+      if (isQuorateError(signal.reason, 'timeout')) this.#connection.reconnect().catch(() => {});
+    });
     try {
-      return await Promise.race([action(this.#jetStream), failed]);
+      return await unlessAborted(action(this.#jetStream), this.#cut.signal);
     } finally {
-      for (const end of unwatch) end();
+      unwatch();
     }
   }
 
@@ -72,7 +67,10 @@ export class NatsLink {
 
   /** Gets what others tell. */
   hear(subject: string, take: (message: string) => void): void {
-    this.#connection.subscribe(subject, { callback: (_, message) => take(message.string()) });
+    this.#connection.subscribe(subject, {
+      callback: (error, message) =>
+        error === null ? take(message.string()) : this.#report(storeError(error, 'failed')),
+    });
   }
 
   close(): Promise<void> {

@@ -1,10 +1,10 @@
-import type { Clock } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import type { Clock, Report } from '../../core/index.js';
+import { deferred, linkAbort, pauseInBackground } from '../../waiting/index.js';
+import { unlessAway } from '../background.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, SessionLostError, unavailableError } from '../errors.js';
-import { linkAbort } from '../link-abort.js';
 import { Lookout } from '../lookout.js';
 import type { Listing, StoreCapabilities } from '../store.js';
 import { Bucket } from './bucket.js';
@@ -24,6 +24,8 @@ export interface NatsEngineOptions {
   readonly callTimeoutMs: number;
   readonly pollMs: number;
   readonly maxValueBytes: number;
+  /** Gets what fails outside of calls. */
+  readonly report: Report;
 }
 
 /** The header that names the session of an entry. */
@@ -205,7 +207,7 @@ export class NatsEngine implements StoreEngine {
 
   /** Does something in the background that does no harm if it fails. */
   #inBackground(action: (until: AbortSignal) => Promise<unknown>): void {
-    this.#calls.run(undefined, action).catch(() => {});
+    this.#calls.run(undefined, action).catch(unlessAway(this.#options.report));
   }
 
   async changed(prefix: string, { entries, revision }: Listing, signal: AbortSignal, isWhole = false): Promise<void> {
@@ -216,11 +218,11 @@ export class NatsEngine implements StoreEngine {
     const unlink = linkAbort(over, [signal]);
     const sessions = new Set(entries.map((entry) => (entry as OwnedEntry).session));
     sessions.delete('');
+    const { promise, resolve, reject } = deferred();
+    this.#lookout.changed(prefix, revision, until, isWhole).then(resolve, reject);
+    this.#untilOneEnds(sessions, until).then(resolve, reject);
     try {
-      await Promise.race([
-        this.#lookout.changed(prefix, revision, until, isWhole),
-        this.#untilOneEnds(sessions, until),
-      ]);
+      await promise;
     } finally {
       unlink();
       over.abort();

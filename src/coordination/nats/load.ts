@@ -1,6 +1,6 @@
+import { loadOptional } from '../../core/index.js';
 import type * as jetstream from '@nats-io/jetstream';
 import type * as transport from '@nats-io/transport-node';
-import { QuorateError } from '../../core/index.js';
 
 export type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 export type { MsgHdrs, NatsConnection } from '@nats-io/transport-node';
@@ -18,16 +18,12 @@ export interface NatsPackages {
  * @throws QuorateError with code `missing-package`
  */
 export async function loadNats(): Promise<NatsPackages> {
-  try {
-    const { connect, headers } = exportsOf(await import('@nats-io/transport-node'));
-    return { connect, headers, jetstream: exportsOf(await import('@nats-io/jetstream')).jetstream };
-  } catch (cause) {
-    const remedy = 'install them beside quorate: npm install @nats-io/transport-node @nats-io/jetstream';
-    throw new QuorateError('missing-package', `coordination on NATS needs two packages; ${remedy}`, { cause });
-  }
-}
-
-/** What a CommonJS module exports: some bundlers give it only as the default, others without one. */
-function exportsOf<Exports extends object>(module: Exports & { readonly default?: Exports }): Exports {
-  return module.default ?? module;
+  const user = 'coordination on NATS, with @nats-io/transport-node and @nats-io/jetstream,';
+  const { connect, headers } = await loadOptional(
+    '@nats-io/transport-node',
+    user,
+    () => import('@nats-io/transport-node'),
+  );
+  const { jetstream } = await loadOptional('@nats-io/jetstream', user, () => import('@nats-io/jetstream'));
+  return { connect, headers, jetstream };
 }

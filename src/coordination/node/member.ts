@@ -1,4 +1,6 @@
-import { openMember, stopOnSignals, type MemberOptions } from '../../state/node.js';
+import { pickOptions } from '../../core/index.js';
+import { openMember, type MemberOptions } from '../../state/node.js';
+import { stopOnSignals } from '../../waiting/shutdown.js';
 import { openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
 import type { storeState } from '../embedded/state.js';
 
@@ -15,7 +17,7 @@ export async function openStore(options: OpenStoreOptions): Promise<StoreMember>
   const { stopOnSignals: stops, ...others } = options;
   const store = await openMemberBy(options, (settings) => openMember({ ...others, ...settings }));
   if (stops !== true) return store;
-  const release = stopOnSignals(() => store.close());
+  const release = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
   const close = store.close.bind(store);
   return Object.assign(store, { close: () => close().finally(release) });
 }

@@ -1,22 +1,23 @@
 import {
   checkClock,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
+  loadOptional,
   QuorateError,
   type Clock,
 } from '../../core/index.js';
+import { driverReporter, type StoreOptions } from '../background.js';
 import { checkUrl } from '../checks.js';
-import { createStore } from '../create-store.js';
+import { startStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { PostgresConnections } from './connections.js';
-import { PostgresEngine } from './engine.js';
-import { loadPostgres } from './load.js';
-import type { PostgresQuery } from './query.js';
+import { PostgresEngine, type PostgresQuery } from './engine.js';
 import { creation, FORMAT } from './schema.js';
 
 /** Options of {@link connectPostgres}: either `url` or `query`. */
-export interface PostgresOptions {
+export interface PostgresOptions extends StoreOptions {
   /** Where the database is, such as `postgres://user:password@host:5432/database`. */
   readonly url?: string;
   /** Asks a pool of your own. Changes are then noticed only by asking: see `pollMs`. */
@@ -54,9 +55,15 @@ export interface PostgresOptions {
  */
 export async function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
   const { url, query, schema = 'quorate', maxConnections = 4 } = checkOptions('options', options);
+  checkOptionKeys(
+    'connectPostgres',
+    options,
+    `url query schema pollMs maxConnections callTimeoutMs clock ${STORE_KEYS}`,
+  );
   const common = {
     schema: checkSchema(schema),
     clock: checkClock(options.clock),
+    random: options.random,
     callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 5000, { min: 1 }),
     pollMs: checkNumber('pollMs', options.pollMs ?? 1000, { min: 1 }),
   };
@@ -65,7 +72,11 @@ export async function connectPostgres(options: PostgresOptions): Promise<Coordin
   if (typeof query === 'function' && url === undefined) {
     engine = new PostgresEngine({ ...common, query, listen: () => {}, close: async () => {} });
   } else {
-    const connections = new PostgresConnections(await loadPostgres(), {
+    const { postgres } = await loadOptional('postgres', 'connectPostgres with url in place of query', async () => ({
+      postgres: (await import('postgres')).default,
+    }));
+    const connections = new PostgresConnections(postgres, {
+      report: driverReporter(options, common.clock),
       url: checkUrl(url, ['postgres', 'postgresql']),
       maxConnections,
       callTimeoutMs: common.callTimeoutMs,
@@ -79,13 +90,7 @@ export async function connectPostgres(options: PostgresOptions): Promise<Coordin
       close: () => connections.close(),
     });
   }
-  try {
-    await prepare(engine, schema);
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
-  return createStore(engine);
+  return startStore(engine, options, () => prepare(engine, schema));
 }
 
 /** Creates what is missing in the database. @throws QuorateError */

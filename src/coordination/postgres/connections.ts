@@ -1,8 +1,14 @@
-import { isQuorateError } from '../../core/index.js';
-import { onAbort } from '../../waiting/index.js';
-import { codeOf } from './errors.js';
-import type { Postgres } from './load.js';
-import type { PostgresRow, PostgresValue } from './query.js';
+import { isQuorateError, type Report } from '../../core/index.js';
+import { backOffMs, onAbort } from '../../waiting/index.js';
+import type { PostgresRow, PostgresValue } from './engine.js';
+import { codeOf, storeError } from './errors.js';
+import type postgres from 'postgres';
+
+/** The package `postgres`. */
+type Postgres = typeof postgres;
+
+/** The pauses of the package before it connects again: short, since sessions are lost meanwhile. */
+const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
 
 /** Types of PostgreSQL, by their numbers: without them each statement would be described first, which takes a round trip. */
 const TEXT = 25;
@@ -16,6 +22,8 @@ export interface PostgresConnectionsOptions {
   /** The channel of the hints. */
   readonly channel: string;
   readonly hint: (message: string) => void;
+  /** Gets what fails outside of calls. */
+  readonly report: Report;
 }
 
 /** Connections to PostgreSQL by the package `postgres`: some for statements, and one that listens once it is needed. */
@@ -24,6 +32,7 @@ export class PostgresConnections {
   readonly #options: PostgresConnectionsOptions;
   #sql: ReturnType<Postgres>;
   #isListening = false;
+  #isOpen = true;
 
   constructor(postgres: Postgres, options: PostgresConnectionsOptions) {
     this.#postgres = postgres;
@@ -36,7 +45,7 @@ export class PostgresConnections {
     return this.#postgres(url, {
       max: maxConnections - 1,
       connect_timeout: callTimeoutMs / 1000,
-      backoff: (retries) => Math.min(0.05 * 2 ** retries, 1), // sessions are lost while nothing connects
+      backoff: (retries) => backOffMs(RECONNECTS, retries + 1) / 1000,
       prepare: false, // transaction poolers may not know prepared statements
       fetch_types: false,
       onnotice: () => {},
@@ -65,7 +74,7 @@ export class PostgresConnections {
   #replace(old: ReturnType<Postgres>): void {
     if (this.#sql !== old) return;
     this.#sql = this.#connect();
-    void old.end({ timeout: this.#options.callTimeoutMs / 1000 }).catch(() => {});
+    void old.end({ timeout: this.#options.callTimeoutMs / 1000 }).catch(this.#options.report);
     if (!this.#isListening) return;
     this.#isListening = false;
     this.listen();
@@ -73,13 +82,18 @@ export class PostgresConnections {
 
   /** Begins to listen for hints, if it does not yet. Where that is impossible there are none. */
   listen(): void {
-    if (this.#isListening) return;
+    if (this.#isListening || !this.#isOpen) return;
     this.#isListening = true;
-    const { channel, hint } = this.#options;
-    this.#sql.listen(channel, hint).catch(() => (this.#isListening = false));
+    const { channel, hint, report } = this.#options;
+    const sql = this.#sql;
+    sql.listen(channel, hint).catch((error: unknown) => {
+      this.#isListening = false;
+      if (this.#isOpen && this.#sql === sql) report(storeError(error)); // watches go on by polling
+    });
   }
 
   async close(): Promise<void> {
-    await this.#sql.end({ timeout: 0 }).catch(() => {});
+    this.#isOpen = false;
+    await this.#sql.end({ timeout: 0 }).catch(this.#options.report);
   }
 }

@@ -1,20 +1,42 @@
 import type { Clock } from '../../core/index.js';
+import { retryTemporary } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
-import type { EngineSession, StoreEngine, WriteConditions, PutConditions } from '../engine.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
 import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
 import { isCollision, storeError } from './errors.js';
-import type { PostgresQuery, PostgresRow, PostgresValue } from './query.js';
+
+/** A value of a statement: a text for all types but bytes. */
+export type PostgresValue = string | Uint8Array | null;
+
+/** A row of a result, by the names of its columns. */
+export type PostgresRow = Readonly<Record<string, unknown>>;
+
+/**
+ * Runs one statement in a transaction of its own, and resolves with its rows. With the package `pg`:
+ * `async (text, values) => (await pool.query(text, values)).rows`. Rejects with the error of the server, which has its `code`.
+ *
+ * @param signal - aborts when the caller has given up
+ */
+export type PostgresQuery = (
+  text: string,
+  values: PostgresValue[],
+  signal: AbortSignal,
+) => PromiseLike<readonly PostgresRow[]>;
 
 const encoder = new TextEncoder();
+
+/** The pauses after the server gave up a statement because of others. */
+const COLLISIONS = { backoffMs: 2, maxBackoffMs: 50 };
 
 /** What a {@link PostgresEngine} is made with. */
 export interface PostgresEngineOptions {
   readonly query: PostgresQuery;
   readonly schema: string;
   readonly clock: Clock;
+  readonly random: (() => number) | undefined;
   readonly callTimeoutMs: number;
   readonly pollMs: number;
   /** Begins to give hints to {@link PostgresEngine.hint}. */
@@ -49,13 +71,13 @@ export class PostgresEngine implements StoreEngine {
 
   /** Runs a statement. @throws QuorateError as of `CoordinationStore` */
   run(text: string, values: PostgresValue[], signal?: AbortSignal): Promise<readonly PostgresRow[]> {
+    const { clock, random, query } = this.#options;
     return this.#calls.run(signal, async (until) => {
-      for (;;) {
-        try {
-          return await this.#options.query(text, values, until);
-        } catch (error) {
-          if (!isCollision(error) || until.aborted) throw storeError(error);
-        }
+      const attempt = async (): Promise<readonly PostgresRow[]> => query(text, values, until);
+      try {
+        return await retryTemporary({ ...COLLISIONS, clock, random, signal: until }, attempt, isCollision);
+      } catch (error) {
+        throw storeError(error);
       }
     });
   }

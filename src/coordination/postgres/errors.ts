@@ -1,8 +1,8 @@
-import { isQuorateError, QuorateError, reasonOf, type Outcome } from '../../core/index.js';
+import { causesOf, isQuorateError, QuorateError, reasonOf, wasNotSent, type Outcome } from '../../core/index.js';
 
 /** What an error of PostgreSQL, or of what connects to it, is for a store. */
 interface Kind {
-  /** Codes of PostgreSQL (SQLSTATE) or of Node.js. */
+  /** Codes of PostgreSQL (SQLSTATE) or of its driver. */
   readonly codes: RegExp;
   readonly code: string;
   readonly outcome: Outcome;
@@ -30,19 +30,20 @@ const KINDS: readonly Kind[] = [
     remedy: 'connect to the primary, for instance with ?target_session_attrs=read-write',
   },
   {
-    codes: /^(53|57P03|55P03|57014|ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT)/,
+    codes: /^(53|57P03|55P03|57014)/,
     code: 'unavailable',
     outcome: 'failed',
     remedy: 'try again later',
   },
 ];
 
+const NOT_SENT: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'failed', remedy: 'try again later' };
 const UNKNOWN: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'unknown', remedy: 'read before you write again' };
 
-/** The code of an error of PostgreSQL or of Node.js; `''` when it has none. */
+/** The code of an error of PostgreSQL or of Node.js, also inside the error of an ORM; `''` when it has none. */
 export function codeOf(error: unknown): string {
-  const { code } = Object(error) as { readonly code?: unknown };
-  return typeof code === 'string' ? code : '';
+  const codes = [error, ...causesOf(error)].map((cause) => (Object(cause) as { readonly code?: unknown }).code);
+  return codes.find((code) => typeof code === 'string') ?? '';
 }
 
 /** Whether the server gave up a statement because of others at the same time: it can be sent again. */
@@ -53,6 +54,7 @@ export function isCollision(error: unknown): boolean {
 /** An error as stores have it. */
 export function storeError(cause: unknown): QuorateError {
   if (isQuorateError(cause)) return cause;
-  const { code, outcome, remedy } = KINDS.find(({ codes }) => codes.test(codeOf(cause))) ?? UNKNOWN;
+  const kind = KINDS.find(({ codes }) => codes.test(codeOf(cause)));
+  const { code, outcome, remedy } = kind ?? (wasNotSent(cause) ? NOT_SENT : UNKNOWN);
   return new QuorateError(code, `PostgreSQL: ${reasonOf(cause)}; ${remedy}`, { cause, outcome });
 }

@@ -2,10 +2,9 @@ import { checkNumber, isQuorateError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
-import { Queue, type OwnerOptions, type Turn } from './queue.js';
-import { persist } from '../retry.js';
 import type { CoordinationStore } from '../store.js';
-import { withDeadline, type LockOptions } from '../deadline.js';
+import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
+import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
 
 const REVISION = /^\d{1,24}$/;
 
@@ -33,7 +32,7 @@ export class Barrier {
   constructor(store: CoordinationStore, name: string, parties: number, options?: OwnerOptions) {
     this.#store = store;
     this.#parties = checkNumber('parties', parties, { min: 1 });
-    this.#places = new Queue(store, `barriers/${checkName(name)}/`, options);
+    this.#places = new Queue(store, `barriers/${checkName(name)}/`, checkOwnerOptions('Barrier', options));
     this.#gate = `${this.#places.prefix}gate`;
   }
 
@@ -44,9 +43,8 @@ export class Barrier {
    * @throws SessionLostError when this process was cut off for too long: the others may have gone on without it
    */
   wait(options: LockOptions = {}): Promise<void> {
-    return withDeadline(this.#store.clock, `the barrier ${this.#places.prefix}`, options, (signal) =>
-      this.#join(signal),
-    );
+    const what = `the barrier ${this.#places.prefix}`;
+    return withLockOptions(this.#store, { call: 'wait', what }, options, (signal) => this.#join(signal));
   }
 
   async #join(signal: AbortSignal | undefined): Promise<void> {
@@ -54,7 +52,7 @@ export class Barrier {
     const former = givenUp.get(store) ?? new Set<string>();
     givenUp.set(store, former);
     for (const key of former) {
-      await persist(store.clock, signal, () => store.delete(key, signal && { signal }));
+      await retryCall(store, signal, () => store.delete(key, { signal }));
       former.delete(key);
     }
     let own: string | undefined;
@@ -69,7 +67,7 @@ export class Barrier {
   async #pass({ place, signal }: Turn): Promise<void> {
     const store = this.#store;
     for (;;) {
-      const { entries } = await persist(store.clock, signal, () => store.list(this.#places.prefix, { signal }));
+      const { entries } = await retryCall(store, signal, () => store.list(this.#places.prefix, { signal }));
       if (!entries.some(({ key }) => key === place.key)) throw new SessionLostError('the engine has ended it');
       const gate = entries.find(({ key }) => key === this.#gate);
       const passed = gate !== undefined && REVISION.test(gate.text) ? BigInt(gate.text) : 0n;
@@ -86,7 +84,7 @@ export class Barrier {
   /** Lets all places up to a revision go on, unless another process was faster. */
   async #open(last: bigint, ifRevision: bigint, signal: AbortSignal): Promise<void> {
     try {
-      await persist(this.#store.clock, signal, () => this.#store.put(this.#gate, `${last}`, { ifRevision, signal }));
+      await retryCall(this.#store, signal, () => this.#store.put(this.#gate, `${last}`, { ifRevision, signal }));
     } catch (error) {
       if (!isQuorateError(error, 'conflict')) throw error;
     }

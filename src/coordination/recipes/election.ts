@@ -1,13 +1,13 @@
-import { ClosedError } from '../../core/index.js';
+import { ClosedError, type Report } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { withAnySignal } from '../../waiting/index.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
+import type { CoordinationStore, WatchOptions } from '../store.js';
+import { retryWatch, signalOf, type LockOptions } from '../waits.js';
 import type { Grant } from './grant.js';
-import { Queue, type Holder, type OwnerOptions } from './queue.js';
 import { QueueLock } from './queue-lock.js';
-import { persist } from '../retry.js';
-import type { CoordinationStore } from '../store.js';
-import type { LockOptions } from '../deadline.js';
+import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
 
 /**
  * Lets processes choose one of them to lead. When the leader resigns, dies or is cut off, the next one that has campaigned leads. A former
@@ -18,6 +18,7 @@ import type { LockOptions } from '../deadline.js';
 export class Election {
   readonly #queue: Queue;
   readonly #lock: QueueLock;
+  readonly #report: Report;
   #resignation = new AbortController();
   #leadership: Grant | null = null;
 
@@ -27,8 +28,9 @@ export class Election {
    * @throws QuorateError with code `no-fencing` on an engine without tokens
    */
   constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
-    this.#queue = new Queue(store, `elections/${checkName(name)}/`, options);
+    this.#queue = new Queue(store, `elections/${checkName(name)}/`, checkOwnerOptions('Election', options));
     this.#lock = new QueueLock(this.#queue, { abortsOnRelease: true });
+    this.#report = reporterOf(store, options ?? {}, WATCH_FAILED);
   }
 
   /**
@@ -58,19 +60,20 @@ export class Election {
    * or the store closes, and rejects then.
    */
   async *observe(options: CallOptions = {}): AsyncGenerator<Holder | null, never, undefined> {
+    const signal = signalOf('observe', options);
     const { store, prefix } = this.#queue;
     for (let last: Holder | null | undefined; ;) {
-      const leader = await persist(store.clock, options.signal, () => this.#queue.first(options));
+      const leader = await retryWatch(store, signal, this.#report, () => this.#queue.first(signal));
       if (last === undefined || leader?.token !== last?.token) yield leader;
       last = leader;
-      if (leader === null) await untilAny(store, prefix, options);
-      else await store.untilGone(leader.key, options);
+      if (leader === null) await untilAny(store, prefix, { signal, onError: this.#report });
+      else await store.untilGone(leader.key, { signal });
     }
   }
 }
 
 /** Waits until there is a key with this prefix. */
-async function untilAny(store: CoordinationStore, prefix: string, options: CallOptions): Promise<void> {
+async function untilAny(store: CoordinationStore, prefix: string, options: WatchOptions): Promise<void> {
   for await (const event of store.watch(prefix, options)) {
     if (event.type === 'put' || (event.type === 'resync' && event.entries.length > 0)) return;
   }

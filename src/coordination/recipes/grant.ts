@@ -1,9 +1,11 @@
-import { ClosedError, isQuorateError, type Clock } from '../../core/index.js';
-import { holdProcess, pauseInBackground } from '../../waiting/index.js';
-import type { Fenced } from './fence.js';
-import { unlessAborted } from './waiting.js';
+import { ClosedError, isQuorateError, type Clock, type Report } from '../../core/index.js';
+import { holdProcess, unlessAborted } from '../../waiting/index.js';
+import { whenLasting } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
+import { retryCall } from '../waits.js';
+import type { Fenced } from './fence.js';
+import { holdingsOf } from './shared-session.js';
 
 /**
  * A lock that is held, or an office: until it is released or lost. `JSON.stringify` writes what a `Fence` checks of it: `engine`, `cluster`, `token` (as
@@ -42,50 +44,61 @@ export function originOf({ engine, cluster }: CoordinationStore): Pick<Fenced, '
   return cluster === undefined ? { engine } : { engine, cluster };
 }
 
+/** Who has a place. */
+export interface Owner {
+  readonly store: CoordinationStore;
+  readonly session: Session;
+  /** Gets the loss of the place, and a release that keeps failing. */
+  readonly report: Report;
+}
+
+/** The event of a lock that is in danger or lost, or cannot be released. */
+export const LOCK_FAILED = 'a lock of the store failed';
+
 /** A place in a queue, or a lock: a key of its own that goes with a session. */
 export class Place implements Grant {
   readonly key: string;
   readonly token: bigint;
   readonly isShared: boolean = false;
-  readonly #store: CoordinationStore;
-  readonly #session: Session;
+  readonly #owner: Owner;
   #releasing: Promise<void> | null = null;
 
-  constructor(store: CoordinationStore, session: Session, { key, token }: Guard) {
+  constructor({ store, session, report }: Owner, { key, token }: Guard) {
     this.key = key;
     this.token = token;
-    this.#store = store;
-    this.#session = session;
+    this.#owner = { store, session, report };
+    holdingsOf(session)?.add(this.#owner);
   }
 
   get engine(): string {
-    return this.#store.engine;
+    return this.#owner.store.engine;
   }
 
   get cluster(): string | undefined {
-    return this.#store.cluster;
+    return this.#owner.store.cluster;
   }
 
   get validUntil(): number {
-    return this.#session.validUntil;
+    return this.#owner.session.validUntil;
   }
 
   get signal(): AbortSignal {
-    return this.#session.signal;
+    return this.#owner.session.signal;
   }
 
   requireHeld(): void {
     if (this.#releasing !== null) throw new ClosedError(`the lock ${this.key}`);
-    this.#session.requireValid();
+    this.#owner.session.requireValid();
   }
 
   /** What a `Fence` checks. */
   toJSON(): Fenced {
-    return { ...originOf(this.#store), token: String(this.token), isShared: this.isShared };
+    return { ...originOf(this.#owner.store), token: String(this.token), isShared: this.isShared };
   }
 
   release(): Promise<void> {
-    return (this.#releasing ??= leave(this.#store, this.#session, this.key, this.token));
+    if (!this.#owner.session.signal.aborted) holdingsOf(this.#owner.session)?.delete(this.#owner); // a loss is still to be reported
+    return (this.#releasing ??= leave(this.#owner, this.key, this.token));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -93,35 +106,34 @@ export class Place implements Grant {
   }
 }
 
-/** The pause between two attempts, in milliseconds. */
-const RETRY_MS = 200;
-
 /**
  * Deletes the key of a place. Tries as long as its session lives: a key that is left over would keep others waiting.
  *
  * @param token - leaves a key alone that has another revision: it belongs to another process by now
  */
-export async function leave(store: CoordinationStore, session: Session, key: string, token?: bigint): Promise<void> {
+export async function leave({ store, session, report }: Owner, key: string, token?: bigint): Promise<void> {
+  const { signal } = session;
+  if (signal.aborted) return;
+  const options = token === undefined ? {} : { ifRevision: token };
+  let failed: Report | undefined;
+  const mayRetry = (error: unknown): boolean => {
+    if (isQuorateError(error, 'conflict') || isQuorateError(error, 'closed')) return false;
+    (failed ??= whenLasting(store.clock, report))(error);
+    return true;
+  };
   const release = holdProcess(store.clock);
   try {
-    while (!session.signal.aborted) {
-      try {
-        // Without the signal, with which it would not share a request with others.
-        await unlessAborted(store.delete(key, token === undefined ? {} : { ifRevision: token }), session.signal);
-        return;
-      } catch (error) {
-        if (!isQuorateError(error) || error.code === 'conflict') return;
-        if (error.code === 'closed') return; // the session ends with the store
-      }
-      await pauseInBackground(store.clock, RETRY_MS, session.signal);
-    }
+    // Without the signal, with which it would not share a request with others.
+    await retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
+  } catch {
+    // The key belongs to another process, or ends with its session.
   } finally {
     release();
   }
 }
 
-/** Does something under a lock, and gives it back. Keeps the process alive: the action may wait for nothing but the loss. */
-export async function whileHeld<Result>(
+/** Does something under a lock, and gives it back. Keeps the process alive: the action may wait only for the loss. */
+export async function runUnder<Result>(
   clock: Clock,
   grant: Grant,
   action: (grant: Grant) => Result | Promise<Result>,

@@ -1,5 +1,6 @@
 import {
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   describeValue,
   isQuorateError,
@@ -8,10 +9,11 @@ import {
   QuorateError,
 } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
-import { checkSignal, holdProcess, Interruptible, onAbort } from '../../waiting/index.js';
+import { unlessAborted, whileHeld } from '../../waiting/index.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
+import { signalOf } from '../waits.js';
 
 /** Options of {@link IdBlocks}. */
 export interface IdBlocksOptions {
@@ -31,17 +33,6 @@ export interface IdBlock {
   readonly last: number;
 }
 
-/** Waits for what others wait for, too, until a signal aborts. @throws its reason */
-async function unlessAborted(promise: Promise<void>, signal: AbortSignal): Promise<void> {
-  const waiting = new Interruptible();
-  const unwatch = onAbort(signal, () => waiting.end(signal.reason));
-  try {
-    await waiting.wait(() => promise);
-  } finally {
-    unwatch();
-  }
-}
-
 /**
  * Numbers that are given once, whatever process asks. Each process takes a block of them at a time, so most calls of `next` need no request.
  * They rise in each process, not across processes, and some are never given.
@@ -58,7 +49,7 @@ export class IdBlocks {
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: IdBlocksOptions = {}) {
-    const { size = 1000, first = 1 } = checkOptions('options', options);
+    const { size = 1000, first = 1 } = checkOptionKeys('IdBlocks', checkOptions('options', options), 'size first');
     this.#store = store;
     this.#key = `ids/${checkName(name)}`;
     this.#size = checkNumber('size', size, { min: 1, max: 1_000_000_000 });
@@ -70,16 +61,15 @@ export class IdBlocks {
    *
    * @throws what {@link IdBlocks.take} throws, when the block is used up
    */
-  async next({ signal: given }: CallOptions = {}): Promise<number> {
-    const signal = checkSignal(given);
+  async next(options?: CallOptions): Promise<number> {
+    const signal = signalOf('next', options);
     for (;;) {
       const { first, last } = this.#block;
       if (first <= last) {
         this.#block = { first: first + 1, last };
         return first;
       }
-      const refilling = (this.#refilling ??= this.#refill());
-      await (signal === undefined ? refilling : unlessAborted(refilling, signal));
+      await unlessAborted((this.#refilling ??= this.#refill()), signal); // other callers go on waiting
     }
   }
 
@@ -98,22 +88,20 @@ export class IdBlocks {
    * @throws QuorateError with code `went-back` when the store has lost numbers that it gave
    * @throws OverloadedError at the end of all numbers
    */
-  async take(options: CallOptions = {}): Promise<IdBlock> {
-    const store = this.#store;
-    const release = holdProcess(store.clock);
-    try {
-      for (;;) {
-        const entry = await store.get(this.#key, options);
-        const first = Math.max(this.#first, entry === null ? 0 : this.#parse(entry.text));
-        if (first < this.#end) throw this.#wentBack(first);
-        const end = first + this.#size;
-        if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
-        if (!(await this.#moveTo(end, entry, options))) continue;
-        this.#end = Math.max(this.#end, end);
-        return { first, last: end - 1 };
-      }
-    } finally {
-      release();
+  async take(options?: CallOptions): Promise<IdBlock> {
+    return whileHeld(this.#store.clock, this.#take({ signal: signalOf('take', options) }));
+  }
+
+  async #take(options: CallOptions): Promise<IdBlock> {
+    for (;;) {
+      const entry = await this.#store.get(this.#key, options);
+      const first = Math.max(this.#first, entry === null ? 0 : this.#parse(entry.text));
+      if (first < this.#end) throw this.#wentBack(first);
+      const end = first + this.#size;
+      if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
+      if (!(await this.#moveTo(end, entry, options))) continue;
+      this.#end = Math.max(this.#end, end);
+      return { first, last: end - 1 };
     }
   }
 

@@ -1,10 +1,8 @@
-import { checkList, InvalidOptionError, isQuorateError } from '../../core/index.js';
-import { withAnySignal } from '../../waiting/index.js';
+import { checkList, InvalidOptionError } from '../../core/index.js';
+import { linkAbort, withAnySignal } from '../../waiting/index.js';
+import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
 import type { Grant } from './grant.js';
 import type { QueueLock } from './queue-lock.js';
-import { withDeadline, type LockOptions } from '../deadline.js';
-import { linkAbort } from '../link-abort.js';
-import { partOf } from '../setbacks.js';
 
 /** Several locks that are held together. */
 export class HeldLocks implements AsyncDisposable {
@@ -49,22 +47,25 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   const given = checkLocks(checkList('locks', locks, 'locks'));
   const ordered = given.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const what = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
-  return withDeadline(given[0]!.store.clock, what, options, async (signal) => {
-    for (;;) {
-      const held = new Map<QueueLock, Grant>();
-      try {
-        for (const lock of ordered) {
-          const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
-          held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: partOf(signal, any) })));
-        }
-        for (const grant of held.values()) grant.requireHeld();
-        return new HeldLocks(given.map((lock) => held.get(lock)!));
-      } catch (error) {
-        for (const grant of held.values()) void grant.release();
-        if (!isQuorateError(error, 'session-lost')) throw error; // one was lost while another one was waited for
+  const { store } = given[0]!;
+  const takeAll = async (signal: AbortSignal | undefined): Promise<HeldLocks> => {
+    const held = new Map<QueueLock, Grant>();
+    try {
+      for (const lock of ordered) {
+        // One may be lost while another one is waited for.
+        const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
+        held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any })));
       }
+      for (const grant of held.values()) grant.requireHeld();
+      return new HeldLocks(given.map((lock) => held.get(lock)!));
+    } catch (error) {
+      for (const grant of held.values()) void grant.release();
+      throw error;
     }
-  });
+  };
+  return withLockOptions(store, { call: 'lockAll', what }, options, (signal) =>
+    retryWhenLost(store, signal, () => takeAll(signal)),
+  );
 }
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {

@@ -1,15 +1,14 @@
-import { checkOptions, ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
 import type { CallOptions } from '../../host/index.js';
 import type { Membership } from '../../membership/index.js';
 import { CHANGES } from '../../membership/internal.js';
-import { checkSignal, onAbort } from '../../waiting/index.js';
+import { Feed, onAbort } from '../../waiting/index.js';
 import { checkName } from '../checks.js';
-import { Condition } from './condition.js';
+import { signalOf } from '../waits.js';
 import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
 import { checkOwnInstance, mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { ServiceRegistration, ServiceRegistry } from './service-registry.js';
-import { stoppable } from './stoppable.js';
 
 /** The entries of metadata that registrations use, of each member: it may have several registries. */
 const usedKeys = /* @__PURE__ */ new WeakMap<Membership, Set<string>>();
@@ -40,12 +39,17 @@ export class MemberRegistry implements ServiceRegistry {
    *
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError when the membership is closed
    */
-  async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<ServiceRegistration> {
+  async register(
+    service: string,
+    instance: ServiceInstance,
+    options: CallOptions = {},
+  ): Promise<ServiceRegistration & { close(): Promise<void> }> {
+    const signal = signalOf('register', options);
     const checked = checkOwnInstance(instance);
     this.#membership.ended.throwIfAborted();
     const registration = new MemberRegistration(this.#membership, service, checked);
     try {
-      await registration.update({}, options);
+      await registration.update({}, { signal });
       return registration;
     } catch (error) {
       await registration.deregister();
@@ -55,20 +59,20 @@ export class MemberRegistry implements ServiceRegistry {
 
   /** The instances of a service, by address, as this member knows them. O(members). @throws ClosedError when the membership is closed */
   async list(service: string, options: CallOptions = {}): Promise<readonly RegisteredInstance[]> {
-    checkSignal(checkOptions('options', options).signal);
+    signalOf('list', options);
     return this.#instances(prefixOf(service));
   }
 
   /** Yields all instances of a service, and again when they have changed, until the membership is closed. A slow reader gets the newest list only. */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
-    return this.#follow(() => this.#instances(prefix), options);
+    return this.#follow(() => this.#instances(prefix), signalOf('watch', options));
   }
 
   /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
   endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
     const prefix = prefixOf(service);
-    return skippingInvalid(this.#follow(() => this.#instances(prefix).map(toEndpoint), options));
+    return skippingInvalid(this.#follow(() => this.#instances(prefix).map(toEndpoint), signalOf('endpoints', options)));
   }
 
   #instances(prefix: string): readonly RegisteredInstance[] {
@@ -84,8 +88,18 @@ export class MemberRegistry implements ServiceRegistry {
     return mergeInstances(entries);
   }
 
-  #follow<List>(read: () => List, options: CallOptions): AsyncIterableIterator<List> {
-    return stoppable(checkOptions('options', options).signal, (signal) => follow(this.#membership, read, signal));
+  #follow<List>(newest: () => List, signal: AbortSignal | undefined): Feed<List> {
+    const membership = this.#membership;
+    const stop = (): void => {
+      unwatch();
+      for (const name of CHANGES) membership.off(name, changed);
+    };
+    const feed = new Feed({ newest, signal, stop });
+    const changed = (): void => feed.changed();
+    const unwatch = onAbort(membership.ended, () => feed.end());
+    for (const name of CHANGES) membership.on(name, changed);
+    if (membership.ended.aborted) feed.end();
+    return feed;
   }
 }
 
@@ -96,36 +110,6 @@ function prefixOf(service: string): string {
 /** The start time in the text of a gpid. `parseGpid` would bring all the reading of addresses into bundles. */
 function startOf(run: string): bigint {
   return BigInt(/:(\d+):[^:]*$/.exec(run)?.[1] ?? 0);
-}
-
-async function* follow<List>(
-  membership: Membership,
-  read: () => List,
-  signal: AbortSignal,
-): AsyncGenerator<List, void> {
-  const condition = new Condition();
-  let isChanged = true;
-  const changed = (): void => {
-    isChanged = true;
-    condition.changed();
-  };
-  for (const name of CHANGES) membership.on(name, changed);
-  const ignoreEnd = onAbort(membership.ended, changed);
-  try {
-    for (let last = ''; ;) {
-      signal.throwIfAborted();
-      await condition.until(() => isChanged, signal);
-      if (membership.ended.aborted) return;
-      isChanged = false;
-      const list = read();
-      const text = JSON.stringify(list);
-      if (text !== last) yield list;
-      last = text;
-    }
-  } finally {
-    ignoreEnd();
-    for (const name of CHANGES) membership.off(name, changed);
-  }
 }
 
 /** An entry in the metadata of a member. */
@@ -168,7 +152,7 @@ class MemberRegistration implements ServiceRegistration {
   }
 
   async #change(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
-    checkSignal(checkOptions('options', options).signal);
+    signalOf('update', options);
     if (this.#closing !== null) throw new ClosedError('the registration');
     const instance = checkOwnInstance({ ...this.#instance, ...changes });
     let shown: Promise<void>;
@@ -192,6 +176,10 @@ class MemberRegistration implements ServiceRegistration {
     } catch (error) {
       if (!isQuorateError(error, 'closed')) throw error;
     }
+  }
+
+  close(): Promise<void> {
+    return this.deregister();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,8 +1,9 @@
 import type { CallOptions } from '../../host/index.js';
 import { checkName } from '../checks.js';
-import { Queue, type Holder, type OwnerOptions } from './queue.js';
-import { QueueLock } from './queue-lock.js';
 import type { CoordinationStore } from '../store.js';
+import { signalOf } from '../waits.js';
+import { QueueLock } from './queue-lock.js';
+import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
 
 /** Options of a {@link Mutex}. */
 export type MutexOptions = OwnerOptions;
@@ -21,13 +22,13 @@ export class Mutex extends QueueLock {
    * @throws QuorateError with code `no-fencing` on an engine without tokens
    */
   constructor(store: CoordinationStore, name: string, options?: MutexOptions) {
-    const queue = new Queue(store, `locks/${checkName(name)}/`, options);
+    const queue = new Queue(store, `locks/${checkName(name)}/`, checkOwnerOptions('Mutex', options));
     super(queue);
     this.#queue = queue;
   }
 
   /** Who holds it, for people: that may have changed when the answer arrives. `null` when it is free. */
-  holder(options?: CallOptions): Promise<Holder | null> {
-    return this.#queue.first(options);
+  async holder(options?: CallOptions): Promise<Holder | null> {
+    return this.#queue.first(signalOf('holder', options));
   }
 }

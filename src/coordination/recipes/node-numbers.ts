@@ -1,15 +1,24 @@
-import { checkNumber, checkOptions, isQuorateError, OverloadedError } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  isQuorateError,
+  OverloadedError,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
-import { holdProcess, withAnySignal } from '../../waiting/index.js';
+import { whileHeld, withAnySignal } from '../../waiting/index.js';
+import { reporterOf, unlessAway } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
-import { leave, Place, type Grant } from './grant.js';
-import { persist } from '../retry.js';
-import { sharedSession } from './shared-session.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
+import { retryCall, retryWhenLost, signalOf } from '../waits.js';
+import { leave, LOCK_FAILED, Place, type Grant, type Owner } from './grant.js';
+import { sharedSession } from './shared-session.js';
 
-/** Options of {@link NodeNumbers}. */
-export interface NodeNumbersOptions {
+/** Options of {@link NodeNumbers}. A lost number is reported, by default as the store does. */
+export interface NodeNumbersOptions extends ReportOptions {
   /** How many numbers there are, from 0; 1 to 65,536. @defaultValue 1024: the 10 bits that Snowflake ids have for them */
   readonly count?: number;
   /** How long a number stays taken after its owner died, in milliseconds. @defaultValue 15,000, as of locks */
@@ -44,6 +53,7 @@ export class NodeNumbers {
   readonly #count: number;
   readonly #ttlMs: number;
   readonly #owner: string;
+  readonly #report: Report;
 
   /**
    * @throws InvalidOptionError
@@ -51,12 +61,14 @@ export class NodeNumbers {
    */
   constructor(store: CoordinationStore, name: string, options: NodeNumbersOptions = {}) {
     const { count = 1024, ttlMs = 15_000, owner = '', unsafe = false } = checkOptions('options', options);
+    checkOptionKeys('NodeNumbers', options, 'count ttlMs owner unsafe onError log');
     requireFencing(store, unsafe);
     this.#store = store;
     this.#prefix = `numbers/${checkName(name)}/`;
     this.#count = checkNumber('count', count, { min: 1, max: 65_536 });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;
+    this.#report = reporterOf(store, options, LOCK_FAILED);
   }
 
   /**
@@ -65,30 +77,23 @@ export class NodeNumbers {
    * @throws OverloadedError when all are taken
    * @throws QuorateError with code `unavailable` when the engine cannot be reached
    */
-  async take({ signal: given }: CallOptions = {}): Promise<NodeNumber> {
-    const release = holdProcess(this.#store.clock);
-    try {
-      for (;;) {
-        const session = await sharedSession(this.#store, this.#ttlMs, given);
-        try {
-          return await withAnySignal([given, session.signal], (signal) => this.#takeWith(session, signal));
-        } catch (error) {
-          if (!isQuorateError(error, 'session-lost')) throw error;
-        }
-      }
-    } finally {
-      release();
-    }
+  async take(options?: CallOptions): Promise<NodeNumber> {
+    const given = signalOf('take', options);
+    const taking = retryWhenLost(this.#store, given, async () => {
+      const session = await sharedSession(this.#store, this.#ttlMs, given);
+      return withAnySignal([given, session.signal], (signal) => this.#takeWith(session, signal));
+    });
+    return whileHeld(this.#store.clock, taking);
   }
 
   async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
     const store = this.#store;
     for (;;) {
-      const { entries } = await persist(store.clock, signal, () => store.list(this.#prefix, { signal }));
+      const { entries } = await retryCall(store, signal, () => store.list(this.#prefix, { signal }));
       const number = this.#lowestFree(new Set(entries.map(({ key }) => key)));
       const key = this.#prefix + number;
       const token = await this.#create(key, session, signal);
-      if (token !== null) return new HeldNumber(store, session, { key, token }, number);
+      if (token !== null) return new HeldNumber({ store, session, report: this.#report }, { key, token }, number);
     }
   }
 
@@ -102,7 +107,7 @@ export class NodeNumbers {
     const store = this.#store;
     const value = `${this.#owner} ${session.id}-${++attempts}`.trimStart();
     try {
-      return await persist(store.clock, signal, async () => {
+      return await retryCall(store, signal, async () => {
         try {
           return await store.put(key, value, { ifRevision: 0n, session, signal });
         } catch (error) {
@@ -119,16 +124,17 @@ export class NodeNumbers {
 
   /** Removes what an attempt without an answer may have left. */
   async #giveUp(key: string, value: string, session: Session): Promise<void> {
-    const entry = await this.#store.get(key).catch(() => null);
-    if (entry?.text === value) await leave(this.#store, session, key, entry.revision);
+    const owner = { store: this.#store, session, report: this.#report };
+    const entry = await owner.store.get(key).catch(unlessAway(owner.report));
+    if (entry?.text === value) await leave(owner, key, entry.revision);
   }
 }
 
 class HeldNumber extends Place implements NodeNumber {
   readonly number: number;
 
-  constructor(store: CoordinationStore, session: Session, guard: Guard, number: number) {
-    super(store, session, guard);
+  constructor(owner: Owner, guard: Guard, number: number) {
+    super(owner, guard);
     this.number = number;
   }
 }

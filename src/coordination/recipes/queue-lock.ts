@@ -1,11 +1,10 @@
 import type { CallOptions } from '../../host/index.js';
 import type { Entry } from '../entry.js';
-import { whileHeld, type Grant } from './grant.js';
-import type { PlaceKind, Queue, Turn } from './queue.js';
-import { findPlace } from './queue-place.js';
-import { persist } from '../retry.js';
 import type { CoordinationStore } from '../store.js';
-import type { LockOptions } from '../deadline.js';
+import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
+import { runUnder, type Grant } from './grant.js';
+import { findPlace } from './queue-place.js';
+import type { PlaceKind, Queue, Turn } from './queue.js';
 
 /** How a {@link QueueLock} uses its queue. */
 export interface QueueLockOptions extends PlaceKind {
@@ -46,31 +45,33 @@ export class QueueLock {
    * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
    * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
    */
-  lock(options?: LockOptions): Promise<Grant> {
-    return this.#queue.wait((turn) => this.#untilFirst(turn), options, this.#kind);
+  lock(options: LockOptions = {}): Promise<Grant> {
+    return withLockOptions(this.store, { call: 'lock', what: `the lock ${this.prefix}` }, options, (signal) =>
+      this.#queue.wait((turn) => this.#untilFirst(turn), signal, this.#kind),
+    );
   }
 
   /** Takes the lock if it is free; otherwise resolves with null. Throws when the store is away. */
-  tryLock({ signal }: CallOptions = {}): Promise<Grant | null> {
+  async tryLock(options?: CallOptions): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {
       if ((await this.#rivalBefore(turn)) === null) return turn.place;
       await turn.place.release();
       return null;
     };
-    return this.#queue.join(take, signal, this.#kind);
+    return this.#queue.join(take, signalOf('tryLock', options), this.#kind);
   }
 
   /** Waits for the lock, does something under it, and releases it. Look at the signal of the grant: it may be lost meanwhile. */
   async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return whileHeld(this.store.clock, await this.lock(options), action);
+    return runUnder(this.store.clock, await this.lock(options), action);
   }
 
   async #untilFirst(turn: Turn): Promise<Grant> {
     const { place, signal } = turn;
     const { store } = this.#queue;
     const look = (): Promise<Entry | null> => store.previous(this.#rivals, place.token, { signal });
-    const first = await persist(store.clock, signal, () => this.#rivalBefore(turn));
-    for (let rival = first; rival !== null; rival = await persist(store.clock, signal, look)) {
+    const first = await retryCall(store, signal, () => this.#rivalBefore(turn));
+    for (let rival = first; rival !== null; rival = await retryCall(store, signal, look)) {
       await store.untilGone(rival.key, { signal });
     }
     if (first !== null) await findPlace(store, place.key, signal); // the engine may have ended the session meanwhile

@@ -1,15 +1,14 @@
-import { ClosedError, isQuorateError } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import { ClosedError, isQuorateError, isTemporary, meaningOf } from '../../core/index.js';
+import { backOffMs, linkAbort, pauseInBackground } from '../../waiting/index.js';
+import { randomOf, unlessAway } from '../background.js';
 import type { Entry } from '../entry.js';
 import { SessionLostError } from '../errors.js';
-import { leave, Place } from './grant.js';
-import { linkAbort } from '../link-abort.js';
-import { persist } from '../retry.js';
-import type { Session } from '../session.js';
 import type { CoordinationStore, Enqueued, Guard } from '../store.js';
+import { retryCall } from '../waits.js';
+import { leave, Place, type Owner } from './grant.js';
 
 /** Where a {@link QueuePlace} is to be. */
-export interface QueuePlaceOptions {
+export interface QueuePlaceOptions extends Owner {
   /** What all keys of the queue begin with. */
   readonly prefix: string;
   /** What the key of this place ends with: no other place has it, now or later. */
@@ -19,7 +18,6 @@ export interface QueuePlaceOptions {
   readonly isShared: boolean;
   /** Whether its signal aborts when it is released, and not only with its session. */
   readonly abortsOnRelease: boolean;
-  readonly session: Session;
   /** Whether it asks again after a temporary refusal of the store. After a lost answer it does in any case. */
   readonly waits: boolean;
 }
@@ -29,8 +27,8 @@ export class QueuePlace extends Place {
   override readonly isShared: boolean;
   readonly #cleanUp: () => void;
 
-  constructor(store: CoordinationStore, options: QueuePlaceOptions, guard: Guard, cleanUp: () => void) {
-    super(store, options.session, guard);
+  constructor(options: QueuePlaceOptions, guard: Guard, cleanUp: () => void) {
+    super(options, guard);
     this.isShared = options.isShared;
     this.#cleanUp = cleanUp;
   }
@@ -60,16 +58,15 @@ class Office extends QueuePlace {
 
 /** Takes the last place in a queue, also when answers are lost. Resolves with the entry before it, too; `null` for none. */
 export async function takePlace(
-  store: CoordinationStore,
   options: QueuePlaceOptions,
   signal: AbortSignal,
 ): Promise<{ readonly place: QueuePlace; readonly previous: Entry | null }> {
-  const { prefix, name, owner, session, waits } = options;
+  const { store, prefix, name, owner, session, waits } = options;
   const key = prefix + name;
   /** Whether a request without an answer may put the key there, also when it was deleted. */
   let mayArrive = false;
   const cleanUp = (): void => {
-    if (mayArrive) void deleteLater(store, session, key);
+    if (mayArrive) void deleteLater(options, key);
     mayArrive = false;
   };
   const attempt = async (): Promise<Enqueued> => {
@@ -85,34 +82,34 @@ export async function takePlace(
     return { revision, previous: await store.previous(prefix, revision, { signal }) };
   };
   try {
-    const { revision, previous } = await persist(
-      store.clock,
+    const { revision, previous } = await retryCall(
+      store,
       signal,
       attempt,
-      ({ outcome }) => !waits && outcome === 'failed',
+      (error) => isTemporary(error) && (waits || meaningOf(error).outcome === 'unknown'),
     );
     const Kind = options.abortsOnRelease ? Office : QueuePlace;
-    return { place: new Kind(store, options, { key, token: revision }, cleanUp), previous };
+    return { place: new Kind(options, { key, token: revision }, cleanUp), previous };
   } catch (error) {
-    void leave(store, session, key).then(cleanUp);
+    void leave(options, key).then(cleanUp);
     throw error;
   }
 }
 
 /** Asks the store for the revision of a place. @throws SessionLostError when it is gone */
 export async function findPlace(store: CoordinationStore, key: string, signal: AbortSignal): Promise<bigint> {
-  const entry = await persist(store.clock, signal, () => store.get(key, { signal }));
+  const entry = await retryCall(store, signal, () => store.get(key, { signal }));
   if (entry === null) throw new SessionLostError('the engine has ended it');
   return entry.revision;
 }
 
-/** Requests that are under way for longer have surely been lost. */
-const LATEST_MS = 60_000;
+/** Nine of these pauses take one to two minutes. Requests that are under way for longer have surely been lost. */
+const LATE = { backoffMs: 250, maxBackoffMs: Infinity, times: 9 };
 
 /** Deletes a key that a late request has put there, so that it does not keep others waiting. */
-async function deleteLater(store: CoordinationStore, session: Session, key: string): Promise<void> {
-  for (let pauseMs = 200; pauseMs < LATEST_MS && !session.signal.aborted; pauseMs *= 2) {
-    await pauseInBackground(store.clock, pauseMs, session.signal);
-    await store.delete(key).catch(() => {}); // the next attempt is not far
+async function deleteLater({ store, session, report }: Owner, key: string): Promise<void> {
+  for (let times = 1; times <= LATE.times && !session.signal.aborted; times++) {
+    await pauseInBackground(store.clock, backOffMs(LATE, times, randomOf(store)), session.signal);
+    await store.delete(key).catch(unlessAway(report));
   }
 }

@@ -1,17 +1,28 @@
-import { checkNumber, checkOptions, isQuorateError, QuorateError } from '../../core/index.js';
-import type { CallOptions } from '../../host/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  isQuorateError,
+  QuorateError,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import { holdProcess, withAnySignal } from '../../waiting/index.js';
+import { reporterOf } from '../background.js';
 import { requireFencing } from '../checks.js';
-import { withDeadline, type LockOptions } from '../deadline.js';
 import type { Entry } from '../entry.js';
-import { takePlace, type QueuePlace } from './queue-place.js';
 import type { Session } from '../session.js';
-import { partOf } from '../setbacks.js';
-import { awaitSession, sharedSession } from './shared-session.js';
 import type { CoordinationStore, Guard } from '../store.js';
+import { retryWhenLost } from '../waits.js';
+import { LOCK_FAILED } from './grant.js';
+import { takePlace, type QueuePlace } from './queue-place.js';
+import { awaitSession, sharedSession } from './shared-session.js';
 
-/** Options of locks, elections and all else that processes wait for in a queue. */
-export interface OwnerOptions {
+/**
+ * Options of locks, elections and all else that processes wait for in a queue. A lost lock is reported, by default as
+ * the store does.
+ */
+export interface OwnerOptions extends ReportOptions {
   /**
    * How long the lock outlives an owner that is silent, in milliseconds: how long others wait after a crash.
    *
@@ -26,6 +37,11 @@ export interface OwnerOptions {
    * @defaultValue `false`: it refuses
    */
   readonly unsafe?: boolean;
+}
+
+/** @throws InvalidOptionError; QuorateError with code `unknown-option` */
+export function checkOwnerOptions(call: string, options: OwnerOptions = {}): OwnerOptions {
+  return checkOptionKeys(call, checkOptions('options', options), 'ttlMs owner unsafe onError log');
 }
 
 /** Who has a lock, or leads. */
@@ -69,6 +85,7 @@ export class Queue {
   readonly store: CoordinationStore;
   /** What all its keys begin with. */
   readonly prefix: string;
+  readonly report: Report;
   readonly #ttlMs: number;
   readonly #owner: string;
 
@@ -76,13 +93,14 @@ export class Queue {
    * @throws InvalidOptionError
    * @throws QuorateError with code `no-fencing` on an engine without tokens
    */
-  constructor(store: CoordinationStore, prefix: string, options: OwnerOptions = {}) {
-    const { ttlMs = 15_000, owner = '', unsafe = false } = checkOptions('options', options);
+  constructor(store: CoordinationStore, prefix: string, options: OwnerOptions) {
+    const { ttlMs = 15_000, owner = '', unsafe = false } = options;
     requireFencing(store, unsafe);
     this.store = store;
     this.prefix = prefix;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;
+    this.report = reporterOf(store, options, LOCK_FAILED);
   }
 
   /** Takes the last place and does something there. The place is given up if that fails. */
@@ -91,17 +109,16 @@ export class Queue {
     given?: AbortSignal,
     { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions = {},
   ): Promise<Result> {
-    const { store, prefix } = this;
+    const { store, prefix, report } = this;
     const release = holdProcess(store.clock);
     try {
       const session = await this.#openSession(waits, given);
-      return await withAnySignal([given, session.signal], async (either) => {
-        const signal = partOf(given, either);
+      return await withAnySignal([given, session.signal], async (signal) => {
         // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
         const name = `${group}${session.id}-${++places}.`;
         onKey?.(prefix + name);
-        const options = { prefix, name, owner: this.#owner, isShared, abortsOnRelease, session, waits };
-        const turn = await takePlace(store, options, signal);
+        const options = { store, report, prefix, name, owner: this.#owner, isShared, abortsOnRelease, session, waits };
+        const turn = await takePlace(options, signal);
         try {
           return await action({ place: turn.place, previous: turn.previous, signal });
         } catch (error) {
@@ -126,29 +143,15 @@ export class Queue {
   /**
    * As `join`, for what takes long: waits while the store is away, and begins again, at the end of the queue, when the place is lost.
    *
-   * @throws TimeoutError with outcome `failed`
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
-  async wait<Result>(
-    action: (turn: Turn) => Promise<Result>,
-    options: LockOptions = {},
-    kind?: PlaceKind,
-  ): Promise<Result> {
-    const { clock } = this.store;
-    return withDeadline(clock, `the lock ${this.prefix}`, options, async (signal) => {
-      for (;;) {
-        try {
-          return await this.join(action, signal, { ...kind, waits: true });
-        } catch (error) {
-          if (signal?.aborted === true || !isQuorateError(error, 'session-lost')) throw error;
-        }
-      }
-    });
+  wait<Result>(action: (turn: Turn) => Promise<Result>, signal?: AbortSignal, kind?: PlaceKind): Promise<Result> {
+    return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true }));
   }
 
   /** Who stands first. */
-  async first(options?: CallOptions): Promise<Holder | null> {
-    const { entries } = await this.store.list(this.prefix, options);
+  async first(signal?: AbortSignal): Promise<Holder | null> {
+    const { entries } = await this.store.list(this.prefix, { signal });
     const [first] = entries.toSorted((a, b) => (a.revision < b.revision ? -1 : 1));
     return first === undefined ? null : { key: first.key, token: first.revision, owner: first.text };
   }

@@ -1,5 +1,5 @@
 import { checkName } from '../checks.js';
-import { Queue, type OwnerOptions } from './queue.js';
+import { checkOwnerOptions, Queue, type OwnerOptions } from './queue.js';
 import { QueueLock } from './queue-lock.js';
 import type { CoordinationStore } from '../store.js';
 
@@ -23,7 +23,7 @@ export class ReadWriteLock {
    * @throws QuorateError with code `no-fencing` on an engine without tokens
    */
   constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
-    const queue = new Queue(store, `read-write-locks/${checkName(name)}/`, options);
+    const queue = new Queue(store, `read-write-locks/${checkName(name)}/`, checkOwnerOptions('ReadWriteLock', options));
     this.read = new QueueLock(queue, { group: READERS, isShared: true, rivals: WRITERS });
     this.write = new QueueLock(queue, { group: WRITERS });
   }

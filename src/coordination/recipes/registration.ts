@@ -1,19 +1,35 @@
-import { ClosedError, isQuorateError } from '../../core/index.js';
+import {
+  checkOptionKeys,
+  checkOptions,
+  ClosedError,
+  isQuorateError,
+  QuorateError,
+  type Report,
+} from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
-import { holdProcess, onAbort, pauseInBackground, withAnySignal } from '../../waiting/index.js';
+import {
+  deferred,
+  linkAbort,
+  onAbort,
+  pauseInBackground,
+  retryForever,
+  unlessAborted,
+  whileHeld,
+  withAnySignal,
+} from '../../waiting/index.js';
+import { unlessAway } from '../background.js';
 import { checkValue } from '../checks.js';
-import { Condition } from './condition.js';
-import { insist, persist } from '../retry.js';
-import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
+import { inBackground, retryCall } from '../waits.js';
+import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 
 /** What {@link Registration} is made with. */
 interface RegistrationOptions {
   /** What the keys of the service begin with. */
   readonly prefix: string;
   readonly ttlMs: number;
-  readonly onError: (error: unknown) => void;
+  readonly report: Report;
 }
 
 /**
@@ -24,8 +40,8 @@ export class Registration implements AsyncDisposable {
   readonly #store: CoordinationStore;
   readonly #options: RegistrationOptions;
   readonly #over = new AbortController();
-  /** Changes when the instance, or what the store has of it, does. */
-  readonly #condition = new Condition();
+  /** Resolves when the instance changes, or what the store has of it. */
+  #change = deferred();
   #instance: RegisteredInstance;
   /** What the store has. */
   #written: RegisteredInstance | null = null;
@@ -47,10 +63,12 @@ export class Registration implements AsyncDisposable {
     signal: AbortSignal | undefined,
   ): Promise<Registration> {
     const registration = new Registration(store, checkOwnInstance(instance), options);
-    const release = holdProcess(store.clock);
-    const unwatch = signal && onAbort(signal, () => registration.#over.abort(signal.reason));
+    const unlink = linkAbort(registration.#over, [signal]);
     try {
-      await persist(store.clock, registration.#over.signal, () => registration.#write());
+      await whileHeld(
+        store.clock,
+        retryCall(store, registration.#over.signal, () => registration.#write()),
+      );
       void registration.#keep();
       void registration.#check();
       return registration;
@@ -58,8 +76,7 @@ export class Registration implements AsyncDisposable {
       await registration.deregister();
       throw error;
     } finally {
-      unwatch?.();
-      release();
+      unlink();
     }
   }
 
@@ -80,7 +97,7 @@ export class Registration implements AsyncDisposable {
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */
   async update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void> {
-    await this.#change({ ...this.#instance, ...changes }, options);
+    await this.#update({ ...this.#instance, ...changes }, options);
   }
 
   /**
@@ -88,35 +105,43 @@ export class Registration implements AsyncDisposable {
    * deregister.
    */
   async drain(options?: CallOptions): Promise<void> {
-    await this.#change({ ...this.#instance, isDraining: true }, options);
+    await this.#update({ ...this.#instance, isDraining: true }, options);
   }
 
-  async #change(to: RegisteredInstance, { signal }: CallOptions = {}): Promise<void> {
+  async #update(to: RegisteredInstance, options: CallOptions = {}): Promise<void> {
+    const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal');
     this.#over.signal.throwIfAborted();
     const instance = checkOwnInstance(to);
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
-    this.#condition.changed();
-    const over = this.#over.signal;
-    const release = holdProcess(this.#store.clock);
-    try {
-      // Later changes have this one in them.
-      const isWritten = (): boolean => this.isRegistered && this.#written === this.#instance;
-      await withAnySignal([signal, over], (either) => this.#condition.until(isWritten, either));
-    } finally {
-      release();
+    this.#changed();
+    // Later changes have this one in them.
+    const written = withAnySignal([signal, this.#over.signal], (either) => this.#until(true, either));
+    await whileHeld(this.#store.clock, written);
+  }
+
+  /** Waits until the store has the instance as it is now, or until it has not. @throws the reason of the signal */
+  async #until(isWritten: boolean, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    while ((this.isRegistered && this.#written === this.#instance) !== isWritten) {
+      await unlessAborted(this.#change.promise, signal);
     }
+  }
+
+  #changed(): void {
+    this.#change.resolve();
+    this.#change = deferred();
   }
 
   /** Writes what has changed, and everything after the session was lost. */
   async #keep(): Promise<void> {
     const { signal } = this.#over;
     const write = async (): Promise<void> => {
-      await this.#condition.until(() => !this.isRegistered || this.#written !== this.#instance, signal);
+      await this.#until(false, signal);
       await this.#write();
     };
     try {
-      for (;;) await insist(this.#store.clock, signal, this.#options.onError, write);
+      for (;;) await retryForever(inBackground(this.#store, signal), write, this.#options.report);
     } catch {
       // It has deregistered, or the store is closed.
     }
@@ -128,11 +153,14 @@ export class Registration implements AsyncDisposable {
     while (!signal.aborted) {
       await pauseInBackground(this.#store.clock, this.#options.ttlMs, signal);
       try {
-        if ((await this.#store.get(this.#keyOf(this.#session!), { signal })) !== null) continue;
+        const [key, written] = [this.#keyOf(this.#session!), this.#written];
+        if ((await this.#store.get(key, { signal })) !== null || written === null || !this.isRegistered) continue;
         this.#written = null;
-        this.#condition.changed();
+        this.#changed();
+        this.#options.report(new QuorateError('not-found', `the key ${key} of a registered instance was deleted`));
       } catch (error) {
-        if (isQuorateError(error, 'closed')) return;
+        if (signal.aborted || isQuorateError(error, 'closed')) return;
+        unlessAway(this.#options.report)(error);
       }
     }
   }
@@ -147,16 +175,17 @@ export class Registration implements AsyncDisposable {
     const key = this.#keyOf(session);
     await this.#store.put(key, JSON.stringify(instance), { session, signal: this.#over.signal });
     this.#written = instance;
-    this.#condition.changed();
+    this.#changed();
   }
 
   async #openSession(): Promise<Session> {
     if (this.#session?.signal.aborted === false) return this.#session;
     this.#written = null;
     const { signal } = this.#over;
-    const session = await this.#store.openSession({ ttlMs: this.#options.ttlMs, signal });
+    const { ttlMs, report } = this.#options;
+    const session = await this.#store.openSession({ ttlMs, signal, onError: report });
     this.#session = session;
-    onAbort(session.signal, () => this.#condition.changed());
+    onAbort(session.signal, () => this.#changed());
     if (signal.aborted) await session.close();
     signal.throwIfAborted();
     return session;
@@ -179,7 +208,12 @@ export class Registration implements AsyncDisposable {
   async #sayGoodbye(session: Session): Promise<void> {
     const key = this.#keyOf(session);
     const value = JSON.stringify({ ...this.#instance, isDraining: true });
-    await this.#store.put(key, value, { session, signal: session.signal }).catch(() => {});
+    await this.#store.put(key, value, { session, signal: session.signal }).catch(unlessAway(this.#options.report));
+  }
+
+  /** As {@link Registration.deregister}. */
+  close(): Promise<void> {
+    return this.deregister();
   }
 
   /** As {@link Registration.deregister}. */

@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/index.js';
+import { ClosedError, type Cancel, type Clock } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
+import { Feed, onDeadline } from '../../waiting/index.js';
 import type { RegisteredInstance } from './service-instance.js';
-import { ask, within } from './waiting.js';
 
 interface Known {
   readonly instance: RegisteredInstance;
@@ -9,29 +9,47 @@ interface Known {
   readonly until: number;
 }
 
+/** Gives the lists of instances, until the signal aborts. */
+type Follow = (signal: AbortSignal) => AsyncIterable<readonly RegisteredInstance[]>;
+
 /** The servers of lists of instances. One that is missing without a word stays for a while. */
-export async function* endpointsOf(
-  lists: AsyncIterator<readonly RegisteredInstance[], void>,
-  clock: Clock,
-  graceMs: number,
-): AsyncGenerator<readonly Endpoint[], void> {
-  let known: ReadonlyMap<string, Known> = new Map();
-  let last = '';
-  let next = ask(lists);
-  for (;;) {
-    const firstEnd = Math.min(...Array.from(known.values(), ({ until }) => until));
-    const result = await within(next, clock, firstEnd - clock.now());
-    if (result?.done === true) return;
-    if (result !== undefined) {
-      next = ask(lists);
-      known = update(known, result.value, clock.now() + graceMs);
+export function endpointsOf(
+  follow: Follow,
+  {
+    clock,
+    graceMs,
+    signal,
+  }: { readonly clock: Clock; readonly graceMs: number; readonly signal?: AbortSignal | undefined },
+): Feed<readonly Endpoint[]> {
+  const over = new AbortController();
+  let known: ReadonlyMap<string, Known> | undefined;
+  let following: Promise<void> | undefined;
+  let cancel: Cancel = () => {};
+  const dropOld = (): void => {
+    cancel();
+    known = new Map(Array.from(known!).filter(([, { until }]) => until > clock.now()));
+    const firstEnd = Array.from(known.values()).reduce((first, { until }) => Math.min(first, until), Infinity);
+    cancel = onDeadline(clock, firstEnd - clock.now(), dropOld);
+    feed.changed();
+  };
+  const run = async (): Promise<void> => {
+    try {
+      for await (const instances of follow(over.signal)) {
+        known = update(known ?? new Map(), instances, clock.now() + graceMs);
+        dropOld();
+      }
+    } catch (error) {
+      feed.fail(error);
     }
-    known = new Map(Array.from(known).filter(([, { until }]) => until > clock.now()));
-    const endpoints = Array.from(known.values(), ({ instance }) => toEndpoint(instance));
-    const text = JSON.stringify(endpoints);
-    if (text !== last) yield endpoints;
-    last = text;
-  }
+    cancel();
+    feed.end();
+  };
+  const newest = (): readonly Endpoint[] | undefined => {
+    following ??= run(); // not before it is read: a watch keeps the process alive
+    return known && Array.from(known.values(), ({ instance }) => toEndpoint(instance));
+  };
+  const feed = new Feed({ newest, signal, stop: () => over.abort(new ClosedError('the list of servers')) });
+  return feed;
 }
 
 function update(

@@ -1,21 +1,32 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { checkSignal } from '../../waiting/index.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
-import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
+import type { CoordinationStore } from '../store.js';
+import { signalOf } from '../waits.js';
 import { Registration } from './registration.js';
+import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
 import { mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
 import type { ServiceRegistry } from './service-registry.js';
 import { stoppable } from './stoppable.js';
-import type { CoordinationStore } from '../store.js';
 
-/** Options of a {@link Registry}. */
-export interface RegistryOptions {
+/**
+ * Options of a {@link Registry}. Lost registrations, failed attempts to register again and long outages of watches are
+ * reported, by default as the store does.
+ */
+export interface RegistryOptions extends ReportOptions {
   /** How long others find an instance whose process died, in milliseconds. @defaultValue 15,000, as of locks */
   readonly ttlMs?: number;
-  /** Called when an instance cannot be registered again, before the next attempt. @defaultValue none */
-  readonly onError?: (error: unknown) => void;
 }
 
 /** Options of {@link Registry.endpoints}. */
@@ -33,17 +44,19 @@ export interface RegistryEndpointsOptions extends CallOptions {
 export class Registry implements ServiceRegistry {
   readonly #store: CoordinationStore;
   readonly #ttlMs: number;
-  readonly #onError: (error: unknown) => void;
+  readonly #report: Report;
+  readonly #reportWatch: Report;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, options: RegistryOptions = {}) {
-    const { ttlMs = 15_000, onError = () => {} } = checkOptions('options', options);
+    const { ttlMs = 15_000 } = checkOptionKeys('Registry', checkOptions('options', options), 'ttlMs onError log');
     const given = Object(store) as Partial<CoordinationStore>;
     if (given.list === undefined && given.watch === undefined && given.openSession === undefined)
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
-    this.#onError = onError;
+    this.#report = reporterOf(store, options, 'a registration failed, and is made again');
+    this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
   }
 
   /**
@@ -53,20 +66,20 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
-    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#onError };
-    return Registration.open(this.#store, instance, given, checkOptions('options', options).signal);
+    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, report: this.#report };
+    return Registration.open(this.#store, instance, given, signalOf('register', options));
   }
 
   /** The instances of a service, by address. */
   async list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]> {
-    const { entries } = await this.#store.list(prefixOf(service), options);
+    const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options) });
     return mergeInstances(entries);
   }
 
   /** Yields all instances of a service, and again after each change. Each list costs O(instances). */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
-    return stoppable(checkOptions('options', options).signal, (signal) => follow(this.#store, prefix, signal));
+    return stoppable(signalOf('watch', options), (signal) => this.#follow(prefix, signal));
   }
 
   /**
@@ -76,33 +89,27 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   endpoints(service: string, options: RegistryEndpointsOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
-    const { signal: given, graceMs = 15_000 } = checkOptions('options', options);
+    const { graceMs = 15_000 } = checkOptionKeys('endpoints', checkOptions('options', options), 'signal graceMs');
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
-    const lists = stoppable(given, (signal) => {
-      return endpointsOf(follow(this.#store, prefix, signal), this.#store.clock, graceMs);
-    });
-    return skippingInvalid(lists);
+    const settings = { clock: this.#store.clock, graceMs, signal: checkSignal(options.signal) };
+    return skippingInvalid(endpointsOf((signal) => this.#follow(prefix, signal), settings));
+  }
+
+  async *#follow(prefix: string, signal: AbortSignal): AsyncGenerator<readonly RegisteredInstance[], void> {
+    const found = new Map<string, Entry>();
+    for await (const event of this.#store.watch(prefix, { signal, onError: this.#reportWatch })) {
+      if (event.type === 'delete') found.delete(event.key);
+      else if (event.type === 'put') found.set(event.entry.key, event.entry);
+      else {
+        found.clear();
+        for (const entry of event.entries) found.set(entry.key, entry);
+      }
+      yield mergeInstances(found.values());
+    }
   }
 }
 
 function prefixOf(service: string): string {
   return `services/${checkName(service)}/`;
-}
-
-async function* follow(
-  store: CoordinationStore,
-  prefix: string,
-  signal: AbortSignal,
-): AsyncGenerator<readonly RegisteredInstance[], void> {
-  const found = new Map<string, Entry>();
-  for await (const event of store.watch(prefix, { signal })) {
-    if (event.type === 'delete') found.delete(event.key);
-    else if (event.type === 'put') found.set(event.entry.key, event.entry);
-    else {
-      found.clear();
-      for (const entry of event.entries) found.set(entry.key, entry);
-    }
-    yield mergeInstances(found.values());
-  }
 }

@@ -2,12 +2,11 @@ import { checkNumber } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkName } from '../checks.js';
 import { SessionLostError } from '../errors.js';
-import { whileHeld, type Grant } from './grant.js';
-import { Queue, type OwnerOptions, type Turn } from './queue.js';
-import { QueueLock } from './queue-lock.js';
-import { persist } from '../retry.js';
 import type { CoordinationStore } from '../store.js';
-import { withDeadline, type LockOptions } from '../deadline.js';
+import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
+import { runUnder, type Grant } from './grant.js';
+import { QueueLock } from './queue-lock.js';
+import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
 
 const SHARED = { isShared: true };
 
@@ -32,10 +31,11 @@ export class Semaphore {
    */
   constructor(store: CoordinationStore, name: string, permits: number, options?: OwnerOptions) {
     const prefix = `semaphores/${checkName(name)}/`;
+    const checked = checkOwnerOptions('Semaphore', options);
     this.#store = store;
     this.#count = checkNumber('permits', permits, { min: 1 });
-    this.#permits = new Queue(store, `${prefix}permits/`, options);
-    this.#line = new QueueLock(new Queue(store, `${prefix}line/`, options));
+    this.#permits = new Queue(store, `${prefix}permits/`, checked);
+    this.#line = new QueueLock(new Queue(store, `${prefix}line/`, checked));
   }
 
   /**
@@ -45,11 +45,11 @@ export class Semaphore {
    * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
    */
   acquire(options: LockOptions = {}): Promise<Grant> {
-    return withDeadline(this.#store.clock, `a permit of ${this.#permits.prefix}`, options, async (signal) => {
-      const until = signal && { signal };
-      const first = await this.#line.lock(until);
+    const what = `a permit of ${this.#permits.prefix}`;
+    return withLockOptions(this.#store, { call: 'acquire', what }, options, async (signal) => {
+      const first = await this.#line.lock({ signal });
       try {
-        return await this.#permits.wait((turn) => this.#untilFree(turn), until, SHARED);
+        return await this.#permits.wait((turn) => this.#untilFree(turn), signal, SHARED);
       } finally {
         void first.release();
       }
@@ -57,23 +57,23 @@ export class Semaphore {
   }
 
   /** Takes a permit if one is free; otherwise resolves with null. */
-  tryAcquire({ signal }: CallOptions = {}): Promise<Grant | null> {
+  async tryAcquire(options?: CallOptions): Promise<Grant | null> {
     const take = async (turn: Turn): Promise<Grant | null> => {
       if (await this.#hasPermit(turn)) return turn.place;
       await turn.place.release();
       return null;
     };
-    return this.#permits.join(take, signal, SHARED);
+    return this.#permits.join(take, signalOf('tryAcquire', options), SHARED);
   }
 
   /** Waits for a permit, does something with it, and gives it back. */
   async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
-    return whileHeld(this.#store.clock, await this.acquire(options), action);
+    return runUnder(this.#store.clock, await this.acquire(options), action);
   }
 
   async #untilFree(turn: Turn): Promise<Grant> {
     const { place, signal } = turn;
-    const look = (): Promise<boolean> => persist(this.#store.clock, signal, () => this.#hasPermit(turn));
+    const look = (): Promise<boolean> => retryCall(this.#store, signal, () => this.#hasPermit(turn));
     if (!(await look())) {
       for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
         if (event.type !== 'put' && (await look())) break;

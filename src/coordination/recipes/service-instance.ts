@@ -1,6 +1,11 @@
-import { checkBoolean, checkNumber, checkOptions, checkRecord, InvalidOptionError } from '../../core/index.js';
-import type { OptionNames } from '../../core/index.js';
-import { warnOfUnknownOptions } from '../../host/internal.js';
+import {
+  checkBoolean,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  checkRecord,
+  InvalidOptionError,
+} from '../../core/index.js';
 import type { Entry } from '../entry.js';
 import { parseObject } from './json.js';
 
@@ -27,18 +32,10 @@ export interface RegisteredInstance extends ServiceInstance {
 /** What balancers take for a name. */
 const NAME = /^[\x21-\x7e]{1,512}$/;
 
-const FIELDS: OptionNames<RegisteredInstance> = {
-  address: true,
-  weight: true,
-  zone: true,
-  version: true,
-  metadata: true,
-  isDraining: true,
-};
-
 /** An instance from the program, which is warned of unknown fields. Those of other processes may have newer ones. @throws InvalidOptionError */
 export function checkOwnInstance(instance: ServiceInstance): RegisteredInstance {
-  warnOfUnknownOptions('a service instance', checkOptions('instance', instance), FIELDS);
+  const fields: ServiceInstance & { readonly isDraining?: boolean } = checkOptions('instance', instance);
+  checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining');
   return checkInstance(instance);
 }
 

@@ -1,3 +1,5 @@
+import type { Report } from '../../core/index.js';
+
 /** A place of this process alone, such as a file. */
 export interface SettingsCache {
   /** What was saved last; `null` for nothing. */
@@ -9,13 +11,13 @@ export interface SettingsCache {
 /** The last settings that this process saw. A cache that fails is reported, and does no other harm. */
 export class LastSeen {
   readonly #cache: SettingsCache | undefined;
-  readonly #onError: (error: unknown) => void;
+  readonly #report: Report;
   #saved = '';
   #saving: Promise<void> = Promise.resolve();
 
-  constructor(cache: SettingsCache | undefined, onError: (error: unknown) => void) {
+  constructor(cache: SettingsCache | undefined, report: Report) {
     this.#cache = cache;
-    this.#onError = onError;
+    this.#report = report;
   }
 
   get isKept(): boolean {
@@ -26,7 +28,7 @@ export class LastSeen {
     try {
       return (await this.#cache?.load()) ?? null;
     } catch (error) {
-      this.#onError(error);
+      this.#report(error);
       return null;
     }
   }
@@ -38,6 +40,6 @@ export class LastSeen {
     this.#saving = this.#saving.then(async () => {
       if (this.#saved === text) await this.#cache?.save(text);
     });
-    this.#saving = this.#saving.catch(this.#onError);
+    this.#saving = this.#saving.catch(this.#report);
   }
 }

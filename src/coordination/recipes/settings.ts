@@ -1,16 +1,44 @@
-import { checkNumber, checkOptions, isQuorateError, QuorateError } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  ClosedError,
+  isCount,
+  isQuorateError,
+  isTemporary,
+  MalformedError,
+  pickOptions,
+  QuorateError,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
-import { holdProcess } from '../../waiting/index.js';
-import { toJson } from './json.js';
+import { linkAbort, waitAtMost, whileHeld } from '../../waiting/index.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
-import { LastSeen, type SettingsCache } from './settings-cache.js';
-import { parseVersion, type SettingsVersion } from './settings-version.js';
-import { stoppable } from './stoppable.js';
+import type { Entry } from '../entry.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
-import { ask, within } from './waiting.js';
+import { signalOf } from '../waits.js';
+import { parseObject, toJson } from './json.js';
+import { LastSeen, type SettingsCache } from './settings-cache.js';
+import { stoppable } from './stoppable.js';
 
-/** Options of {@link Settings}. */
-export interface SettingsOptions<Value> {
+/** Settings as they were at one time. */
+export interface SettingsVersion<Value> {
+  /** Counts the changes: 0 are those that a program begins with. */
+  readonly version: number;
+  readonly value: Value;
+  /** When they were set, in milliseconds since 1970, by the clock of the process that set them. */
+  readonly changedAt: number;
+  /** Why they were changed, for people. */
+  readonly note: string;
+}
+
+/**
+ * Options of {@link Settings}. Settings that `check` refuses, a cache that fails and long outages of watches are
+ * reported, by default as the store does.
+ */
+export interface SettingsOptions<Value> extends ReportOptions {
   /** What holds until settings are set. */
   readonly initial: Value;
   /**
@@ -25,8 +53,6 @@ export interface SettingsOptions<Value> {
   readonly cache?: SettingsCache;
   /** How long to wait for the store before the cache is asked, in milliseconds. @defaultValue 2000 */
   readonly cacheAfterMs?: number;
-  /** Called when settings arrive that `check` refuses, and when the cache fails. @defaultValue none */
-  readonly onError?: (error: unknown) => void;
 }
 
 /** Options of {@link Settings.set}. */
@@ -35,6 +61,12 @@ export interface SetOptions extends CallOptions {
   readonly ifVersion?: number;
   /** Why, for people. @defaultValue `''` */
   readonly note?: string;
+}
+
+const SET_KEYS = 'ifVersion note signal';
+
+function checkSetOptions(call: string, options: SetOptions): SetOptions {
+  return checkOptionKeys(call, checkOptions('options', options), SET_KEYS);
 }
 
 /**
@@ -49,11 +81,13 @@ export class Settings<Value> {
   readonly #historyLimit: number;
   readonly #cacheAfterMs: number;
   readonly #lastSeen: LastSeen;
-  readonly #onError: (error: unknown) => void;
+  readonly #report: Report;
+  readonly #reportWatch: Report;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: SettingsOptions<Value>) {
-    const { historyLimit = 20, cacheAfterMs = 2000, cache, onError = () => {} } = checkOptions('options', options);
+    const { historyLimit = 20, cacheAfterMs = 2000, cache } = checkOptions('options', options);
+    checkOptionKeys('Settings', options, 'initial check historyLimit cache cacheAfterMs onError log');
     this.#store = store;
     this.#prefix = `settings/${checkName(name)}/`;
     this.#key = `${this.#prefix}current`;
@@ -61,8 +95,9 @@ export class Settings<Value> {
     this.#first = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
     this.#historyLimit = checkNumber('historyLimit', historyLimit, { min: 0, max: 1000 });
     this.#cacheAfterMs = checkNumber('cacheAfterMs', cacheAfterMs, { min: 0, integer: false });
-    this.#lastSeen = new LastSeen(cache, onError);
-    this.#onError = onError;
+    this.#report = reporterOf(store, options, 'settings could not be read or kept');
+    this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
+    this.#lastSeen = new LastSeen(cache, this.#report);
   }
 
   /**
@@ -71,17 +106,22 @@ export class Settings<Value> {
    * @throws what `check` throws; QuorateError with code `unavailable` or `timeout` when neither the store nor the cache has an answer
    */
   async get(options?: CallOptions): Promise<SettingsVersion<Value>> {
-    const asked = this.#store.get(this.#key, options);
-    const release = holdProcess(this.#store.clock);
+    const over = new AbortController();
+    const unlink = linkAbort(over, [signalOf('get', options)]);
+    const asked = this.#store.get(this.#key, { signal: over.signal });
+    const limit = { clock: this.#store.clock, timeoutMs: this.#lastSeen.isKept ? this.#cacheAfterMs : Infinity };
     try {
-      const entry = await within(asked, this.#store.clock, this.#lastSeen.isKept ? this.#cacheAfterMs : Infinity);
-      if (entry !== undefined) return entry === null ? this.#first : this.#take(entry.text);
-    } catch (error) {
-      if (!isQuorateError(error) || (error.code !== 'unavailable' && error.code !== 'timeout')) throw error;
+      const entry = await waitAtMost(limit, asked).catch((error: unknown) => {
+        if (over.signal.aborted || !isTemporary(error)) throw error;
+      });
+      const cached = entry === undefined ? await this.#fromCache() : null;
+      if (cached !== null) return cached;
+      const found = await asked;
+      return found === null ? this.#first : this.#take(found.text);
     } finally {
-      release();
+      unlink();
+      if (this.#lastSeen.isKept) over.abort(new ClosedError('the read of the settings'));
     }
-    return (await this.#fromCache()) ?? asked.then((entry) => (entry === null ? this.#first : this.#take(entry.text)));
   }
 
   /** What is in the store, or was. @throws MalformedError; what `check` throws */
@@ -98,7 +138,7 @@ export class Settings<Value> {
     try {
       return this.#take(text);
     } catch (error) {
-      this.#onError(error);
+      this.#report(error);
       return null;
     }
   }
@@ -109,25 +149,24 @@ export class Settings<Value> {
    * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` holds no longer
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { ifVersion, note = '', ...call } = checkOptions('options', options);
-    const store = this.#store;
+    const { signal } = checkSetOptions('set', options);
     const checked = this.#check(value);
     toJson('value', checked);
-    const release = holdProcess(store.clock);
-    try {
-      for (;;) {
-        const entry = await store.get(this.#key, call);
-        const { version } = entry === null ? this.#first : parseVersion(entry);
-        if (ifVersion !== undefined && version !== ifVersion) throw this.#conflict(ifVersion, version);
-        // Before it is replaced, so that no version is missing when this process ends now.
-        if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
-        const next = { version: version + 1, value: checked, changedAt: Math.max(store.clock.wall(), 0), note };
-        if (!(await this.#replace(next, entry?.revision ?? 0n, call))) continue;
-        await this.#forget(next.version - this.#historyLimit).catch(this.#onError); // the next change does it
-        return next;
-      }
-    } finally {
-      release();
+    return whileHeld(this.#store.clock, this.#set(checked, options, { signal }));
+  }
+
+  async #set(value: Value, { ifVersion, note = '' }: SetOptions, call: CallOptions): Promise<SettingsVersion<Value>> {
+    const store = this.#store;
+    for (;;) {
+      const entry = await store.get(this.#key, call);
+      const { version } = entry === null ? this.#first : parseVersion(entry);
+      if (ifVersion !== undefined && version !== ifVersion) throw this.#conflict(ifVersion, version);
+      // Before it is replaced, so that no version is missing when this process ends now.
+      if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
+      const next = { version: version + 1, value, changedAt: Math.max(store.clock.wall(), 0), note };
+      if (!(await this.#replace(next, entry?.revision ?? 0n, call))) continue;
+      await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change does it
+      return next;
     }
   }
 
@@ -164,7 +203,7 @@ export class Settings<Value> {
 
   /** The versions that are kept, with the one that holds: newest first, and as they were stored. */
   async history(options?: CallOptions): Promise<readonly SettingsVersion<unknown>[]> {
-    const { entries } = await this.#store.list(this.#prefix, options);
+    const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options) });
     const versions = new Map(entries.map((entry) => [entry.key, parseVersion(entry)]));
     const current = versions.get(this.#key);
     if (current === undefined) return [];
@@ -179,8 +218,9 @@ export class Settings<Value> {
    */
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
-    const value = version === 0 ? this.#first.value : await this.#former(version, options);
-    return this.set(value, { note: `rollback to version ${version}`, ...options });
+    const { signal } = checkSetOptions('rollback', options);
+    const value = version === 0 ? this.#first.value : await this.#former(version, { signal });
+    return this.set(value, { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) });
   }
 
   /** What an earlier version had, before it is checked. */
@@ -198,25 +238,29 @@ export class Settings<Value> {
    * @throws what `check` throws for the first settings: the process has none to go on with
    */
   watch(options: CallOptions = {}): AsyncIterableIterator<SettingsVersion<Value>> {
-    return stoppable(checkOptions('options', options).signal, (signal) => this.#follow(signal));
+    return stoppable(signalOf('watch', options), (signal) => this.#follow(signal));
   }
 
   async *#follow(signal: AbortSignal): AsyncGenerator<SettingsVersion<Value>, void> {
-    const events = this.#store.watch(this.#key, { signal })[Symbol.asyncIterator]() as AsyncIterator<WatchEvent, void>;
-    let next = ask(events);
+    const { clock } = this.#store;
+    const events = this.#store.watch(this.#key, { signal, onError: this.#reportWatch })[Symbol.asyncIterator]();
     let last: SettingsVersion<Value> | null = null;
-    if (this.#lastSeen.isKept && (await within(next, this.#store.clock, this.#cacheAfterMs)) === undefined) {
-      last = await this.#fromCache();
-      if (last !== null) yield last;
-    }
-    for (;;) {
-      const { value: event } = await next;
-      if (event === undefined) return;
-      next = ask(events);
-      const found = this.#read(event, last);
-      if (found === null || (found.version === last?.version && found.changedAt === last.changedAt)) continue;
-      last = found;
-      yield found;
+    try {
+      let next = events.next();
+      if (this.#lastSeen.isKept && (await waitAtMost({ clock, timeoutMs: this.#cacheAfterMs }, next)) === undefined) {
+        last = await this.#fromCache();
+        if (last !== null) yield last;
+      }
+      for (; ; next = events.next()) {
+        const event = await next;
+        if (event.done === true) return;
+        const found = this.#read(event.value, last);
+        if (found === null || (found.version === last?.version && found.changedAt === last.changedAt)) continue;
+        last = found;
+        yield found;
+      }
+    } finally {
+      void events.return?.();
     }
   }
 
@@ -229,8 +273,17 @@ export class Settings<Value> {
       return this.#take(entry.text);
     } catch (error) {
       if (last === null) throw error;
-      this.#onError(error);
+      this.#report(error);
       return null;
     }
   }
+}
+
+/** What stands in the store. @throws MalformedError */
+function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersion<unknown> {
+  const fields: Partial<SettingsVersion<unknown>> = parseObject(text) ?? {};
+  const { version, value, changedAt, note } = fields;
+  const isVersion = isCount(version) && value !== undefined && isCount(changedAt) && typeof note === 'string';
+  if (isVersion) return { version, value, changedAt, note };
+  throw new MalformedError(`${key} holds no settings of this library; delete it, or use another name`);
 }

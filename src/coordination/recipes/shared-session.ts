@@ -1,12 +1,24 @@
-import { isQuorateError, type QuorateError } from '../../core/index.js';
-import { checkSignal, onAbort } from '../../waiting/index.js';
-import { persist } from '../retry.js';
+import { isQuorateError, isTemporary, type Report } from '../../core/index.js';
+import { checkSignal, onAbort, unlessAborted } from '../../waiting/index.js';
+import { reporterOf, SESSION_FAILED } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore } from '../store.js';
-import { unlessAborted } from './waiting.js';
+import { retryCall } from '../waits.js';
 
 /** By store, then by TTL: those that live, or are being opened. */
 const sessions = new WeakMap<CoordinationStore, Map<number, Promise<Session>>>();
+
+/** What is held by a shared session. */
+interface Holding {
+  readonly report: Report;
+}
+
+const holdings = new WeakMap<Session, Set<Holding>>();
+
+/** The failures of a shared session are reported to those who hold something by it; to its store while nobody does. */
+export function holdingsOf(session: Session): Set<Holding> | undefined {
+  return holdings.get(session);
+}
 
 /**
  * The session that all recipes with the same TTL share on a store: one renewal keeps all their locks. Opened when it is first needed, and
@@ -17,15 +29,15 @@ export async function sharedSession(store: CoordinationStore, ttlMs: number, sig
   const ofStore = sessions.get(store) ?? new Map<number, Promise<Session>>();
   sessions.set(store, ofStore);
   const opening = ofStore.get(ttlMs) ?? open(store, ttlMs, ofStore);
-  return signal === undefined ? opening : unlessAborted(opening, signal); // the others go on waiting
+  return unlessAborted(opening, signal); // the others go on waiting
 }
 
 /** As {@link sharedSession}, and waits for the end of an outage. Not for a store that has never answered, or is full: that takes a person. */
 export async function awaitSession(store: CoordinationStore, ttlMs: number, signal?: AbortSignal): Promise<Session> {
-  const isFinal = ({ cause }: QuorateError): boolean =>
-    store.hasAnswered === false || isQuorateError(cause, 'store-full');
+  const mayRetry = (error: unknown): boolean =>
+    isTemporary(error) && store.hasAnswered !== false && !isQuorateError((error as Error).cause, 'store-full');
   for (;;) {
-    const session = await persist(store.clock, signal, () => sharedSession(store, ttlMs, signal), isFinal);
+    const session = await retryCall(store, signal, () => sharedSession(store, ttlMs, signal), mayRetry);
     try {
       session.requireValid();
       return session;
@@ -36,9 +48,18 @@ export async function awaitSession(store: CoordinationStore, ttlMs: number, sign
 }
 
 function open(store: CoordinationStore, ttlMs: number, ofStore: Map<number, Promise<Session>>): Promise<Session> {
-  const opening = store.openSession({ ttlMs });
+  const held = new Set<Holding>();
+  const onError = (error: unknown): void => {
+    if (held.size === 0) reporterOf(store, {}, SESSION_FAILED)(error);
+    for (const report of new Set(Array.from(held, (holding) => holding.report))) report(error);
+  };
+  const opening = store.openSession({ ttlMs, onError });
   const forget = (): void => void ofStore.delete(ttlMs);
   ofStore.set(ttlMs, opening);
-  opening.then(({ signal }) => (signal.aborted ? forget() : onAbort(signal, forget)), forget);
+  opening.then((session) => {
+    holdings.set(session, held);
+    if (session.signal.aborted) forget();
+    else onAbort(session.signal, forget);
+  }, forget);
   return opening;
 }

@@ -1,6 +1,5 @@
 import { ClosedError } from '../../core/index.js';
-import { checkSignal } from '../../waiting/index.js';
-import { linkAbort } from '../link-abort.js';
+import { checkSignal, linkAbort } from '../../waiting/index.js';
 
 /** Values that end at once when their reader stops, also while the next one is awaited: a generator alone would go on until it comes. */
 export function stoppable<Value>(
@@ -11,7 +10,11 @@ export function stoppable<Value>(
   const unlink = linkAbort(over, [checkSignal(given)]);
   const values = start(over.signal);
   return {
-    next: () => values.next(),
+    next: () =>
+      values.next().catch((error: unknown) => {
+        unlink();
+        throw error;
+      }),
     return: () => {
       unlink();
       over.abort(new ClosedError('what was followed'));

@@ -1,13 +1,21 @@
-import { checkClock, checkNumber, checkOptions, InvalidOptionError, type Clock } from '../../core/index.js';
+import {
+  checkClock,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  loadOptional,
+  type Clock,
+} from '../../core/index.js';
+import { driverReporter, type StoreOptions } from '../background.js';
 import { checkUrl } from '../checks.js';
-import { createStore } from '../create-store.js';
+import { startStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { RedisConnections } from './connections.js';
 import { RedisEngine } from './engine.js';
-import { loadRedis } from './load.js';
 
 /** Options of {@link connectRedis}. */
-export interface RedisOptions {
+export interface RedisOptions extends StoreOptions {
   /** Where the server is, such as `redis://user:password@host:6379/0`, or `rediss://` for TLS. */
   readonly url: string;
   /** What the names of all keys in Redis begin with. Stores with different ones have nothing in common. @defaultValue `'quorate:'` */
@@ -36,12 +44,18 @@ export interface RedisOptions {
  */
 export async function connectRedis(options: RedisOptions): Promise<CoordinationStore> {
   const { url, keyPrefix = 'quorate:', callTimeoutMs = 5000, pollMs = 1000 } = checkOptions('options', options);
+  checkOptionKeys('connectRedis', options, `url keyPrefix pollMs callTimeoutMs clock ${STORE_KEYS}`);
   if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a text');
   checkUrl(url, ['redis', 'rediss']);
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 });
   checkNumber('pollMs', pollMs, { min: 1 });
   const clock = checkClock(options.clock);
-  const connections = new RedisConnections(await loadRedis(), {
+  const report = driverReporter(options, clock);
+  const { Redis } = await loadOptional('ioredis', 'coordination on Redis', async () => ({
+    Redis: (await import('ioredis')).default.Redis,
+  }));
+  const connections = new RedisConnections(Redis, {
+    report,
     url,
     keyPrefix,
     hint: (message) => engine.hint(message),
@@ -54,11 +68,5 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
     listen: () => connections.listen(),
     close: () => connections.close(),
   });
-  try {
-    await engine.look();
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
-  return createStore(engine);
+  return startStore(engine, options, () => engine.look());
 }

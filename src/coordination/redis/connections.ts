@@ -1,10 +1,12 @@
+import type { Redis } from 'ioredis';
 import { Buffer } from 'node:buffer';
-import { isQuorateError } from '../../core/index.js';
+import { isQuorateError, QuorateError, reasonOf, type Outcome, type Report } from '../../core/index.js';
 import { onAbort } from '../../waiting/index.js';
 import { urlError } from '../checks.js';
-import { storeError } from './errors.js';
-import type { RedisClient } from './load.js';
 import { KEYS, SCRIPT } from './script.js';
+
+/** The client of the package `ioredis`. */
+type RedisClient = typeof Redis;
 
 /** What an operation of the script gives. */
 export type RedisReply = readonly (Uint8Array | null)[];
@@ -14,6 +16,8 @@ export interface RedisConnectionsOptions {
   readonly url: string;
   readonly keyPrefix: string;
   readonly hint: (message: string) => void;
+  /** Gets what fails outside of calls. */
+  readonly report: Report;
 }
 
 interface Connection {
@@ -36,6 +40,7 @@ export class RedisConnections {
   readonly #options: RedisConnectionsOptions;
   #operations: Connection | null = null;
   #hints: Connection | null = null;
+  #isOpen = true;
 
   constructor(Redis: RedisClient, options: RedisConnectionsOptions) {
     this.#Redis = Redis;
@@ -64,12 +69,17 @@ export class RedisConnections {
 
   /** Begins to listen for hints, if it does not yet. */
   listen(): void {
-    if (this.#hints !== null) return;
+    if (this.#hints !== null || !this.#isOpen) return;
     const connection = (this.#hints = this.#connect());
     const { client, ready } = connection;
     client.on('message', (_, message) => this.#options.hint(message));
     const channel = `${this.#options.keyPrefix}${KEYS[0]}`;
-    ready.then(() => client.subscribe(channel)).catch(() => this.#drop(connection));
+    ready
+      .then(() => client.subscribe(channel))
+      .catch((error: unknown) => {
+        if (this.#isOpen) this.#options.report(storeError(error, 'failed')); // watches go on by polling
+        this.#drop(connection);
+      });
   }
 
   #newClient(): Connection['client'] {
@@ -92,11 +102,16 @@ export class RedisConnections {
   #connect(): Connection {
     const client = this.#newClient();
     let reason: unknown = null;
-    client.on('error', (error) => (reason = error));
+    let isReady = false;
+    client.on('error', (error) => {
+      reason = error;
+      if (isReady && this.#isOpen) this.#options.report(storeError(error, 'unknown'));
+    });
     client.on('end', () => this.#drop(connection));
     const ready = client.connect().then(
       () => {
-        if (reason === null) return;
+        isReady = reason === null;
+        if (isReady) return;
         this.#drop(connection); // the client would go on in database 0 when the server refuses that of the url
         throw storeError(reason, 'failed');
       },
@@ -115,6 +130,23 @@ export class RedisConnections {
   }
 
   close(): void {
+    this.#isOpen = false;
     for (const connection of [this.#operations, this.#hints]) if (connection !== null) this.#drop(connection);
   }
+}
+
+/** What the messages of errors begin with, or what else is in them, with the code for a store and a remedy. */
+const KINDS: readonly (readonly [RegExp, string, string])[] = [
+  [/^(NOAUTH|WRONGPASS|NOPERM|ERR AUTH)/, 'unauthorized', 'check user, password and permissions'],
+  [/^(WRONGTYPE|MOVED|CROSSSLOT|ERR )|RESP type|reply type byte/, 'wrong-server', 'check that the url leads to Redis'],
+  [/^READONLY/, 'unavailable', 'connect to the primary'],
+];
+
+/** An error as stores have it. @param outcome - of a call that had no answer; an answer says that nothing happened */
+function storeError(cause: unknown, outcome: Outcome): QuorateError {
+  if (isQuorateError(cause)) return cause;
+  const reason = reasonOf(cause);
+  const [, code, remedy] = KINDS.find(([begin]) => begin.test(reason)) ?? [null, 'unavailable', 'try again later'];
+  const isAnswer = /^[A-Z]+ /.test(reason);
+  return new QuorateError(code, `Redis: ${reason}; ${remedy}`, { cause, outcome: isAnswer ? 'failed' : outcome });
 }

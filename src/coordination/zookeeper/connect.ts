@@ -1,13 +1,21 @@
-import { checkClock, checkNumber, checkOptions, InvalidOptionError, type Clock } from '../../core/index.js';
-import { checkUser } from '../check-user.js';
-import { createStore } from '../create-store.js';
+import {
+  checkClock,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  type Clock,
+} from '../../core/index.js';
+import { driverReporter, type StoreOptions } from '../background.js';
+import { checkUser } from '../checks.js';
+import { startStore, STORE_KEYS } from '../create-store.js';
 import type { CoordinationStore } from '../store.js';
 import { ZooKeeperEngine } from './engine.js';
 import { loadZooKeeper } from './load.js';
 import { Paths } from './paths.js';
 
 /** Options of {@link connectZooKeeper}. */
-export interface ZooKeeperOptions {
+export interface ZooKeeperOptions extends StoreOptions {
   /** The servers, with commas between them, such as `'10.0.0.1:2181,10.0.0.2:2181'`. @defaultValue `'127.0.0.1:2181'` */
   readonly servers?: string;
   /** The node below which all is stored; created when it is missing. @defaultValue `'/quorate'` */
@@ -29,21 +37,18 @@ export interface ZooKeeperOptions {
  */
 export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<CoordinationStore> {
   const { servers = '127.0.0.1:2181', root = '/quorate', callTimeoutMs = 5000 } = checkOptions('options', options);
+  checkOptionKeys('connectZooKeeper', options, `servers root username password callTimeoutMs clock ${STORE_KEYS}`);
+  const clock = checkClock(options.clock);
   const engine = new ZooKeeperEngine({
     servers: checkServers(servers),
     paths: new Paths(checkRoot(root)),
     user: checkUser(options),
     callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }),
-    clock: checkClock(options.clock),
+    clock,
+    report: driverReporter(options, clock),
     library: await loadZooKeeper(),
   });
-  try {
-    await engine.prepare();
-  } catch (error) {
-    void engine.close();
-    throw error;
-  }
-  return createStore(engine);
+  return startStore(engine, options, () => engine.prepare());
 }
 
 function checkServers(servers: string): string {

@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
 import { once } from 'node:events';
-import { ClosedError, isQuorateError, QuorateError, reasonOf } from '../../core/index.js';
+import { ClosedError, isQuorateError, QuorateError, reasonOf, type Report } from '../../core/index.js';
 import { onAbort, withAnySignal } from '../../waiting/index.js';
-import type { User } from '../check-user.js';
+import type { User } from '../checks.js';
 import { SessionLostError, unavailableError } from '../errors.js';
 import type { Client, ConnectionManager, Done, Failure, ZooKeeperPackage } from './load.js';
 
@@ -15,6 +15,8 @@ export interface ConnectionOptions {
   readonly ttlMs: number;
   /** Whether locks depend on the session: then it lives by the requests of its owner alone, and its loss is `session-lost`. */
   readonly isOwner: boolean;
+  /** Gets what fails outside of calls. */
+  readonly report: Report;
 }
 
 /** Codes of ZooKeeper: the nodes are not as a request expects them. */
@@ -36,15 +38,15 @@ export class Connection {
   readonly #isOwner: boolean;
   readonly #over = new AbortController();
 
-  constructor({ library, servers, user, ttlMs, isOwner }: ConnectionOptions) {
-    const client = library.createClient(servers, { sessionTimeout: ttlMs, spinDelay: 200 });
+  constructor({ library, servers, user, ttlMs, isOwner, report }: ConnectionOptions) {
+    const client = library.createClient(servers, { sessionTimeout: ttlMs, spinDelay: 200 }); // it takes a random part
     this.#client = client;
     this.#library = library;
     this.#isOwner = isOwner;
     client.setMaxListeners(0); // each call that waits for a connection is one
     if (user !== null) client.addAuthInfo('digest', Buffer.from(`${user.name}:${user.password}`));
     if (isOwner) client.connectionManager.onSocketTimeout = () => {}; // it would send pings
-    guardReading(client.connectionManager, () => this.#end(wrongServerError(servers)));
+    guardReading(client.connectionManager, () => this.#end(wrongServerError(servers)), report);
     hurryWelcome(client.connectionManager, () => this.#isConnected);
     client.on('state', (state: object) => {
       if (state === library.State.EXPIRED) this.#end(this.#error(SESSION_EXPIRED));
@@ -151,15 +153,16 @@ export class Connection {
 }
 
 /** Ends a connection at bytes that are not of ZooKeeper, and at answers that the package does not know: it throws where no caller can catch it. */
-function guardReading(manager: ConnectionManager, onWrongServer: () => void): void {
+function guardReading(manager: ConnectionManager, onWrongServer: () => void, report: Report): void {
   const read = manager.onSocketData;
   manager.onSocketData = function (this: ConnectionManager, data: Buffer): void {
     const begins = this.pendingBuffer === null && data.length >= 4;
     if (begins && data.readUInt32BE(0) > MAX_ANSWER_BYTES) return onWrongServer();
     try {
       read.call(this, data);
-    } catch {
+    } catch (cause) {
       this.socket?.destroy();
+      report(unavailableError('ZooKeeper', `its driver failed at an answer: ${reasonOf(cause)}`, { cause }));
     }
   };
 }

@@ -1,15 +1,15 @@
 import { Buffer } from 'node:buffer';
 import { isQuorateError, type Clock, type QuorateError } from '../../core/index.js';
-import { onAbort, pauseInBackground } from '../../waiting/index.js';
+import { WakeablePause } from '../../waiting/index.js';
+import { unlessAway } from '../background.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
 import type { Listing, StoreCapabilities } from '../store.js';
 import { Connection, type ConnectionOptions } from './connection.js';
-import type { AccessList, Stat, Transaction } from './load.js';
+import type { AccessList, Stat, Transaction, Watcher } from './load.js';
 import { readName, split, type Paths } from './paths.js';
-import { Watchers, type Waiter } from './watchers.js';
 
 /** What a {@link ZooKeeperEngine} is made with. */
 export interface ZooKeeperEngineOptions extends Omit<ConnectionOptions, 'ttlMs' | 'isOwner'> {
@@ -41,6 +41,12 @@ interface Write extends WriteConditions {
   readonly add: (transaction: Transaction, found: Stat | null) => Transaction;
 }
 
+/** A call that waits for changes of some nodes. */
+interface Waiter {
+  readonly paths: Set<string>;
+  readonly pause: WakeablePause;
+}
+
 const revisionOf = (stat: Stat | null | undefined): bigint => stat?.mzxid.readBigUInt64BE() ?? 0n;
 
 /** A store on ZooKeeper. */
@@ -60,7 +66,11 @@ export class ZooKeeperEngine implements StoreEngine {
   readonly #paths: Paths;
   readonly #access: AccessList;
   readonly #calls: EngineCalls;
-  readonly #watchers = new Watchers();
+  readonly #waiters = new Set<Waiter>();
+  /** Given with each request: the package keeps the same function once for a node, however often it is given. */
+  readonly #watcher: Watcher = ({ path }) => {
+    for (const { paths, pause } of this.#waiters) if (paths.has(path)) pause.wake();
+  };
   readonly #owners = new Map<string, Connection>();
   #connection: Connection;
 
@@ -76,7 +86,7 @@ export class ZooKeeperEngine implements StoreEngine {
 
   #connect(): Connection {
     const connection = new Connection({ ...this.#options, ttlMs: CONNECTION_TTL_MS, isOwner: false });
-    connection.onChange(this.#watchers.wakeAll);
+    connection.onChange(() => this.#waiters.forEach(({ pause }) => pause.wake())); // changes may have been missed
     return connection;
   }
 
@@ -128,7 +138,7 @@ export class ZooKeeperEngine implements StoreEngine {
     try {
       await this.#calls.run(given, (signal) => connection.connected(signal));
     } catch (error) {
-      void end().catch(() => {});
+      end().catch(unlessAway(this.#options.report));
       throw error;
     }
     const { id } = connection;
@@ -163,7 +173,7 @@ export class ZooKeeperEngine implements StoreEngine {
   async #read(connection: Connection, signal: AbortSignal, key: string, waiter?: Waiter): Promise<Entry | null> {
     const path = this.#paths.value(key);
     waiter?.paths.add(path);
-    const watcher = waiter && this.#watchers.watcher;
+    const watcher = waiter && this.#watcher;
     const answer = await connection.ask<[Buffer | undefined, Stat]>(signal, (client, done) =>
       client.getData(path, watcher, done),
     );
@@ -269,7 +279,7 @@ export class ZooKeeperEngine implements StoreEngine {
   ): Promise<Entry[]> {
     const path = this.#paths.folder(folder);
     waiter?.paths.add(path);
-    const watcher = waiter && this.#watchers.watcher;
+    const watcher = waiter && this.#watcher;
     const answer = await connection.ask<[string[], Stat]>(signal, (client, done) =>
       client.getChildren(path, watcher, done),
     );
@@ -308,23 +318,22 @@ export class ZooKeeperEngine implements StoreEngine {
 
   /** Looks, and waits for a change if that is not enough. @returns whether it was */
   async #watch(over: AbortSignal, look: (waiter: Waiter) => Promise<boolean>): Promise<boolean> {
-    const waiter = this.#watchers.open();
-    const stop = new AbortController();
-    const unwatch = onAbort(over, waiter.wake);
+    const waiter = { paths: new Set<string>(), pause: new WakeablePause(this.clock) };
+    this.#waiters.add(waiter);
     try {
       if (await look(waiter)) return true;
-      await Promise.race([waiter.woken, pauseInBackground(this.clock, LOOK_AGAIN_MS, stop.signal)]);
+      await waiter.pause.wait(LOOK_AGAIN_MS, over);
       over.throwIfAborted();
       return false;
     } finally {
-      stop.abort();
-      unwatch();
-      waiter.end();
+      this.#waiters.delete(waiter);
     }
   }
 
   async close(): Promise<void> {
-    await this.#calls.run(undefined, (signal) => this.#connection.close(signal)).catch(() => {}); // it ends by itself
+    await this.#calls
+      .run(undefined, (signal) => this.#connection.close(signal))
+      .catch(unlessAway(this.#options.report));
     this.#calls.close();
   }
 }

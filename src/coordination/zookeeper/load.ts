@@ -1,7 +1,7 @@
 import type { Buffer } from 'node:buffer';
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { QuorateError } from '../../core/index.js';
+import { loadOptional } from '../../core/index.js';
 
 /** The package `node-zookeeper-client`, as far as it is used: it brings no types. */
 export interface ZooKeeperPackage {
@@ -73,14 +73,10 @@ export interface ConnectionManager {
  * @throws QuorateError with code `missing-package`
  */
 export async function loadZooKeeper(): Promise<ZooKeeperPackage> {
-  try {
+  const { library } = await loadOptional('node-zookeeper-client', 'coordination on ZooKeeper', async () => {
     // @ts-expect-error The package has no types.
-    const { default: loaded } = (await import('node-zookeeper-client')) as { readonly default: ZooKeeperPackage };
-    return loaded;
-  } catch (cause) {
-    const remedy = 'install it beside quorate: npm install node-zookeeper-client';
-    throw new QuorateError('missing-package', `ZooKeeper needs the package node-zookeeper-client; ${remedy}`, {
-      cause,
-    });
-  }
+    const loaded = (await import('node-zookeeper-client')) as { readonly default: ZooKeeperPackage };
+    return { library: loaded.default };
+  });
+  return library;
 }

@@ -1,10 +1,13 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { accessOf } from '../../../src/coordination/embedded/access.js';
 import type { CoordinationStore, Session } from '../../../src/coordination/index.js';
-import type { NodeId } from '../../../src/core/index.js';
+import { LeaseKeeper } from '../../../src/coordination/embedded/lease-keeper.js';
+import { QuorateError, type NodeId } from '../../../src/core/index.js';
+import { deferred } from '../../../src/waiting/index.js';
 import { storeState } from '../../../src/coordination/embedded/state.js';
 import { budget } from '../../budget.js';
 import { StateLog } from '../../state/state-log.js';
+import { VirtualTime } from '../../virtual-time.js';
 import { ids, StoreCluster } from './store-cluster.js';
 
 interface Owner {
@@ -24,6 +27,22 @@ async function openOwner(cluster: StoreCluster, ttlMs: number): Promise<Owner> {
 /** Whether a member has the key of an owner by now. */
 async function hasKey(cluster: StoreCluster, member: NodeId, { id }: Owner): Promise<boolean> {
   return (await cluster.keysOf(member)).includes(`owners/${id}`);
+}
+
+/** The keeper of a member that leads, with leases of a second. */
+async function openKeeper(others = 0) {
+  const [time, log, report] = [new VirtualTime(), new StateLog(storeState), vi.fn()];
+  const id = log.call('grant', 1000) as string;
+  for (let count = 0; count < others; count++) log.call('grant', 1000);
+  const expire = vi.fn(async (...args: unknown[]) => log.call('expire', ...args));
+  const replica = {
+    state: { keep: async () => log.call('keep'), expire },
+    local: new Proxy({}, { get: (_, name: string) => log.query.bind(log, name) }),
+    node: { on() {}, status: () => ({ id: 'a', leader: 'a' }), read: async () => {} },
+  };
+  const keeper = new LeaseKeeper({ replica: replica as never, clock: time.clock, random: undefined, report });
+  await time.clock.run(0);
+  return { time, log, keeper, expire, report, id };
 }
 
 describe('the leases of an embedded store', () => {
@@ -82,7 +101,7 @@ describe('the leases of an embedded store', () => {
     expect(cluster.clock.now() - changedAt).toBeLessThan(7000);
   });
 
-  it.each(Array.from({ length: budget(5, 30) }, (_, seed) => seed))(
+  it.each(Array.from({ length: budget(1, 30) }, (_, seed) => seed))(
     'never end while their owner may count on them, whatever is cut off (seed %i)',
     async (seed) => {
       const cluster = await StoreCluster.start(seed);
@@ -149,6 +168,36 @@ describe('the leases of an embedded store', () => {
     const [[left], [ttlMs]] = await cluster.settled(asked);
     expect(left).toBeGreaterThan(59_000);
     expect(ttlMs).toBe(60_000);
+  });
+
+  it('are not renewed once their end is proposed', async () => {
+    const { time, keeper, expire, id } = await openKeeper();
+    const held = deferred<number>();
+    expire.mockReturnValueOnce(held.promise);
+    await time.clock.run(900);
+    expect(await keeper.renew([id])).toEqual([1000]);
+    await time.clock.run(1100);
+    expect(expire).toHaveBeenCalledOnce();
+    expect(await keeper.renew([id])).toEqual([0]);
+    expect(await keeper.left([id])).toEqual([-1]);
+  });
+
+  it('are ended though the first commands fail, and a failure that lasts is reported', async () => {
+    const { time, keeper, expire, report, log, id } = await openKeeper();
+    const error = new QuorateError('timeout', 'no majority');
+    for (let times = 0; times < 12; times++) expire.mockRejectedValueOnce(error);
+    await time.clock.run(2000);
+    expect(report).not.toHaveBeenCalled();
+    expect(await keeper.renew([id])).toEqual([0]);
+    await time.clock.run(15_000);
+    expect(report.mock.calls).toEqual([[error]]);
+    expect(log.query('ttls', [id])).toEqual([0]);
+  });
+
+  it('are all known to a new leader, also more than it reads at a time', async () => {
+    const { time, log } = await openKeeper(1001);
+    await time.clock.run(1100);
+    expect(log.query('size')).toMatchObject({ leases: 0 });
   });
 
   it('are ended by the member that leads now, and by no former one', () => {

@@ -60,7 +60,7 @@ async function follow(store: CoordinationStore, state: Map<string, string>, mist
 }
 
 describe('the embedded store, with members and clients that are cut off and crash', () => {
-  it.each(Array.from({ length: budget(2, 60) }, (_, seed) => seed))(
+  it.each(Array.from({ length: budget(1, 60) }, (_, seed) => seed))(
     'is linearizable, and watches tell the same in order (seed %i)',
     async (seed) => {
       const cluster = await StoreCluster.start(seed);

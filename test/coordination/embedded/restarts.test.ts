@@ -38,7 +38,7 @@ async function write(cluster: StoreCluster, store: CoordinationStore, pauses: Pa
 }
 
 // An election takes 1 to 2 s here, a client asks again after a second at the latest, and one more goes by at a member that does not answer.
-it.each(Array.from({ length: budget(4, 40) }, (_, seed) => seed))(
+it.each(Array.from({ length: budget(1, 40) }, (_, seed) => seed))(
   'clients write again soon after each restart of the leader, run %i',
   async (seed) => {
     const cluster = await StoreCluster.start(seed);

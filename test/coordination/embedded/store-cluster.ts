@@ -9,6 +9,9 @@ import { VirtualTime } from '../../virtual-time.js';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
 
+/** These tests cause failures on purpose. */
+const onError = (): void => {};
+
 /** Members that keep a store, and their clients, on one virtual clock. */
 export class StoreCluster extends VirtualTime {
   readonly network = new MemoryNetwork({ clock: this.clock });
@@ -45,7 +48,7 @@ export class StoreCluster extends VirtualTime {
     const transport = this.network.transport(id);
     this.#transports.set(id, transport);
     if (openingMs > 0) await clock.run(openingMs);
-    const given = { transport, journal, clock, random, seed, members };
+    const given = { transport, journal, clock, random, seed, members, onError };
     this.members.set(id, await this.settled(openStoreReplica(given)));
   }
 
@@ -86,7 +89,10 @@ export class StoreCluster extends VirtualTime {
   client(): { readonly id: NodeId; readonly store: CoordinationStore } {
     const id = `client-${++this.#clients}`;
     const { clock, random } = this;
-    return { id, store: openStoreClient({ transport: this.network.transport(id), members: ids, clock, random }) };
+    return {
+      id,
+      store: openStoreClient({ transport: this.network.transport(id), members: ids, clock, random, onError }),
+    };
   }
 
   /** Cuts a process off from all members, or mends that. */

@@ -36,6 +36,42 @@ describe('a transaction on an embedded store', () => {
     expect([again.succeeded, again.entries[0]?.text]).toEqual([false, '9']);
   });
 
+  it('writes only if all its conditions hold', async () => {
+    const revision = await store.put('left', 'l');
+    const holding = [
+      { key: 'left', revision },
+      { key: 'left', value: 'l' },
+      { key: 'none', revision: 0n },
+    ];
+    const failing = [
+      { key: 'left', revision: 0n },
+      { key: 'left', value: 'L' },
+      { key: 'none', value: '' },
+      { key: 'none', revision },
+    ];
+    const then = [{ put: 'all', value: '' }];
+    for (const condition of failing) {
+      for (const conditions of [
+        [...holding, condition],
+        [condition, ...holding],
+      ]) {
+        expect(await transact(store, { if: conditions, then })).toMatchObject({ succeeded: false, revision });
+      }
+    }
+    expect(await store.get('all')).toBeNull();
+    expect(await transact(store, { if: holding, then })).toMatchObject({ succeeded: true });
+  });
+
+  it('refuses more than 128 steps, and a session that is over', async () => {
+    const steps = (length: number) => Array.from({ length }, (_, at) => ({ get: `${at}` }));
+    expect((await transact(store, { then: steps(128) })).entries).toHaveLength(128);
+    await expect(transact(store, { then: [], else: steps(129) })).rejects.toMatchObject({ code: 'too-large' });
+    const session = await store.openSession();
+    await session.close();
+    const then = [{ put: 'late', value: '', session }];
+    await expect(transact(store, { then })).rejects.toMatchObject({ code: 'closed' });
+  });
+
   it('changes nothing when a step is refused', async () => {
     const then = [
       { put: 'twice', value: '1' },

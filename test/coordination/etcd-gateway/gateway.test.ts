@@ -31,6 +31,23 @@ describe('the gateway for clients of etcd', () => {
     expect((await store.get('a'))!.text).toBe('日本');
   });
 
+  it.each<[string, string, object | string, number, number]>([
+    ['no JSON', 'kv/put', '{', 400, 3],
+    ['too many bytes', 'kv/put', `{"key":"YQ==","more":"${'é'.repeat(800_000)}"}`, 400, 3],
+    ['a key that is not there', 'kv/put', { key: base64('none'), ignore_value: true }, 400, 3],
+    ['a lease that is not there', 'kv/put', { key: base64('a'), lease: '404' }, 404, 5],
+    ['a revision to come', 'kv/range', { key: base64('a'), revision: '99999' }, 400, 11],
+  ])('refuses as etcd does: %s', async (_, path, body, status, code) => {
+    const response = await ask(`/v3/${path}`, body);
+    expect([response.status, await response.json()]).toMatchObject([status, { code }]);
+  });
+
+  it('refuses the id of a lease the second time', async () => {
+    const grant = (): Promise<Response> => ask('/v3/lease/grant', { ID: '77', TTL: 60 });
+    expect([(await grant()).status, (await grant()).status]).toEqual([200, 412]);
+    await ask('/v3/lease/revoke', { ID: '77' });
+  });
+
   it('gives a lease another id than a new cluster would', async () => {
     const firstLease = async (): Promise<number> => {
       const fresh = await embeddedPlace(['a']);

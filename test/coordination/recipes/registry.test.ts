@@ -33,6 +33,7 @@ describe('a registry', () => {
   it('tells those who watch of each change', async () => {
     const owners = new Owners();
     const lists = collect(new Registry(owners.open()).watch('api'));
+    await owners.clock.run(1);
     const registration = await new Registry(owners.open()).register('api', { address: 'a:1' });
     await owners.settled(registration.update({ metadata: { load: '7' } }));
     await owners.settled(registration.drain());
@@ -173,6 +174,7 @@ describe('endpoints of a registry', () => {
   it('give weight 0 to servers that drain', async () => {
     const owners = new Owners();
     const lists = collect(new Registry(owners.open()).endpoints('api'));
+    await owners.clock.run(1);
     const registration = await new Registry(owners.open()).register('api', { address: 'a:1', weight: 5 });
     await owners.settled(registration.drain());
     await owners.clock.run(1);
@@ -211,7 +213,7 @@ describe('endpoints of a registry', () => {
     await endpoints.next();
     const next = endpoints.next();
     await endpoints.return!();
-    await expect(next).rejects.toMatchObject({ code: 'closed' });
+    expect(await next).toEqual({ done: true, value: undefined });
     expect(await endpoints.next()).toEqual({ done: true, value: undefined });
   });
 });

@@ -121,7 +121,7 @@ describe('tasks', () => {
     };
     const stop = work(owners.open(), fail, { maxAttempts: 3, random: () => 0.5 });
     await owners.run(60_000);
-    expect(begun).toEqual([0, 1, 3]);
+    expect(begun).toEqual([0, 0.8, 2.3]); // three quarters of 1 s, and of 2 s
     expect(await tasks.failed()).toMatchObject([{ id: 'a', state: 'failed', attempts: 3, error: 'no paper' }]);
     await stop();
     work(owners.open(), () => 'printed');
@@ -265,7 +265,7 @@ describe('a task whose worker is lost', () => {
     await tasks.add('a', 1);
     const { store, pause, resume } = owners.openPausing();
     const stop = work(store, async () => {
-      pauseInBackground();
+      pause();
       await new Promise<void>((resolve) => void store.clock.after(1, resolve));
       return 'late';
     });
@@ -291,7 +291,7 @@ describe('a task whose worker is lost', () => {
         if (id === 'bad') {
           deaths++;
           isDead = true;
-          pauseInBackground();
+          pause();
         }
         await new Promise<void>((resolve) => void owners.clock.after(10, resolve));
         return isDead ? forever() : id;
@@ -505,7 +505,7 @@ describe('a queue of tasks', () => {
     };
     await expect(add(20)).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
     work(owners.open(), () => 1, { keepMs: 1000 });
-    await owners.run(20_000);
+    await owners.clock.run(6000);
     await add(5);
   });
 

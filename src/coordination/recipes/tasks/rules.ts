@@ -1,12 +1,22 @@
-import { reasonOf } from '../../../core/index.js';
+import { QuorateError, reasonOf, type Report } from '../../../core/index.js';
+import { backOffMs } from '../../../waiting/index.js';
 import { isOver, type TaskRecord } from './record.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
+
+/** Which attempt of which task has failed. */
+export interface TaskFailure {
+  readonly id: string;
+  /** From 1. */
+  readonly attempt: number;
+  /** Whether this was the last attempt. */
+  readonly isGivenUp: boolean;
+}
 
 /** What is done with tasks, and when. */
 export interface TaskTimes {
   /** How often a task is begun before it is given up. */
   readonly maxAttempts: number;
-  /** The pause after the first attempt; it doubles each time. */
+  /** The longest pause after the first attempt; it doubles each time. */
   readonly retryMs: number;
   /** How long tasks are kept that are done. */
   readonly keepMs: number;
@@ -15,6 +25,7 @@ export interface TaskTimes {
   /** How often workers check that the worker of a task is alive. */
   readonly lookMs: number;
   readonly random: () => number;
+  readonly report: Report<[TaskFailure]>;
 }
 
 /** The longest pause before another attempt: an hour. */
@@ -59,7 +70,8 @@ export class TaskRules {
     const { state, worker = '' } = task.record;
     if (state === 'waiting') return task;
     if (state === 'running' && !(await table.isAlive(worker, signal))) {
-      await this.retry(task, reminder, 'its worker died, or was cut off', signal);
+      const error = new QuorateError('task-failed', 'its worker died, or was cut off');
+      if (await this.retry(task, reminder, error, signal)) this.reportFailure(task.record, error);
     } else if (isOver(task.record) && !(await this.#isAwaited(task.record, signal))) {
       if (await table.remove(task, signal)) await table.forget(reminder, null, signal);
     } else if (state !== 'split' || !(await this.gather(task.record.id, signal))) {
@@ -95,21 +107,26 @@ export class TaskRules {
     return this.#nextLook(record, this.#table.now());
   }
 
-  /** Runs a task again after a pause, or gives it up. */
-  async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<void> {
+  /** Reports that the present attempt of a task has failed. */
+  reportFailure({ id, attempts }: TaskRecord, error: unknown): void {
+    this.#times.report(error, { id, attempt: attempts, isGivenUp: attempts >= this.#times.maxAttempts });
+  }
+
+  /** Runs a task again after a pause, or gives it up; says whether no other process was faster. */
+  async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<boolean> {
     const { maxAttempts, retryMs, random } = this.#times;
     const { attempts } = task.record;
     const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
     if (attempts >= maxAttempts) return this.#giveUp(task, reminder, error, signal);
     // Not at the same time as others that were lost with the same worker: one of them may have ended it, and would again.
-    const pauseMs = Math.min(retryMs * 2 ** (attempts - 1), MAX_RETRY_MS) * (0.5 + random());
-    await this.wait({ ...task.record, error }, task.revision, reminder, { afterMs: Math.ceil(pauseMs), signal });
+    const pauseMs = backOffMs({ backoffMs: retryMs, maxBackoffMs: MAX_RETRY_MS }, attempts, random);
+    return this.wait({ ...task.record, error }, task.revision, reminder, { afterMs: Math.ceil(pauseMs), signal });
   }
 
-  async #giveUp(task: StoredTask, reminder: Reminder, error: string, signal: AbortSignal): Promise<void> {
+  async #giveUp(task: StoredTask, reminder: Reminder, error: string, signal: AbortSignal): Promise<boolean> {
     await this.#table.markFailed(task.record, signal);
     const due = this.#table.now() + this.#times.keepFailedMs;
-    await this.#end({ ...task.record, state: 'failed', worker: undefined, error, due }, task, reminder, signal);
+    return this.#end({ ...task.record, state: 'failed', worker: undefined, error, due }, task, reminder, signal);
   }
 
   /** Stores the result of a task. */
@@ -119,14 +136,15 @@ export class TaskRules {
     await this.#end({ ...record, state: 'done', result, due }, task, reminder, signal);
   }
 
-  async #end(record: TaskRecord, task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<void> {
+  async #end(record: TaskRecord, task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
     const ended = await this.#table.schedule(record, task.revision, signal);
-    if (ended === null) return;
+    if (ended === null) return false;
     await this.#forgetFormer(reminder, ended, signal);
     const { parent } = record;
-    if (parent === undefined) return;
+    if (parent === undefined) return true;
     const whole = await this.#table.read(parent.id, signal);
     if (whole?.record.partsOver === parent.part) await this.gather(parent.id, signal);
+    return true;
   }
 
   /** Lets a task wait for a worker; says whether no other process was faster. */

@@ -1,10 +1,11 @@
-import { isQuorateError, type Clock } from '../../../core/index.js';
-import type { Entry } from '../../entry.js';
+import { isQuorateError, type Clock, type Report } from '../../../core/index.js';
+import { unlessAway } from '../../background.js';
 import { checkName } from '../../checks.js';
+import type { Entry } from '../../entry.js';
+import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
+import { retryCall } from '../../waits.js';
 import type { Fenced } from '../fence.js';
 import { originOf } from '../grant.js';
-import { persist } from '../../retry.js';
-import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
 import { parseRecord, type TaskRecord } from './record.js';
 
 /** A task, and the revision that it was read with or written. */
@@ -30,27 +31,29 @@ export interface Reminder {
  * there. One that leads to nothing is harmless: a worker removes it when its time comes.
  */
 export class TaskTable {
-  readonly #store: CoordinationStore;
+  readonly store: CoordinationStore;
+  readonly #report: Report;
   readonly #prefix: string;
 
   /** @throws InvalidOptionError */
-  constructor(store: CoordinationStore, name: string) {
-    this.#store = store;
+  constructor(store: CoordinationStore, name: string, report: Report) {
+    this.store = store;
+    this.#report = report;
     this.#prefix = `tasks/${checkName(name)}/`;
   }
 
   /** Who gives the tokens of tasks. */
   get origin(): Pick<Fenced, 'engine' | 'cluster'> {
-    return originOf(this.#store);
+    return originOf(this.store);
   }
 
   get clock(): Clock {
-    return this.#store.clock;
+    return this.store.clock;
   }
 
   /** What all processes compare times of tasks with, in whole milliseconds. */
   now(): number {
-    return Math.max(Math.floor(this.#store.clock.wall()), 0);
+    return Math.max(Math.floor(this.store.clock.wall()), 0);
   }
 
   /** Changes whenever there is something new to do soon. */
@@ -60,7 +63,7 @@ export class TaskTable {
 
   /** Wakes workers that wait. They look by themselves, too, so nothing is lost when it fails. */
   ring(): void {
-    this.#store.put(this.bellKey, '').catch(() => {});
+    this.store.put(this.bellKey, '').catch(unlessAway(this.#report));
   }
 
   /** Is there as long as a worker lives. */
@@ -69,7 +72,7 @@ export class TaskTable {
   }
 
   async isAlive(worker: string, signal: AbortSignal): Promise<boolean> {
-    return (await this.#store.get(this.workerKey(worker), { signal })) !== null;
+    return (await this.store.get(this.workerKey(worker), { signal })) !== null;
   }
 
   #key(id: string): string {
@@ -87,7 +90,7 @@ export class TaskTable {
   }
 
   async #read(key: string, signal: AbortSignal | undefined): Promise<StoredTask | null> {
-    const entry = await this.#store.get(key, signal === undefined ? {} : { signal });
+    const entry = await this.store.get(key, { signal });
     return entry === null ? null : { record: parseRecord(entry), revision: entry.revision };
   }
 
@@ -98,7 +101,7 @@ export class TaskTable {
    * @returns null when another process was faster
    */
   async schedule(record: TaskRecord, over: bigint, signal: AbortSignal): Promise<StoredTask | null> {
-    const { caps } = this.#store;
+    const { caps } = this.store;
     const isStart = record.state === 'waiting';
     const remind = (): Promise<Guard> => this.#remind(checkName(record.id), record.due, isStart, signal);
     return this.#write(record, over, signal, async (put) => {
@@ -124,7 +127,7 @@ export class TaskTable {
    * @returns null when another process was faster
    */
   async update(task: StoredTask, record: TaskRecord, signal: AbortSignal, guard?: Guard): Promise<StoredTask | null> {
-    const condition = this.#store.caps.guards ? guard : undefined;
+    const condition = this.store.caps.guards ? guard : undefined;
     return this.#write(record, task.revision, signal, (put) => put(condition));
   }
 
@@ -137,9 +140,9 @@ export class TaskTable {
     const key = this.#key(record.id);
     const text = JSON.stringify(record);
     const put = (guard?: Guard): Promise<bigint> =>
-      this.#store.put(key, text, { ifRevision: over, signal, ...(guard === undefined ? {} : { guard }) });
+      this.store.put(key, text, { ifRevision: over, signal, ...(guard === undefined ? {} : { guard }) });
     let mayBeThere = false;
-    return persist(this.clock, signal, async () => {
+    return retryCall(this.store, signal, async () => {
       try {
         return { record, revision: await attempt(put) };
       } catch (error) {
@@ -149,14 +152,14 @@ export class TaskTable {
         }
       }
       if (!mayBeThere) return null;
-      const entry = await this.#store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
+      const entry = await this.store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
       return entry?.text === text ? { record, revision: entry.revision } : null;
     });
   }
 
   async #remind(name: string, due: number, isStart: boolean, signal: AbortSignal): Promise<Guard> {
     const key = this.#reminderKey(name, due);
-    return { key, token: await this.#store.put(key, isStart ? 'run' : 'look', { signal }) };
+    return { key, token: await this.store.put(key, isStart ? 'run' : 'look', { signal }) };
   }
 
   /** Times have as many digits, so that the earliest are listed first. */
@@ -183,16 +186,16 @@ export class TaskTable {
    */
   async forget({ key, name }: Reminder, seen: StoredTask | null, signal: AbortSignal): Promise<void> {
     const taskKey = `${this.#prefix}tasks/${name}`;
-    if (seen !== null && this.#store.caps.guards) {
+    if (seen !== null && this.store.caps.guards) {
       try {
-        await this.#store.delete(key, { signal, guard: { key: taskKey, token: seen.revision } });
+        await this.store.delete(key, { signal, guard: { key: taskKey, token: seen.revision } });
       } catch (error) {
         if (!isQuorateError(error, 'not-held')) throw error;
       }
       return;
     }
-    await this.#store.delete(key, { signal });
-    const entry = await this.#store.get(taskKey, { signal });
+    await this.store.delete(key, { signal });
+    const entry = await this.store.get(taskKey, { signal });
     const reminder = entry === null ? null : this.#reminderIn(entry);
     if (reminder?.key === key) await this.#remind(name, reminder.due, reminder.isStart, signal);
   }
@@ -208,7 +211,7 @@ export class TaskTable {
   /** The first reminders. */
   async reminders(limit: number, signal?: AbortSignal): Promise<readonly Reminder[]> {
     const prefix = `${this.#prefix}due/`;
-    const { entries } = await this.#store.list(prefix, signal === undefined ? { limit } : { limit, signal });
+    const { entries } = await this.store.list(prefix, { limit, signal });
     return entries.map(({ key, text }) => {
       const [due = '', name = ''] = key.slice(prefix.length).split('/');
       return { key, name, due: /^\d+$/.test(due) ? Number(due) : 0, isStart: text === 'run' };
@@ -218,13 +221,13 @@ export class TaskTable {
   /** Deletes a task; says whether it was still the same. */
   async remove({ record, revision }: StoredTask, signal?: AbortSignal): Promise<boolean> {
     const isRemoved = await this.#delete(this.#key(record.id), revision, signal);
-    if (isRemoved && record.state === 'failed') await this.#store.delete(this.#failedKey(record));
+    if (isRemoved && record.state === 'failed') await this.store.delete(this.#failedKey(record));
     return isRemoved;
   }
 
   async #delete(key: string, ifRevision: bigint, signal?: AbortSignal): Promise<boolean> {
     try {
-      await this.#store.delete(key, signal === undefined ? { ifRevision } : { ifRevision, signal });
+      await this.store.delete(key, { ifRevision, signal });
       return true;
     } catch (error) {
       if (isQuorateError(error, 'conflict')) return false;
@@ -238,12 +241,12 @@ export class TaskTable {
 
   /** Notes that a task is given up, before it is, so that people find it. */
   async markFailed(record: TaskRecord, signal: AbortSignal): Promise<void> {
-    await this.#store.put(this.#failedKey(record), record.id, { signal });
+    await this.store.put(this.#failedKey(record), record.id, { signal });
   }
 
   /** Does something with a task that was given up, and removes the note, unless it is given up again meanwhile. */
-  async reviving<Result>(record: TaskRecord, action: () => Promise<Result>): Promise<Result> {
-    const note = await this.#store.get(this.#failedKey(record));
+  async reviving<Result>(record: TaskRecord, signal: AbortSignal, action: () => Promise<Result>): Promise<Result> {
+    const note = await this.store.get(this.#failedKey(record), { signal });
     const result = await action();
     if (note !== null) await this.#delete(note.key, note.revision);
     return result;
@@ -251,7 +254,7 @@ export class TaskTable {
 
   /** Which tasks may have been given up. */
   async markedFailed(options: ListOptions): Promise<readonly string[]> {
-    const { entries } = await this.#store.list(`${this.#prefix}failed/`, options);
+    const { entries } = await this.store.list(`${this.#prefix}failed/`, options);
     return entries.map(({ text }) => text);
   }
 }

@@ -1,11 +1,11 @@
 import { checkList, checkNumber, QuorateError } from '../../../core/index.js';
+import { linkAbort } from '../../../waiting/index.js';
 import { notHeldError } from '../../errors.js';
-import { linkAbort } from '../../link-abort.js';
-import { toJson } from '../json.js';
-import { persist } from '../../retry.js';
-import type { Fenced } from '../fence.js';
 import type { Session } from '../../session.js';
 import type { Guard } from '../../store.js';
+import { retryCall } from '../../waits.js';
+import type { Fenced } from '../fence.js';
+import { toJson } from '../json.js';
 import type { TaskRecord } from './record.js';
 import { partId, type TaskRules } from './rules.js';
 import type { StoredTask, TaskTable } from './table.js';
@@ -152,7 +152,7 @@ export class RunningTask implements Task {
     const record = { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part } } as const;
     const { signal } = this.#worker.session;
     if ((await this.#table.schedule(record, 0n, signal)) !== null) return;
-    const other = await persist(this.#table.clock, signal, () => this.#table.read(record.id, signal));
+    const other = await retryCall(this.#table.store, signal, () => this.#table.read(record.id, signal));
     if (other === null || other.record.parent?.id === id) return; // an earlier attempt added it
     throw new QuorateError(
       'conflict',
@@ -168,7 +168,7 @@ export class RunningTask implements Task {
       const end = Math.min(results.length + BATCH, parts);
       const { signal } = this.#worker.session;
       const read = (): Promise<(TaskRecord | null)[]> => this.#rules.readParts(this.id, results.length, end, signal);
-      for (const part of await persist(this.#table.clock, signal, read)) {
+      for (const part of await retryCall(this.#table.store, signal, read)) {
         if (part?.state === 'done') results.push({ status: 'fulfilled', value: part.result as never });
         else results.push({ status: 'rejected', reason: this.#partError(results.length, part?.error) });
       }

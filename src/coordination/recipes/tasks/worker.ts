@@ -1,9 +1,9 @@
-import { isQuorateError, QuorateError } from '../../../core/index.js';
-import { holdProcess, Interruptible, onAbort, onDeadline } from '../../../waiting/index.js';
-import { Condition } from '../condition.js';
-import { toJson } from '../json.js';
-import { insist, persist } from '../../retry.js';
+import { isQuorateError, isTemporary, QuorateError, type Report } from '../../../core/index.js';
+import { backOffMs, onAbort, retryForever, waitAtMost, WakeablePause } from '../../../waiting/index.js';
+import { unlessAway } from '../../background.js';
 import type { CoordinationStore } from '../../store.js';
+import { inBackground, retryCall } from '../../waits.js';
+import { toJson } from '../json.js';
 import type { TaskRules } from './rules.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
 import { RunningTask, type WorkerIdentity } from './task.js';
@@ -19,7 +19,8 @@ export interface TaskWorkerOptions {
   /** How long a handler may take. */
   readonly timeoutMs: number;
   readonly ttlMs: number;
-  readonly onError: (error: unknown) => void;
+  /** Gets trouble with the store. */
+  readonly report: Report;
   readonly random: () => number;
   /** Ends it. */
   readonly stop: AbortSignal;
@@ -31,16 +32,16 @@ const BATCH = 32;
 /** The longest time between two looks at the timetable: the bell may fail. */
 const MAX_SLEEP_MS = 10_000;
 
-/** The first pause when no task could begin, since other workers were faster; it doubles each time. */
-const MIN_PAUSE_MS = 20;
-const MAX_IDLE_PAUSE_MS = 1000;
+/** The pauses when no task could begin, since other workers were faster. */
+const IDLE = { backoffMs: 40, maxBackoffMs: 1000 };
 
 /** Takes tasks whose time has come, and runs them. */
 export class TaskWorker {
   readonly #options: TaskWorkerOptions;
-  readonly #condition = new Condition();
+  readonly #bell: WakeablePause;
+  /** Is woken when a task has ended here. */
+  readonly #room: WakeablePause;
   #free: number;
-  #isRung = false;
   /** How often in a row no task could begin, though some were due. */
   #idleSteps = 0;
   #identity: WorkerIdentity | null = null;
@@ -48,45 +49,41 @@ export class TaskWorker {
   constructor(options: TaskWorkerOptions) {
     this.#options = options;
     this.#free = options.concurrency;
+    this.#bell = new WakeablePause(options.store.clock);
+    this.#room = new WakeablePause(options.store.clock);
   }
 
   /** Resolves when it was stopped, and its tasks have ended. */
   async run(): Promise<void> {
-    const { store, stop, concurrency, onError } = this.#options;
-    const release = holdProcess(store.clock);
+    const { store, stop, concurrency, report } = this.#options;
     try {
-      await persist(store.clock, stop, () => this.#register()); // what is wrong from the beginning is thrown
+      await retryCall(store, stop, () => this.#register()); // what is wrong from the beginning is thrown
       void this.#listen();
-      for (;;) await insist(store.clock, stop, onError, () => this.#step());
+      for (;;) await retryForever(inBackground(store, stop), () => this.#step(), report);
     } catch (error) {
       if (!stop.aborted) throw error;
     } finally {
-      await this.#condition.until(() => this.#free === concurrency, new AbortController().signal);
+      while (this.#free < concurrency) await this.#room.wait(Infinity);
       await this.#identity?.session.close();
-      release();
     }
   }
 
   /** Hears the bell. */
   async #listen(): Promise<void> {
-    const { store, table, stop, onError } = this.#options;
+    const { store, table, stop, report } = this.#options;
     try {
-      for await (const _ of store.watch(table.bellKey, { signal: stop })) this.#wake();
+      for await (const _ of store.watch(table.bellKey, { signal: stop, onError: report })) this.#bell.wake();
     } catch (error) {
-      if (!stop.aborted && !isQuorateError(error, 'closed')) onError(error);
+      if (!stop.aborted && !isQuorateError(error, 'closed')) report(error);
+      this.#bell.wake(); // the next step finds that the store is closed
     }
-  }
-
-  #wake(): void {
-    this.#isRung = true;
-    this.#condition.changed();
   }
 
   async #step(): Promise<void> {
     const { table, stop, random } = this.#options;
-    await this.#condition.until(() => this.#free > 0, stop);
+    while (this.#free === 0 && !stop.aborted) await this.#room.wait(Infinity, stop);
+    stop.throwIfAborted();
     const identity = await this.#register();
-    this.#isRung = false;
     const reminders = await table.reminders(BATCH + this.#free, stop);
     const now = table.now();
     const due = reminders.filter((reminder) => reminder.due <= now);
@@ -97,32 +94,28 @@ export class TaskWorker {
     const looks = due.filter(({ isStart }) => !isStart);
     const begun = await Promise.all([...chosen, ...looks].map((reminder) => this.#look(reminder, identity)));
     this.#idleSteps = begun.includes(true) ? 0 : this.#idleSteps + 1;
-    if (this.#idleSteps > 0) await this.#sleep(Math.min(MIN_PAUSE_MS * 2 ** this.#idleSteps, MAX_IDLE_PAUSE_MS));
+    if (this.#idleSteps > 0) await this.#sleep(backOffMs(IDLE, this.#idleSteps, random));
   }
 
   /** Waits for the bell, but not for long. */
-  async #sleep(ms: number): Promise<void> {
-    const { table, stop } = this.#options;
-    const cancel = table.clock.after(Math.min(ms, MAX_SLEEP_MS), () => this.#wake());
-    try {
-      await this.#condition.until(() => this.#isRung, stop);
-    } finally {
-      cancel();
-    }
+  #sleep(ms: number): Promise<void> {
+    return this.#bell.wait(Math.min(ms, MAX_SLEEP_MS), this.#options.stop);
   }
 
   /** Lets others see that this worker is alive. Again after its session was lost: as a new one, since its tasks may belong to others. */
   async #register(): Promise<WorkerIdentity> {
-    const { store, table, ttlMs, stop } = this.#options;
+    const { store, table, ttlMs, stop, report } = this.#options;
     if (this.#identity?.session.signal.aborted === false) return this.#identity;
-    const session = await store.openSession({ ttlMs, signal: stop });
+    const session = await store.openSession({ ttlMs, signal: stop, onError: report });
     try {
       const name = encodeURIComponent(session.id);
       const key = table.workerKey(name);
       const token = await store.put(key, '', { session, signal: stop });
       const over = new AbortController();
-      const look = (): void => void (stop.aborted && session.signal.aborted && over.abort(session.signal.reason));
-      for (const signal of [stop, session.signal]) onAbort(signal, look);
+      const end = (): void => over.abort(session.signal.reason);
+      const ended = (): unknown => (stop.aborted ? end() : onAbort(stop, end));
+      if (session.signal.aborted) ended();
+      else onAbort(session.signal, ended);
       return (this.#identity = { name, session, guard: { key, token }, over: over.signal });
     } catch (error) {
       await session.close();
@@ -132,13 +125,13 @@ export class TaskWorker {
 
   /** Does what is due for a task; says whether it runs here now. */
   async #look(reminder: Reminder, identity: WorkerIdentity): Promise<boolean> {
-    const { rules, table, stop, onError } = this.#options;
+    const { rules, table, stop, report } = this.#options;
     try {
       const task = await rules.look(reminder, stop);
       return task !== null && (await this.#begin(task, reminder, identity));
     } catch (error) {
       if (!isQuorateError(error, 'malformed')) throw error;
-      onError(error);
+      report(error);
       await table.postpone(reminder, table.now() + MAX_SLEEP_MS, null, stop); // perhaps of a later version, whose workers know it
       return false;
     }
@@ -160,24 +153,31 @@ export class TaskWorker {
 
   #leave(): void {
     this.#free++;
-    this.#condition.changed();
+    this.#room.wake();
   }
 
   async #run(claimed: StoredTask, reminder: Reminder, identity: WorkerIdentity): Promise<void> {
-    const { table, rules, stop, onError } = this.#options;
+    const { table, rules, stop, report } = this.#options;
     const { over } = identity;
-    const postponed = table.postpone(reminder, rules.firstLook(claimed), claimed, over).catch(() => reminder);
+    const postponed = table
+      .postpone(reminder, rules.firstLook(claimed), claimed, over)
+      .catch((error: unknown) => unlessAway(report)(error) ?? reminder);
     const task = new RunningTask(table, rules, claimed, identity, stop);
+    let isHandled = false;
     try {
       const result = (await this.#handle(task)) ?? null;
+      isHandled = true;
       toJson('the result', result);
       const stored = await task.settled();
       if (task.parts !== null) await rules.split(stored, task.parts, over);
       else await rules.finish(stored, await postponed, result, over);
     } catch (error) {
+      if (isHandled && (isTemporary(error) || task.signal.aborted)) unlessAway(report)(error);
+      else if (!stop.aborted && !isQuorateError(task.signal.reason, 'closed'))
+        rules.reportFailure(claimed.record, error);
       // If the result was stored, this changes nothing. Otherwise it must succeed: the task would wait as long as this worker lives.
       const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, over);
-      await insist(table.clock, over, onError, fail).catch(() => {});
+      await retryForever(inBackground(table.store, over), fail, report).catch(() => {}); // stopped, or the store is closed
     } finally {
       task.end();
       this.#leave();
@@ -188,24 +188,19 @@ export class TaskWorker {
   async #handle(task: RunningTask): Promise<unknown> {
     const { handler, timeoutMs, table } = this.#options;
     if (timeoutMs === Infinity) return handler(task);
-    const over = new Interruptible();
-    const cancel = onDeadline(table.clock, timeoutMs, () => {
-      const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
-      const error = new QuorateError('timeout', why, { outcome: 'unknown' });
-      task.giveUp(error);
-      over.end(error);
-    });
-    try {
-      return await over.wait(async () => handler(task));
-    } finally {
-      cancel();
-    }
+    const handling = Promise.resolve().then(async () => ({ result: await handler(task) }));
+    const handled = await waitAtMost({ clock: table.clock, timeoutMs }, handling);
+    if (handled !== undefined) return handled.result;
+    const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
+    const error = new QuorateError('timeout', why, { outcome: 'unknown' });
+    task.giveUp(error);
+    throw error;
   }
 
   async #fail(stored: StoredTask, reminder: Reminder, error: unknown, over: AbortSignal): Promise<void> {
     const { rules, stop } = this.#options;
     const { record, revision } = stored;
-    if (!stop.aborted) return rules.retry(stored, reminder, error, over);
+    if (!stop.aborted) return void (await rules.retry(stored, reminder, error, over));
     const interrupted = { ...record, attempts: record.attempts - 1 }; // by this worker, and not by itself
     await rules.wait(interrupted, revision, reminder, { afterMs: 0, signal: over });
   }

@@ -1,0 +1,94 @@
+import { describe, expect, it, vi } from 'vitest';
+import { connectConsul } from '../../src/coordination/consul.js';
+import { connectEtcd, type Fetch } from '../../src/coordination/etcd.js';
+import { connectPostgres, type PostgresRow } from '../../src/coordination/postgres.js';
+import { readAnswerText, readLines } from '../../src/coordination/requests/fetch.js';
+import { VirtualTime } from '../virtual-time.js';
+
+const failure = (code: string): Error =>
+  new TypeError('fetch failed', { cause: Object.assign(new Error(code), { code }) });
+
+describe.each([
+  ['etcd', connectEtcd, () => Response.json({ header: { revision: '5' }, succeeded: true })],
+  ['Consul', connectConsul, () => new Response('[]', { headers: { 'x-consul-index': '5' } })],
+])('when the first server of %s fails', (_, connect, answer) => {
+  async function open(code: string) {
+    const hosts: string[] = [];
+    let isDown = false;
+    const fetch: Fetch = async (url) => {
+      if (isDown && hosts.push(new URL(url).host) === 1) throw failure(code);
+      return answer();
+    };
+    const store = await connect({ endpoints: ['a.invalid', 'b.invalid'], fetch });
+    isDown = true;
+    return { store, hosts };
+  }
+
+  it.each(['ECONNREFUSED', 'CERT_HAS_EXPIRED'])('a write that was not sent goes to the next: %s', async (code) => {
+    const { store, hosts } = await open(code);
+    await store.put('a', '');
+    expect(hosts).toEqual(['a.invalid', 'b.invalid']);
+  });
+
+  it.each(['ECONNRESET', 'ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC'])(
+    'a write that may have arrived is not repeated: %s',
+    async (code) => {
+      const { store, hosts } = await open(code);
+      await expect(store.put('a', '')).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+      expect(hosts).toEqual(['a.invalid']);
+    },
+  );
+
+  it('a read is repeated', async () => {
+    expect(await (await open('ECONNRESET')).store.get('a')).toBeNull();
+  });
+});
+
+it('a watch on etcd that cannot open its stream again reports that', async () => {
+  const [time, onError] = [new VirtualTime(), vi.fn()];
+  let isDown = false;
+  const fetch: Fetch = async () => {
+    if (isDown) throw failure('ECONNREFUSED');
+    return Response.json({ header: { revision: '5' } }); // a stream that ends after its first answer
+  };
+  const store = await connectEtcd({ endpoints: 'a.invalid', fetch, clock: time.clock, onError });
+  await store.watch('')[Symbol.asyncIterator]().next();
+  isDown = true;
+  await time.until(() => onError.mock.calls.length > 0);
+  expect(onError.mock.calls).toMatchObject([[{ code: 'unavailable' }]]);
+  await store.close();
+});
+
+it('an answer is refused beyond its limit, and so is a line of it', async () => {
+  expect(await readAnswerText(new Response('éé'), 4)).toBe('éé');
+  await expect(readAnswerText(new Response('ééa'), 4)).rejects.toMatchObject({ code: 'too-large' });
+  const lines = readLines(new Response('a\n\nbcdef'), 4);
+  expect((await lines.next()).value).toBe('a');
+  await expect(lines.next()).rejects.toMatchObject({ code: 'too-large' });
+});
+
+describe('a write on PostgreSQL', () => {
+  async function putAfter(...errors: Error[]): Promise<unknown> {
+    const time = new VirtualTime();
+    const query = async (text: string): Promise<PostgresRow[]> => {
+      if (text.includes('.put(') && errors.length > 0) throw errors.shift()!;
+      return [{ is_there: true, format: 1, revision: 5 }];
+    };
+    const store = await connectPostgres({ query, clock: time.clock });
+    return time.settled(store.put('a', '').catch((error: unknown) => error));
+  }
+
+  it('is sent again after collisions, also when an ORM has wrapped their errors', async () => {
+    expect(await putAfter(failure('40001'), failure('40P01'))).toBe(5n);
+  });
+
+  it.each([
+    ['ECONNREFUSED', 'unavailable', 'failed'],
+    ['CERT_HAS_EXPIRED', 'unavailable', 'failed'],
+    ['ECONNRESET', 'unavailable', 'unknown'],
+    ['57P01', 'unavailable', 'unknown'],
+    ['42501', 'unauthorized', 'failed'],
+  ])('is not sent again after %s', async (given, code, outcome) => {
+    expect(await putAfter(failure(given))).toMatchObject({ code, outcome });
+  });
+});
