@@ -17,12 +17,18 @@ const NOT_CONNECTED =
   /^(ECONNREFUSED|ConnectionRefused|ENOTFOUND|EAI_\w+|E(HOST|NET)(UNREACH|DOWN)|(UND_ERR_)?CONNECT_TIMEOUT)$/;
 
 /** This side refused the certificate. OpenSSL's names have no common prefix. */
-const BAD_CERTIFICATE =
-  /^((ERROR_IN_|ERR_TLS_)?(CERT|CRL)_|UNABLE_TO_(GET|DECRYPT|DECODE|VERIFY)_|(DEPTH_ZERO_)?SELF_SIGNED_CERT|(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$)/;
+const BAD_CERTIFICATE = [
+  /^((ERROR_IN_|ERR_TLS_)?(CERT|CRL)_|UNABLE_TO_(GET|DECRYPT|DECODE|VERIFY)_)/,
+  /^((DEPTH_ZERO_)?SELF_SIGNED_CERT|(INVALID_(CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH)$)/,
+];
 
 /** What only a TLS handshake fails with, as a code or in words. A bad record can also come after the request. */
-const BAD_HANDSHAKE =
-  /handshake|certificate|unknown.ca|version|(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|unrecognized.name|insufficient.security|packet.length/i;
+const BAD_HANDSHAKE = [
+  /handshake|certificate|unknown.ca|unrecognized.name|version|packet.length/i,
+  /(unsupported|no|application).protocol|no.(shared.)?cipher|key.too.small|dh.param|insufficient.security/i,
+];
+
+const matches = (patterns: readonly RegExp[], text: string): boolean => patterns.some((pattern) => pattern.test(text));
 
 /** A connection broke or fell silent. */
 const LOST = /^(ECONN(RESET|ABORTED)|EPIPE|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN)|UND_ERR_(SOCKET|\w+_TIMEOUT))$/;
@@ -103,9 +109,9 @@ function provesNotSent(error: unknown, url: string | undefined, depth: number): 
 
 function isBeforeRequest({ code: given, syscall, message }: PlatformError): boolean {
   const code = String(given);
-  if (syscall === 'connect' || syscall === 'getaddrinfo' || BAD_CERTIFICATE.test(code)) return true;
-  if (/^ERR_(SSL|TLS)_/.test(code)) return BAD_HANDSHAKE.test(code);
-  if (code === 'EPROTO') return BAD_HANDSHAKE.test(message);
+  if (syscall === 'connect' || syscall === 'getaddrinfo' || matches(BAD_CERTIFICATE, code)) return true;
+  if (/^ERR_(SSL|TLS)_/.test(code)) return matches(BAD_HANDSHAKE, code);
+  if (code === 'EPROTO') return matches(BAD_HANDSHAKE, message);
   if (code === 'ECONNRESET') return message.includes('before secure TLS connection');
   return syscall === undefined && NOT_CONNECTED.test(code);
 }

@@ -90,6 +90,19 @@ it('a server that cannot accept is counted and reported', () => {
   expect([onError.mock.calls, node.status().refused]).toEqual([[[full]], { 'accept-failed': 1 }]);
 });
 
+it('a dial that throws is reported once, and repeated after pauses', async () => {
+  const [onError, dial] = [vi.fn(), vi.fn(() => new URL('not a URL'))];
+  const edge = { address: null, dial, listen() {}, close() {} } as unknown as StreamEdge;
+  const options = checkStreamOptions({ id: 'a', cluster: 'test', addresses, onError }, (_, address) => String(address));
+  const node = new StreamNode(options, edge);
+  await run(350);
+  expect(onError.mock.calls).toEqual([
+    [expect.objectContaining({ code: 'dial-failed', cause: expect.any(TypeError) })],
+  ]);
+  expect(dial.mock.calls.length).toBeOneOf([4, 5]);
+  await close(node);
+});
+
 it('a custom transport reports the first failure of each series, and no peer that is down', async () => {
   const [onError, bug] = [vi.fn(), new TypeError('a bug')];
   const down = new TypeError('fetch failed', { cause: Object.assign(new Error('down'), { code: 'ECONNREFUSED' }) });

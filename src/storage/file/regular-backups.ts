@@ -40,7 +40,7 @@ export interface RegularBackupsOptions extends ReportOptions {
   readonly check?: (backup: JournalBackup) => Promise<unknown>;
   /** Told of each backup that is complete and checked. */
   readonly onBackup?: (report: JournalReport) => void;
-  /** Gets the error of each backup that failed. If it throws, the backups end. @defaultValue `onError` or `log` gets it */
+  /** Gets the error of each failed backup. If it throws, the backups end. @defaultValue `onError` or `log` gets it */
   readonly onFailure?: (error: unknown) => void;
   /** Ends it; a backup under way is completed. */
   readonly signal: AbortSignal;
@@ -51,8 +51,8 @@ export interface RegularBackupsOptions extends ReportOptions {
 const KEYS = 'directory target everyMs keep check onBackup onFailure signal clock onError log';
 
 /**
- * Backs a journal up, again and again, and resolves when the signal aborts. After a failure it tries again in a tenth of
- * `everyMs`, and removes no complete backup meanwhile.
+ * Backs a journal up, again and again, and resolves when the signal aborts. After a failure it tries again in a tenth
+ * of `everyMs`, and removes no complete backup meanwhile.
  *
  * @throws (as rejections) InvalidOptionError; JournalError when the target cannot be used at the start
  */

@@ -228,7 +228,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     if (peer.isReached || peer.address === null) return 'stop';
     peer.dialedAt = performance.now();
     const startedAt = peer.dialedAt;
-    const stream = this.#edge.dial(peer.address, peer.id);
+    const stream = this.#beginDial(peer.address, peer.id);
     const connection = new Connection<InboundChannel>(stream, peer.id, this.#options, this);
     peer.attempt = connection;
     this.#connections.add(connection);
@@ -249,6 +249,17 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     }
     if (performance.now() - startedAt >= Math.min(patienceMs, this.#options.reconnectMaxMs)) return 'again';
     throw error;
+  }
+
+  /** A platform that refuses a dial within the call will refuse the next one too, and no stream reports that. */
+  #beginDial(address: string, id: NodeId): ByteStream {
+    try {
+      return this.#edge.dial(address, id);
+    } catch (cause) {
+      const error = new QuorateError('dial-failed', `cannot dial ${id} (${reasonOf(cause)}); retrying`, { cause });
+      this.#tell(error, id, error.code, false);
+      throw error;
+    }
   }
 
   /**

@@ -42,7 +42,7 @@ export function listenError(cause: unknown, { host, port }: HostPort): QuorateEr
 }
 
 /**
- * Resolves when the server listens, on a port of this process alone: workers of `node:cluster` would share one otherwise.
+ * Resolves when the server listens. The port is exclusive, or workers of `node:cluster` would share it.
  *
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */

@@ -75,7 +75,7 @@ export class SocketStream implements ByteStream {
   }
 }
 
-/** Has the system probe a silent socket after so many milliseconds, or never when it is 0. Node cuts off what is no whole second. */
+/** Lets the system probe a silent socket; 0 never probes. Rounds up, since Node.js rounds down to whole seconds. */
 export function keepAlive(socket: Socket, keepAliveMs: number): void {
   if (keepAliveMs > 0) socket.setKeepAlive(true, Math.ceil(keepAliveMs / 1000) * 1000);
 }
