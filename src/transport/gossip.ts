@@ -6,8 +6,7 @@
  * @module transport/gossip
  */
 import { createServer } from 'node:net';
-import { isQuorateError } from '../core/index.js';
-import type { HostPort } from '../core/index.js';
+import { isQuorateError, type HostPort } from '../core/index.js';
 import { checkGossipOptions, type GossipTransportOptions } from './gossip/options.js';
 import { GossipNode, type GossipTransport } from './gossip/transport.js';
 import { listen } from './tcp/address.js';

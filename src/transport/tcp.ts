@@ -6,10 +6,8 @@
  * @module transport/tcp
  */
 import { TcpEdge } from './tcp/edge.js';
-import { checkTcpOptions } from './tcp/options.js';
-import type { TcpTransportOptions } from './tcp/options.js';
-import { SecureNode } from './tcp/secure-node.js';
-import type { SecureTransport } from './tcp/secure-node.js';
+import { checkTcpOptions, type TcpTransportOptions } from './tcp/options.js';
+import { SecureNode, type SecureTransport } from './tcp/secure-node.js';
 
 export type { StreamTransport } from './stream/node.js';
 export type { StreamTransportOptions } from './stream/options.js';

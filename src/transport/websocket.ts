@@ -5,10 +5,8 @@
  * @module transport/websocket
  */
 import { checkOptionKeys } from '../core/index.js';
-import { StreamNode } from './stream/node.js';
-import type { StreamTransport } from './stream/node.js';
-import { checkStreamOptions, STREAM_KEYS } from './stream/options.js';
-import type { StreamTransportOptions } from './stream/options.js';
+import { StreamNode, type StreamTransport } from './stream/node.js';
+import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.js';
 import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
 import { checkWebSocket, PlatformEdge } from './websocket/platform-edge.js';
 import type { WebSocketConstructor } from './websocket/platform-stream.js';

@@ -184,8 +184,8 @@ describe('a gossip transport', () => {
 
   it.each<[string, Record<string, unknown>]>([
     ['id is "with space"', { id: 'with space' }],
-    ['(of 15 bytes)', { secret: 'x'.repeat(15) }],
-    ['(of type number)', { secret: [SECRET, 5] }],
+    ['15 bytes long', { secret: 'x'.repeat(15) }],
+    ['of type number', { secret: [SECRET, 5] }],
     ['secret is "a list of 9"', { secret: Array(9).fill(SECRET) }],
     ['maxDatagramBytes is 270; it must be a whole number at least 30', { maxDatagramBytes: 270, secret: SECRET }],
     ['maxMessageBytes is 5', { maxMessageBytes: 5 }],

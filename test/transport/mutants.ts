@@ -75,7 +75,7 @@ export const transportMutants: readonly Mutant[] = [
   {
     name: 'counts datagrams that the system refused as queued',
     suite: 'test/transport/udp.test.ts',
-    file: 'transport/udp/outbox.ts',
+    file: 'transport/udp/datagram-node.ts',
     find: '      this.#queuedBytes -= length;\n',
     replace: '      if (error === null) this.#queuedBytes -= length;\n',
   },

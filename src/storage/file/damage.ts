@@ -1,7 +1,5 @@
-import { claimedDistance, claimedSize, FRAME_HEADER_BYTES } from './record-format.js';
-import type { Frame } from './record-format.js';
-import { RecordScanner } from './record-scanner.js';
-import type { ScanRange } from './record-scanner.js';
+import { claimedDistance, claimedSize, FRAME_HEADER_BYTES, type Frame } from './record-format.js';
+import { RecordScanner, type ScanRange } from './record-scanner.js';
 import type { Segment } from './segment.js';
 
 const WINDOW_BYTES = 1024 * 1024;

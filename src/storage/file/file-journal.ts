@@ -12,8 +12,7 @@ import {
 } from '../../core/index.js';
 import { waitAtMost } from '../../waiting/index.js';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.js';
-import { BatchWriter } from './batch-writer.js';
-import type { BatchWriterLimits } from './batch-writer.js';
+import { BatchWriter, type BatchWriterLimits } from './batch-writer.js';
 import { CheckpointWriter } from './checkpoint-writer.js';
 import { readEntries } from './entry-reader.js';
 import { replayGroup } from './group-replay.js';

@@ -1,5 +1,4 @@
-import { constants, open, readdir, stat } from 'node:fs/promises';
-import type { FileHandle } from 'node:fs/promises';
+import { constants, open, readdir, stat, type FileHandle } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { parseCheckpointName } from './checkpoint-file.js';
 import { JournalError, missingFile, unusableDirectory } from './errors.js';

@@ -1,8 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { chmod, constants, mkdir, open, readdir, rename, rm, rmdir } from 'node:fs/promises';
-import type { FileHandle } from 'node:fs/promises';
-import { connect, createServer } from 'node:net';
-import type { Server } from 'node:net';
+import { chmod, constants, mkdir, open, readdir, rename, rm, rmdir, type FileHandle } from 'node:fs/promises';
+import { connect, createServer, type Server } from 'node:net';
 import { join, relative } from 'node:path';
 import { JournalError, unusableDirectory } from './errors.js';
 import { NO_SOCKETS, openFailure } from './system-failure.js';

@@ -1,6 +1,5 @@
 import { constants, fstatSync, readlinkSync, write } from 'node:fs';
-import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
-import type { FileHandle } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.js';
 import { lockDirectory } from './lock.js';
 import { writeAll, type WriteSome } from './write-all.js';

@@ -14,8 +14,7 @@ import {
   TEMPORARY_SUFFIX,
   writeMetadata,
 } from './metadata.js';
-import { checkFileJournalOptions } from './options.js';
-import type { FileJournalOptions } from './options.js';
+import { checkFileJournalOptions, type FileJournalOptions } from './options.js';
 import { recover } from './recovery.js';
 import { segmentBase } from './segment.js';
 import { Store } from './store.js';

@@ -1,6 +1,5 @@
 import type { JournalRecord } from '../../core/index.js';
-import { claimedSize, decodeFrame, FRAME_HEADER_BYTES, recordOf } from './record-format.js';
-import type { Frame } from './record-format.js';
+import { claimedSize, decodeFrame, FRAME_HEADER_BYTES, recordOf, type Frame } from './record-format.js';
 import type { Segment } from './segment.js';
 
 const WINDOW_BYTES = 64 * 1024;

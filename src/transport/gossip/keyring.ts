@@ -1,10 +1,7 @@
 import { createHmac } from 'node:crypto';
-import { InvalidOptionError, isBytes, OverloadedError } from '../../core/index.js';
-import { bareSecret } from '../secret-forms.js';
+import { InvalidOptionError, OverloadedError } from '../../core/index.js';
+import { bareSecret, checkSecret, checkSecrets } from '../secrets.js';
 import type { Secret } from '../stream/prover.js';
-
-/** The shortest secret, in bytes: 128 bits, beyond what can be tried out, if it is random. */
-const MIN_SECRET_BYTES = 16;
 
 /** How many keys may be accepted at once: the present one, the next one, and some that old members may still use. */
 const MAX_KEYS = 8;
@@ -68,11 +65,12 @@ export class Keys implements Keyring {
    * @param secrets - the first one encrypts
    * @throws InvalidOptionError
    */
-  constructor(secrets: readonly Secret[]) {
-    const keys = new Map(secrets.map(keyOf).map((key) => [key.id, key]));
-    if (secrets.length < 1 || secrets.length > MAX_KEYS) {
-      throw new InvalidOptionError('secret', `a list of ${secrets.length}`, `one secret, or 1 to ${MAX_KEYS} of them`);
-    }
+  constructor(secrets: Secret | readonly Secret[]) {
+    const keys = new Map(
+      checkSecrets(secrets, MAX_KEYS)
+        .map(keyOf)
+        .map((key) => [key.id, key]),
+    );
     this.#keys = [...keys.values()];
   }
 
@@ -117,16 +115,7 @@ export class Keys implements Keyring {
 }
 
 function keyOf(secret: unknown): Key {
-  const bare = bareSecret(checkSecret(secret), MIN_SECRET_BYTES);
+  const bare = bareSecret(checkSecret(secret));
   const derive = (what: string): Buffer => createHmac('sha256', bare).update(`${PURPOSE} ${what}`).digest();
   return { id: derive('id').toString('hex', 0, KEY_ID_BYTES), material: derive('key') };
-}
-
-/** What is wrong is said without repeating the secret. */
-function checkSecret(secret: unknown): Uint8Array {
-  const bytes = typeof secret === 'string' ? Buffer.from(secret) : secret;
-  const remedy = `a string or bytes, at least ${MIN_SECRET_BYTES} bytes long: draw 32 at random`;
-  if (!isBytes(bytes)) throw new InvalidOptionError('secret', `(of type ${typeof secret})`, remedy);
-  if (bytes.length < MIN_SECRET_BYTES) throw new InvalidOptionError('secret', `(of ${bytes.length} bytes)`, remedy);
-  return bytes;
 }

@@ -1,5 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions, MAX_NODE_ID_LENGTH } from '../../core/index.js';
-import type { NodeId } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, MAX_NODE_ID_LENGTH, type NodeId } from '../../core/index.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 import { milliseconds } from '../stream/options.js';
 import type { Secret } from '../stream/prover.js';
@@ -65,7 +64,7 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
   checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
   const { secret, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
   const { secrets: _, ...udp } = checkUdpOptions(others);
-  const keyring = secret === undefined ? null : new Keys(Array.isArray(secret) ? secret : [secret as Secret]);
+  const keyring = secret === undefined ? null : new Keys(secret);
   const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
   const least = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + LEAST_MESSAGE_BYTES;
   return {

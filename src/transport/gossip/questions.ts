@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { ClosedError, QuorateError, systemClock } from '../../core/index.js';
-import type { NodeId } from '../../core/index.js';
+import { ClosedError, QuorateError, systemClock, type NodeId } from '../../core/index.js';
 import { backOffMs, deferred, waitAtMost, type Deferred } from '../../waiting/index.js';
 import type { Endpoint, Target } from '../udp/target.js';
 

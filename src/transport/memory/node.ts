@@ -12,10 +12,8 @@ import type {
 } from '../../core/index.js';
 import { Counters } from '../counters.js';
 import { Channels } from '../channels.js';
-import { Port } from '../port.js';
-import type { PortHost } from '../port.js';
-import { Outbox } from './outbox.js';
-import type { Parcel } from './outbox.js';
+import { Port, type PortHost } from '../port.js';
+import { Outbox, type Parcel } from './outbox.js';
 
 /** What nodes of a `MemoryNetwork` share. */
 export interface MemoryNetworkCore {

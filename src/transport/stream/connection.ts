@@ -3,14 +3,11 @@ import { onDeadline } from '../../waiting/index.js';
 import { isChannelName } from '../port.js';
 import type { ByteStream, PeerCertificate } from './byte-stream.js';
 import { FrameParser, LENGTH_BYTES } from './frame.js';
-import { Handshake } from './handshake.js';
-import type { HandshakeSelf } from './handshake.js';
-import { encodeRefusal, MAX_HELLO_BYTES } from './hello.js';
-import type { Hello } from './hello.js';
+import { Handshake, type HandshakeSelf } from './handshake.js';
+import { encodeRefusal, MAX_HELLO_BYTES, type Hello } from './hello.js';
 import { Liveness } from './liveness.js';
 import type { Pulse } from './pulse.js';
-import { ConnectionRefusedError } from './refusal.js';
-import type { RefusalReason } from './refusal.js';
+import { ConnectionRefusedError, type RefusalReason } from './refusal.js';
 import { SendBuffer } from './send-buffer.js';
 
 /**

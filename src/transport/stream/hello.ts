@@ -1,6 +1,5 @@
 import { messagePackCodec } from '../../codec/index.js';
-import { FEATURES, isNodeId, MalformedError } from '../../core/index.js';
-import type { NodeId } from '../../core/index.js';
+import { FEATURES, isNodeId, MalformedError, type NodeId } from '../../core/index.js';
 import type { RefusalReason } from './refusal.js';
 
 /** The version of what is said on a connection, from the first byte on. */

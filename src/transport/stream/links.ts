@@ -1,13 +1,10 @@
-import { QuorateError, reasonOf, systemClock } from '../../core/index.js';
-import type { Cancel, NodeId, PeerProblem } from '../../core/index.js';
+import { QuorateError, reasonOf, systemClock, type Cancel, type NodeId, type PeerProblem } from '../../core/index.js';
 import { onAbort, onDeadline } from '../../waiting/index.js';
 import { Counters } from '../counters.js';
 import type { ByteStream, StreamEdge } from './byte-stream.js';
-import { Connection } from './connection.js';
-import type { ConnectionOwner } from './connection.js';
+import { Connection, type ConnectionOwner } from './connection.js';
 import { keepDialing } from './dialer.js';
-import { findStranger } from './handshake.js';
-import type { Verdict } from './handshake.js';
+import { findStranger, type Verdict } from './handshake.js';
 import type { Hello } from './hello.js';
 import type { CheckedStreamOptions } from './options.js';
 import { keepsPresent, Peer, whileDialing } from './peer.js';

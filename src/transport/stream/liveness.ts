@@ -1,5 +1,4 @@
-import { BEAT_MS } from './pulse.js';
-import type { Beating, Pulse } from './pulse.js';
+import { BEAT_MS, type Beating, type Pulse } from './pulse.js';
 
 /** After how many silent beats the other side is asked for a sign of life, and after how many it counts as silent. */
 const ASK_BEATS = 2;

@@ -1,10 +1,10 @@
 import type { Codec } from '../../codec/index.js';
 import { checkNodeId, checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { NodeId, QuorateError, ReportOptions } from '../../core/index.js';
+import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
 import { MAX_LABEL_LENGTH } from './hello.js';
-import { createProver } from './prover.js';
-import type { Prover, Secret } from './prover.js';
+import { createProver, type Prover, type Secret } from './prover.js';
 
 /** What all transports over streams of bytes take. */
 export interface StreamTransportOptions extends ReportOptions {
@@ -111,13 +111,11 @@ export const STREAM_KEYS = `id cluster addresses incarnation codec codecs maxFra
   onConnectionProblem onRefused onError log`;
 
 /** {@link StreamTransportOptions}, checked and complete. */
-export interface CheckedStreamOptions extends Reports {
+export interface CheckedStreamOptions extends Codecs, Reports {
   readonly id: NodeId;
   readonly cluster: string;
   readonly addresses: ReadonlyMap<NodeId, string>;
   readonly incarnation: string;
-  readonly codec: Codec;
-  readonly codecs: Readonly<Record<string, Codec>>;
   readonly maxFrameBytes: number;
   readonly maxQueuedBytes: number;
   readonly maxConnections: number;

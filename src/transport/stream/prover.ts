@@ -1,5 +1,5 @@
-import { InvalidOptionError, isBytes } from '../../core/index.js';
-import { otherForms } from '../secret-forms.js';
+import { InvalidOptionError } from '../../core/index.js';
+import { checkSecrets, otherForms } from '../secrets.js';
 
 /** The side of a connection that a proof speaks for: a proof of one side is none of the other. */
 export type Role = 'dialer' | 'acceptor';
@@ -21,8 +21,6 @@ export interface Transcript {
 /** A shared secret: bytes, or a text whose UTF-8 bytes are taken. */
 export type Secret = string | Uint8Array;
 
-const MIN_SECRET_BYTES = 16;
-const MAX_SECRETS = 4;
 const HMAC = { name: 'HMAC', hash: 'SHA-256' };
 
 /**
@@ -35,11 +33,7 @@ const HMAC = { name: 'HMAC', hash: 'SHA-256' };
  */
 export function createProver(option: Secret | readonly Secret[] | undefined): Prover | null {
   if (option === undefined) return null;
-  const secrets: readonly unknown[] = Array.isArray(option) ? option : [option];
-  if (secrets.length < 1 || secrets.length > MAX_SECRETS) {
-    throw new InvalidOptionError('secret', `a list of ${secrets.length}`, `one secret, or 1 to ${MAX_SECRETS} of them`);
-  }
-  const checked = secrets.map(checkSecret);
+  const checked = checkSecrets(option);
   const subtle = platformCrypto();
   const importer = (secrets: readonly Uint8Array<ArrayBuffer>[]): (() => Promise<CryptoKey[]>) => {
     let imported: Promise<CryptoKey[]> | null = null;
@@ -48,7 +42,7 @@ export function createProver(option: Secret | readonly Secret[] | undefined): Pr
     return () => (imported ??= Promise.all(secrets.map(one)));
   };
   const keys = importer(checked);
-  const others = importer(checked.flatMap((secret) => otherForms(secret, MIN_SECRET_BYTES)));
+  const others = importer(checked.flatMap(otherForms));
   return {
     async sign(role, transcript) {
       const [first] = await keys();
@@ -74,15 +68,6 @@ function signedBytes(role: Role, { dialer, acceptor }: Transcript): Uint8Array<A
   view.setUint32(label.length + 4 + dialer.length, acceptor.length);
   bytes.set(acceptor, label.length + 8 + dialer.length);
   return bytes;
-}
-
-/** The bytes of a secret. What is wrong is said without repeating the secret. */
-function checkSecret(secret: unknown): Uint8Array<ArrayBuffer> {
-  const bytes = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret;
-  const remedy = `a string or bytes, at least ${MIN_SECRET_BYTES} bytes long: draw 32 at random`;
-  if (!isBytes(bytes)) throw new InvalidOptionError('secret', `of type ${typeof secret}`, remedy);
-  if (bytes.length < MIN_SECRET_BYTES) throw new InvalidOptionError('secret', `${bytes.length} bytes long`, remedy);
-  return new Uint8Array(bytes);
 }
 
 function platformCrypto(): SubtleCrypto {

@@ -1,5 +1,4 @@
-import { systemClock } from '../../core/index.js';
-import type { Cancel, Clock } from '../../core/index.js';
+import { systemClock, type Cancel, type Clock } from '../../core/index.js';
 import { onDeadline } from '../../waiting/index.js';
 
 /** How often those that wait for something are called, in milliseconds. */

@@ -1,11 +1,8 @@
-import { createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
-import { connect as connectSecurely, createServer as createSecureServer } from 'node:tls';
-import type { Server as SecureServer } from 'node:tls';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { connect as connectSecurely, createServer as createSecureServer, type Server as SecureServer } from 'node:tls';
 import type { ByteStream } from '../stream/byte-stream.js';
-import { formatAddress, parseAddress } from '../../core/index.js';
+import { formatAddress, parseAddress, type HostPort } from '../../core/index.js';
 import { checkAddress, listen } from './address.js';
-import type { HostPort } from '../../core/index.js';
 import { Arrivals } from './arriving-stream.js';
 import { refusalByTls } from './certificate.js';
 import type { SecureEdge } from './secure-node.js';

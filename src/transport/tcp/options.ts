@@ -2,8 +2,7 @@ import { checkOptionKeys, type HostPort, type NodeId } from '../../core/index.js
 import { checkStreamOptions, milliseconds, STREAM_KEYS } from '../stream/options.js';
 import type { CheckedStreamOptions, StreamTransportOptions } from '../stream/options.js';
 import { checkAddress, checkListen } from './address.js';
-import { checkTls } from './tls-options.js';
-import type { CheckedTls, TlsOptions } from './tls-options.js';
+import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
 
 /** What `openTcpTransport` takes. */
 export interface TcpTransportOptions extends StreamTransportOptions {

@@ -1,10 +1,8 @@
 import { InvalidOptionError } from '../../core/index.js';
 import type { StreamEdge } from '../stream/byte-stream.js';
-import { StreamNode } from '../stream/node.js';
-import type { StreamTransport } from '../stream/node.js';
+import { StreamNode, type StreamTransport } from '../stream/node.js';
 import type { CheckedStreamOptions } from '../stream/options.js';
-import { checkTls } from './tls-options.js';
-import type { CheckedTls, TlsOptions } from './tls-options.js';
+import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
 
 /** A transport that can have TLS, and takes renewed certificates while it runs. */
 export interface SecureTransport extends StreamTransport {

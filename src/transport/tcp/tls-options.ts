@@ -1,8 +1,6 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import type { KeyObject } from 'node:crypto';
+import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { checkOptionKeys, InvalidOptionError, isBytes } from '../../core/index.js';
-import type { NodeId } from '../../core/index.js';
+import { checkOptionKeys, InvalidOptionError, isBytes, type NodeId } from '../../core/index.js';
 import { namesNode } from '../stream/handshake.js';
 import { namesIn } from './certificate.js';
 

@@ -1,16 +1,10 @@
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
 import { systemNow } from '../../core/index.js';
-import { otherForms } from '../secret-forms.js';
+import { otherForms } from '../secrets.js';
 import { TAG_BYTES } from './datagram.js';
-
-/** The shortest secret, in bytes: 128 bits, beyond what can be tried out, if it is random. */
-export const MIN_SECRET_BYTES = 16;
 
 /** Makes the key for this purpose only: no tag here proves anything to a protocol that is given the same secret. */
 const PURPOSE = 'quorate/transport/udp 1';
-
-/** How many secrets may be valid at once: the present one, those before it, and the next one. */
-export const MAX_SECRETS = 4;
 
 /** How long after other forms of the secrets were tried in vain they are tried again: a flood must not cost much. */
 const TRY_AGAIN_MS = 1000;
@@ -31,7 +25,7 @@ export class Authenticator {
   constructor(secrets: readonly [Uint8Array, ...Uint8Array[]], now: () => number = systemNow) {
     const [first, ...others] = secrets;
     this.#keys = [keyOf(first), ...others.map(keyOf)];
-    this.#others = secrets.flatMap((secret) => otherForms(secret, MIN_SECRET_BYTES)).map(keyOf);
+    this.#others = secrets.flatMap(otherForms).map(keyOf);
     this.#now = now;
   }
 

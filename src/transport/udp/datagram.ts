@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { isNodeId, MAX_NODE_ID_LENGTH } from '../../core/index.js';
-import type { NodeId } from '../../core/index.js';
+import { isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../core/index.js';
 import { isChannelName, MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 
 /** The first byte of each datagram. Another one says that nothing is known of the bytes that follow. */

@@ -4,17 +4,16 @@ import {
   checkNumber,
   checkOptionKeys,
   checkOptions,
-  InvalidOptionError,
-  isBytes,
   MAX_NODE_ID_LENGTH,
   parseAddress,
 } from '../../core/index.js';
 import type { HostPort, NodeId, QuorateError, ReportOptions } from '../../core/index.js';
 import { checkClusterName } from '../cluster-name.js';
+import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
+import { checkSecrets } from '../secrets.js';
 import { checkListen } from '../tcp/address.js';
-import { MAX_SECRETS, MIN_SECRET_BYTES } from './authenticator.js';
 import { overhead } from './datagram.js';
 
 /** What `openUdpTransport` takes. */
@@ -99,14 +98,12 @@ export const DATAGRAM_KEYS = `id cluster listen addresses secret codec codecs ma
   receiveBufferBytes resolveEveryMs heardWithinMs onLookupFailed onError log`;
 
 /** {@link UdpTransportOptions}, checked and complete. */
-export interface CheckedOptions extends Reports {
+export interface CheckedOptions extends Codecs, Reports {
   readonly id: NodeId;
   readonly cluster: string;
   readonly listen: HostPort;
   readonly addresses: ReadonlyMap<NodeId, HostPort>;
   readonly secrets: readonly [Uint8Array, ...Uint8Array[]] | null;
-  readonly codec: Codec;
-  readonly codecs: Readonly<Record<string, Codec>>;
   readonly maxDatagramBytes: number;
   readonly maxQueuedBytes: number;
   readonly maxLearnedPeers: number;
@@ -159,19 +156,4 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
 /** What a datagram of that channel holds besides the message, to the receiver with the longest id. */
 export function largestOverhead(cluster: string, from: NodeId, channel: string, tagged: boolean): number {
   return overhead({ cluster, from, to: 'x'.repeat(MAX_NODE_ID_LENGTH), channel, tagged });
-}
-
-/** What is wrong is said without repeating the secret. */
-function checkSecrets(option: unknown): readonly [Uint8Array, ...Uint8Array[]] {
-  const list: readonly unknown[] = Array.isArray(option) ? option : [option];
-  const [first, ...others] = list.map(checkSecret);
-  if (first !== undefined && list.length <= MAX_SECRETS) return [first, ...others];
-  throw new InvalidOptionError('secret', list, `one secret, or a list of 1 to ${MAX_SECRETS}`);
-}
-
-function checkSecret(secret: unknown): Uint8Array {
-  const bytes = typeof secret === 'string' ? Buffer.from(secret) : secret;
-  if (isBytes(bytes) && bytes.length >= MIN_SECRET_BYTES) return new Uint8Array(bytes);
-  const given = isBytes(bytes) ? `(of ${bytes.length} bytes)` : `(of type ${typeof secret})`;
-  throw new InvalidOptionError('secret', given, `a string or bytes, at least ${MIN_SECRET_BYTES} bytes long`);
 }

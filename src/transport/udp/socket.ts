@@ -1,8 +1,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
-import { formatAddress } from '../../core/index.js';
-import type { HostPort } from '../../core/index.js';
+import { formatAddress, type HostPort } from '../../core/index.js';
 import { listenError } from '../tcp/address.js';
 import type { CheckedOptions } from './options.js';
 import type { Resolving } from './target.js';

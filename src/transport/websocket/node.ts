@@ -7,10 +7,8 @@
 import { Acceptor } from './node/acceptor.js';
 import { WebSocketEdge } from './node/edge.js';
 import { loadWs } from './node/load-ws.js';
-import { checkWebSocketOptions } from './node/options.js';
-import type { WebSocketNodeTransportOptions } from './node/options.js';
-import { WebSocketNode } from './node/transport.js';
-import type { WebSocketTransport } from './node/transport.js';
+import { checkWebSocketOptions, type WebSocketNodeTransportOptions } from './node/options.js';
+import { WebSocketNode, type WebSocketTransport } from './node/transport.js';
 
 export type { StreamTransport } from '../stream/node.js';
 export type { StreamTransportOptions } from '../stream/options.js';

@@ -1,8 +1,7 @@
 import { InvalidOptionError } from '../../core/index.js';
 import type { ByteStream, StreamEdge } from '../stream/byte-stream.js';
 import { checkUrl } from './address.js';
-import { dialPlatform } from './platform-stream.js';
-import type { WebSocketConstructor } from './platform-stream.js';
+import { dialPlatform, type WebSocketConstructor } from './platform-stream.js';
 
 /** Dials by a WebSocket of the platform, and does not listen. */
 export class PlatformEdge implements StreamEdge {

@@ -1,5 +1,4 @@
-import { FEATURES } from '../../core/index.js';
-import type { DropReason, NodeId, PeerStatus } from '../../core/index.js';
+import { FEATURES, type DropReason, type NodeId, type PeerStatus } from '../../core/index.js';
 import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.js';
 import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.js';
 import { openPort, type MessagePortLike, type OpenPort } from './message-port.js';

@@ -1,6 +1,5 @@
 import { messagePackCodec } from '../../codec/index.js';
-import { isNodeId, MalformedError } from '../../core/index.js';
-import type { NodeId } from '../../core/index.js';
+import { isNodeId, MalformedError, type NodeId } from '../../core/index.js';
 import { isClusterName } from '../cluster-name.js';
 import { areFeatures } from '../stream/hello.js';
 import type { RefusalReason } from '../stream/refusal.js';

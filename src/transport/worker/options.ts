@@ -9,6 +9,7 @@ import {
 } from '../../core/index.js';
 import type { NodeId, QuorateError, ReportOptions } from '../../core/index.js';
 import { checkClusterName } from '../cluster-name.js';
+import type { Codecs } from '../codec-port.js';
 import { checkCodecs, checkConnectionReports, type Reports } from '../options.js';
 import { checkPort, type MessagePortLike } from './message-port.js';
 
@@ -46,12 +47,10 @@ export interface PortTransportOptions extends ReportOptions {
 const KEYS = 'id cluster ports codec codecs maxMessageBytes maxQueuedBytes onConnectionProblem onRefused onError log';
 
 /** {@link PortTransportOptions}, checked and complete. */
-export interface CheckedOptions extends Reports {
+export interface CheckedOptions extends Codecs, Reports {
   readonly id: NodeId;
   readonly cluster: string;
   readonly ports: ReadonlyMap<NodeId, MessagePortLike>;
-  readonly codec: Codec;
-  readonly codecs: Readonly<Record<string, Codec>>;
   readonly maxMessageBytes: number;
   readonly maxQueuedBytes: number;
 }

@@ -1,5 +1,4 @@
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -10,8 +9,7 @@ import { Arrivals, ArrivingStream } from '../../tcp/arriving-stream.js';
 import { refusalByTls } from '../../tcp/certificate.js';
 import { listen } from '../../tcp/address.js';
 import type { CheckedTls } from '../../tcp/tls-options.js';
-import { PLAIN } from './load-ws.js';
-import type { Ws } from './load-ws.js';
+import { PLAIN, type Ws } from './load-ws.js';
 import type { CheckedWebSocketOptions } from './options.js';
 import { pathOf, takeUpgrades } from './shared-server.js';
 import { WsStream } from './ws-stream.js';

@@ -5,10 +5,8 @@ import type { CheckedTls } from '../../tcp/tls-options.js';
 import { checkUrl } from '../address.js';
 import { dialPlatform } from '../platform-stream.js';
 import type { Acceptor } from './acceptor.js';
-import { PLAIN } from './load-ws.js';
-import type { Ws } from './load-ws.js';
-import { checkSecureUrl } from './options.js';
-import type { CheckedWebSocketOptions } from './options.js';
+import { PLAIN, type Ws } from './load-ws.js';
+import { checkSecureUrl, type CheckedWebSocketOptions } from './options.js';
 import { WsStream } from './ws-stream.js';
 
 /** The name that counts is the id, which the handshake looks for: addresses come and go. */

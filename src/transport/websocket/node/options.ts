@@ -1,12 +1,9 @@
 import { Server as HttpServer } from 'node:http';
 import { Server as HttpsServer } from 'node:https';
-import { checkList, checkOptionKeys, checkOptions, InvalidOptionError } from '../../../core/index.js';
-import { checkStreamOptions, milliseconds, STREAM_KEYS } from '../../stream/options.js';
-import type { CheckedStreamOptions } from '../../stream/options.js';
-import { type HostPort } from '../../../core/index.js';
+import { checkList, checkOptionKeys, checkOptions, InvalidOptionError, type HostPort } from '../../../core/index.js';
+import { checkStreamOptions, milliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.js';
 import { checkListen } from '../../tcp/address.js';
-import { checkTls } from '../../tcp/tls-options.js';
-import type { CheckedTls, TlsOptions } from '../../tcp/tls-options.js';
+import { checkTls, type CheckedTls, type TlsOptions } from '../../tcp/tls-options.js';
 import type { WebSocketTransportOptions } from '../../websocket.js';
 import { checkUrl, PING_INTERVAL_MS } from '../address.js';
 import type { WebSocketConstructor } from '../platform-stream.js';

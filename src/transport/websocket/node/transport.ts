@@ -1,6 +1,5 @@
 import { QuorateError } from '../../../core/index.js';
-import { SecureNode } from '../../tcp/secure-node.js';
-import type { SecureEdge, SecureTransport } from '../../tcp/secure-node.js';
+import { SecureNode, type SecureEdge, type SecureTransport } from '../../tcp/secure-node.js';
 import type { TlsOptions } from '../../tcp/tls-options.js';
 import type { CheckedWebSocketOptions } from './options.js';
 
