@@ -40,7 +40,7 @@ export function randomOf(store: CoordinationStore): (() => number) | undefined {
   return backgrounds.get(store)?.random;
 }
 
-/** Reports to `onError` or `log` of a recipe or call; if it has neither, to those of its store. @throws InvalidOptionError */
+/** Reports to `onError` or `log` of a recipe or call, else to those of its store. @throws InvalidOptionError */
 export function reporterOf<Details extends readonly unknown[] = []>(
   store: CoordinationStore,
   { onError, log }: ReportOptions,
@@ -75,12 +75,7 @@ export function whenLasting(clock: Clock, report: Report, quietMs = QUIET_MS): R
   };
 }
 
-/** Reports what a driver says outside of calls, once a minute at most. @throws InvalidOptionError */
-export function driverReporter(options: ReportOptions, clock: Clock): Report {
-  return whenLasting(clock, reporter({ ...options, clock }, 'a connection to the store failed'), 0);
-}
-
-/** For a request that nothing depends on. Sessions and watches report outages; this reports the rest, such as a missing permission. */
+/** For a request that nothing depends on. Sessions and watches report outages; this reports all else. */
 export function unlessAway(report: Report): (error: unknown) => undefined {
   return (error) => {
     const isOver = isQuorateError(error, 'closed') || isQuorateError(error, 'session-lost');

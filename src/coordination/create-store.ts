@@ -4,7 +4,6 @@ import {
   checkOptions,
   ClosedError,
   isQuorateError,
-  pickOptions,
   type Cancel,
   type Clock,
   type Report,
@@ -44,22 +43,6 @@ export function createStore(engine: StoreEngine, options: StoreOptions = {}): Co
 
 /** The keys of {@link StoreOptions}. */
 export const STORE_KEYS = 'onError log random';
-
-/** Makes a store of an engine once its first request has succeeded. Otherwise closes the engine. */
-export async function startStore(
-  engine: StoreEngine,
-  options: StoreOptions,
-  firstRequest: () => Promise<unknown>,
-): Promise<CoordinationStore> {
-  try {
-    const store = createStore(engine, pickOptions(options, STORE_KEYS));
-    await firstRequest();
-    return store;
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
-}
 
 class EngineStore implements CoordinationStore {
   readonly #engine: StoreEngine;

@@ -1,4 +1,4 @@
-import { QuorateError, type QuorateErrorOptions } from '../core/index.js';
+import { isQuorateError, QuorateError, type ErrorCode, type QuorateErrorOptions } from '../core/index.js';
 import type { WriteConditions } from './engine.js';
 import type { Guard } from './store.js';
 
@@ -39,4 +39,12 @@ export function requireWritten(refusal: unknown, key: string, { ifRevision, guar
   if (refusal === 'conflict') throw conflictError(key, ifRevision!);
   if (refusal === 'not-held') throw notHeldError(guard!);
   if (refusal === 'session-lost') throw new SessionLostError('the engine has ended it');
+}
+
+/** The result of a request, or `null` when it is refused with this code. */
+export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>): Promise<Result | null> {
+  return request.catch((error: unknown) => {
+    if (isQuorateError(error, code)) return null;
+    throw error;
+  });
 }

@@ -35,10 +35,10 @@ export type { RegistryEndpointsOptions, RegistryOptions } from './recipes/regist
 export { Semaphore } from './recipes/semaphore.js';
 export type { RegisteredInstance, ServiceInstance } from './recipes/service-instance.js';
 export type { ServiceRegistration, ServiceRegistry } from './recipes/service-registry.js';
+export type { ServerStoreOptions } from './server.js';
 export type { Session, SessionOptions } from './session.js';
 export { Settings } from './recipes/settings.js';
-export type { SetOptions, SettingsOptions, SettingsVersion } from './recipes/settings.js';
-export type { SettingsCache } from './recipes/settings-cache.js';
+export type { SetOptions, SettingsCache, SettingsOptions, SettingsVersion } from './recipes/settings.js';
 export type {
   CoordinationStore,
   Enqueued,

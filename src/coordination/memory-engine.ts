@@ -2,7 +2,13 @@ import { checkClock, checkOptionKeys, checkOptions, pickOptions, type Clock } fr
 import { pauseInBackground } from '../waiting/index.js';
 import type { StoreOptions } from './background.js';
 import { createStore, STORE_KEYS } from './create-store.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from './engine.js';
 import { StoredEntry, type Entry } from './entry.js';
 import { conflictError, notHeldError, SessionLostError } from './errors.js';
 import type { CoordinationStore, Listing, StoreCapabilities } from './store.js';
@@ -32,15 +38,7 @@ interface Row {
 export class MemoryEngine implements StoreEngine {
   readonly name = 'memory';
   readonly isInProcess = true;
-  readonly caps: StoreCapabilities = {
-    expiry: 'server',
-    watch: 'push',
-    fencing: 'native',
-    linearizable: true,
-    guards: true,
-    maxKeyBytes: 1024,
-    maxValueBytes: 1024 * 1024,
-  };
+  readonly caps: StoreCapabilities = { ...USUAL_CAPS, watch: 'push' };
   readonly clock: Clock;
   readonly #rows = new Map<string, Row>();
   /** When each session ends, unless it is renewed. */

@@ -4,8 +4,6 @@
  *
  * @module coordination/node
  */
-export { connectStore } from './node/connect.js';
-export type { ConnectStoreOptions } from './node/connect.js';
-export { openStore } from './node/member.js';
-export type { OpenStoreOptions } from './node/member.js';
+export { connectStore, openStore } from './node/member.js';
+export type { ConnectStoreOptions, OpenStoreOptions } from './node/member.js';
 export { stopOnSignals } from '../waiting/shutdown.js';

@@ -1,19 +1,18 @@
-import { QuorateError, type Clock } from '../../core/index.js';
+import { QuorateError } from '../../core/index.js';
 import { withAnySignal } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import { SessionLostError, unavailableError } from '../errors.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { networkError, readAnswerText, type Fetch } from '../requests/fetch.js';
+import type { ServerSettings } from '../server.js';
 
 /** What a {@link ConsulClient} is made with. */
-export interface ConsulClientOptions {
+export interface ConsulClientOptions extends ServerSettings {
   /** URLs without a slash at their ends. */
   readonly endpoints: readonly string[];
   /** `''` for none. */
   readonly token: string;
   readonly fetch: Fetch;
-  readonly callTimeoutMs: number;
-  readonly clock: Clock;
 }
 
 /** A request, and what is made of its answer. */

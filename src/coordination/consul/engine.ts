@@ -1,8 +1,14 @@
 import type { Clock } from '../../core/index.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { fromBase64, toBase64 } from '../binary-text.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError, unavailableError } from '../errors.js';
-import { fromBase64, toBase64 } from '../requests/base64.js';
 import type { Guard, Listing, StoreCapabilities } from '../store.js';
 import type { ConsulClient } from './client.js';
 import { decodeKey, encodeKey } from './keys.js';
@@ -51,12 +57,7 @@ const ABSENT = new Error('absent');
 export class ConsulEngine implements StoreEngine {
   readonly name = 'Consul';
   readonly caps: StoreCapabilities = {
-    expiry: 'server',
-    watch: 'poll',
-    fencing: 'native',
-    linearizable: true,
-    guards: true,
-    maxKeyBytes: 1024,
+    ...USUAL_CAPS,
     maxValueBytes: 375_000, // a transaction has 512 KiB, in base64
   };
   readonly clock: Clock;

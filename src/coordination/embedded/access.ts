@@ -1,8 +1,9 @@
-import { isQuorateError, isTemporary, pickOptions, QuorateError, systemRandom, type Clock } from '../../core/index.js';
+import { isTemporary, pickOptions, QuorateError, systemRandom, type Clock } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import type { Calls, CallSettings, StateClient } from '../../state/index.js';
 import type { StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
+import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, signalOf } from '../waits.js';
 import { EmbeddedEngine } from './engine.js';
@@ -39,11 +40,8 @@ export function granting(client: Pick<StateClient<typeof storeState>, 'with'>, r
   return async (ttlMs, signal) => {
     last ??= Math.floor((1 + random()) * 2 ** 48);
     for (;;) {
-      try {
-        return await client.with({ signal }).grant(ttlMs, String(++last));
-      } catch (error) {
-        if (!isQuorateError(error, 'lease-exists')) throw error;
-      }
+      const id = await unlessRefused('lease-exists', client.with({ signal }).grant(ttlMs, String(++last)));
+      if (id !== null) return id;
     }
   };
 }

@@ -1,5 +1,6 @@
-import { checkClock, type ReportOptions } from '../../core/index.js';
+import { checkClock, checkOptionKeys, pickOptions, type ReportOptions } from '../../core/index.js';
 import { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../../state/index.js';
+import { CLIENT_KEYS } from '../../state/internal.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
 import { GROUP } from './replica.js';
@@ -20,8 +21,9 @@ const GRACE_MS = 10_000;
  * @throws whatever `openClient` throws
  */
 export function openStoreClient(options: StoreClientOptions): CoordinationStore {
-  const { group = GROUP } = options;
-  return storeOf(openClient({ ...options, group, state: storeState }), options);
+  const keys = `${CLIENT_KEYS} transport members` as const;
+  const { group = GROUP } = checkOptionKeys('openStoreClient', options, keys);
+  return storeOf(openClient({ ...pickOptions(options, keys), group, state: storeState }), options);
 }
 
 /** The store that a client of its state reaches. */
@@ -34,14 +36,14 @@ export function storeOf(
     clock: checkClock(clock),
     with: (settings) => client.with(settings),
     watch: async (watch, signal) => {
-      const limit = { timeoutMs: WATCH_MS + GRACE_MS, ...(signal && { signal }) };
+      const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal };
       return (await client.ask({ watch }, limit)) as WatchAnswer;
     },
     grant: granting(client, random),
     renew: async (renew, signal) => (await client.ask({ renew }, { signal })) as readonly number[],
     left: async (left) => (await client.ask({ left })) as readonly number[],
     revoke: (id) => client.state.revoke(id),
-    status: async (signal) => (await client.ask('status', signal && { signal })) as StoreStatus,
+    status: async (signal) => (await client.ask('status', { signal })) as StoreStatus,
     close: () => client.close(),
   };
   return createEmbeddedStore(access, options);

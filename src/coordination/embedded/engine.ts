@@ -1,12 +1,18 @@
 import { isQuorateError, QuorateError, type Clock } from '../../core/index.js';
 import type { Calls } from '../../state/index.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { fromBinary, keyText, toBinary } from '../binary-text.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
 import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
 import type { ChangesAfter, StoreChange } from '../watches.js';
 import type { StoreAccess } from './access.js';
-import { fromBinary, keyText, toBinary } from './binary-text.js';
 import type { Change, KeyRow } from './read.js';
 import { rangeOf } from './rows.js';
 import type { storeState } from './state.js';
@@ -14,15 +20,7 @@ import type { storeState } from './state.js';
 /** The embedded store as an engine. */
 export class EmbeddedEngine implements StoreEngine {
   readonly name = 'quorate';
-  readonly caps: StoreCapabilities = {
-    expiry: 'server',
-    watch: 'push',
-    fencing: 'native',
-    linearizable: true,
-    guards: true,
-    maxKeyBytes: 4096,
-    maxValueBytes: 1024 * 1024,
-  };
+  readonly caps: StoreCapabilities = { ...USUAL_CAPS, watch: 'push', maxKeyBytes: 4096 };
   readonly clock: Clock;
   hasAnswered = false;
   readonly #access: StoreAccess;

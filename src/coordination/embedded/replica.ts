@@ -1,4 +1,4 @@
-import { checkClock, reporter, type ReportOptions } from '../../core/index.js';
+import { checkClock, checkOptionKeys, pickOptions, reporter, type ReportOptions } from '../../core/index.js';
 import { NotLeaderError } from '../../host/index.js';
 import {
   openReplica,
@@ -9,6 +9,7 @@ import {
   type ReplicaNode,
   type ReplicaOptions,
 } from '../../state/index.js';
+import { LOG_REPLICA_KEYS, REPLICA_KEYS } from '../../state/internal.js';
 import { withLimit } from '../../waiting/index.js';
 import type { CoordinationStore } from '../store.js';
 import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
@@ -50,8 +51,9 @@ const REVOKE_WITHIN_MS = 1000;
  *
  * @throws whatever `openReplica` throws
  */
-export function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMember> {
-  return openMemberBy(options, (settings) => openReplica({ ...options, ...settings }));
+export async function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMember> {
+  const known = pickOptions(checkOptionKeys('openStoreReplica', options, REPLICA_KEYS), REPLICA_KEYS);
+  return openMemberBy(options, (settings) => openReplica({ ...known, ...settings }));
 }
 
 /**
@@ -60,11 +62,12 @@ export function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMem
  *
  * @param openNode - opens the node with the parts that it gets
  */
-export function openStoreReplicaOn<Node extends ReplicaNode>(
+export async function openStoreReplicaOn<Node extends ReplicaNode>(
   options: WithoutState<LogReplicaOptions<typeof storeState>>,
   openNode: (parts: NodeParts) => Promise<Node>,
 ): Promise<StoreMember<Node>> {
-  return openMemberBy(options, (settings) => openReplicaOn({ ...options, ...settings }, openNode));
+  const known = pickOptions(checkOptionKeys('openStoreReplicaOn', options, LOG_REPLICA_KEYS), LOG_REPLICA_KEYS);
+  return openMemberBy(options, (settings) => openReplicaOn({ ...known, ...settings }, openNode));
 }
 
 /** What a store adds to the options of its replica. */
@@ -100,7 +103,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
       const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the end of a session' };
       return withLimit(limit, (signal) => replica.with({ signal }).revoke(id));
     },
-    status: (signal) => replica.ask('status', signal && { signal }) as Promise<StoreStatus>,
+    status: (signal) => replica.ask('status', { signal }) as Promise<StoreStatus>,
     async close() {
       opened.close();
       await replica.stop();

@@ -104,7 +104,7 @@ export class StoreService {
   /** Waits for changes that this member applies. */
   async watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
     // A watch that has seen more than this member waits for it. If it still has, the store has lost data.
-    if (request.after > this.#replica.local.head().revision) await this.#replica.node.read(signal && { signal });
+    if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });
     return this.#hub.changes(request, signal);
   }
 

@@ -1,12 +1,12 @@
 import { checkList, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { toBinary } from '../binary-text.js';
 import { checkKey, checkPrefix, checkRevision, checkValue } from '../checks.js';
 import type { Entry } from '../entry.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Listing } from '../store.js';
 import { signalOf } from '../waits.js';
 import { accessOf } from './access.js';
-import { toBinary } from './binary-text.js';
 import { answerTo, toEntry } from './engine.js';
 import { rangeOf } from './rows.js';
 import type { Comparison, Operation } from './transaction.js';

@@ -1,7 +1,7 @@
-import { isQuorateError } from '../../core/index.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import type { Change, KeyRange } from '../embedded/read.js';
+import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryWatch } from '../waits.js';
 import { compact, keyValue, type Fields } from './json.js';
@@ -79,13 +79,9 @@ async function eventsOf(
 
 /** What was there before a change; nothing when that is forgotten, as in etcd. */
 async function previousOf(access: StoreAccess, key: string, revision: number, signal: AbortSignal): Promise<unknown> {
-  try {
-    const { rows } = await access.with({ signal }).range({ from: key, to: `${key}\0`, revision: revision - 1 });
-    return rows[0] && keyValue(rows[0]);
-  } catch (error) {
-    if (isQuorateError(error, 'compacted')) return undefined;
-    throw error;
-  }
+  const range = access.with({ signal }).range({ from: key, to: `${key}\0`, revision: revision - 1 });
+  const row = (await unlessRefused('compacted', range))?.rows[0];
+  return row && keyValue(row);
 }
 
 /** The header of an answer. */

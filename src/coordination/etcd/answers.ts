@@ -1,5 +1,6 @@
 import { isQuorateError, QuorateError } from '../../core/index.js';
 import { SessionLostError, unavailableError } from '../errors.js';
+import { parseObject } from '../recipes/json.js';
 
 /** int64 as etcd writes it in JSON. What is zero, false or empty is absent. */
 type Int64 = string;
@@ -62,7 +63,7 @@ export function readAnswer<Answer, Result>(
   url: string,
   decode: (answer: Answer) => Result,
 ): Result {
-  const answer = parseObject(text);
+  const answer = parseObject(text) as Record<string, unknown> | null;
   const result = Object(answer?.['result'] ?? answer) as { readonly header?: unknown };
   const failure = failureOf(answer);
   if (failure !== null) throw etcdError(failure.code, failure.message);
@@ -74,14 +75,6 @@ export function readAnswer<Answer, Result>(
   }
   const remedy = 'check the endpoints: the JSON gateway of etcd 3.4 or newer, with https if the server has TLS';
   throw new QuorateError('wrong-server', `${url} does not answer like etcd (status ${status}); ${remedy}`);
-}
-
-function parseObject(text: string): Record<string, unknown> | null {
-  try {
-    return Object(JSON.parse(text)) as Record<string, unknown>;
-  } catch {
-    return null;
-  }
 }
 
 /** Versions have it at the top, with or without `error`, or inside of `error` when an answer is a stream. */

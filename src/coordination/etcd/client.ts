@@ -1,21 +1,20 @@
-import { isQuorateError, type Clock } from '../../core/index.js';
+import { isQuorateError } from '../../core/index.js';
 import { linkAbort, onAbort } from '../../waiting/index.js';
 import type { User } from '../checks.js';
 import { EngineCalls } from '../engine-calls.js';
 import { unavailableError } from '../errors.js';
 import { Endpoints } from '../requests/endpoints.js';
 import { networkError, readAnswerText, readLines, type Fetch } from '../requests/fetch.js';
+import type { ServerSettings } from '../server.js';
 import { readAnswer } from './answers.js';
 
 /** What an {@link EtcdClient} is made with. */
-export interface EtcdClientOptions {
+export interface EtcdClientOptions extends ServerSettings {
   /** URLs without a slash at their ends. */
   readonly endpoints: readonly string[];
   /** `null` for a cluster without authentication. */
   readonly user: User | null;
   readonly fetch: Fetch;
-  readonly callTimeoutMs: number;
-  readonly clock: Clock;
 }
 
 /** A request, and what is made of its answer. */

@@ -1,8 +1,15 @@
 import type { Clock, QuorateError } from '../../core/index.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { toBase64 } from '../binary-text.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';
-import { toBase64 } from '../requests/base64.js';
+import type { ServerSettings } from '../server.js';
 import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
 import type { StoreChange } from '../watches.js';
 import type { Header, RangeAnswer, TxnAnswer } from './answers.js';
@@ -22,12 +29,8 @@ const revisionOf = ({ revision = '0' }: Header): bigint => BigInt(revision);
 export class EtcdEngine implements StoreEngine {
   readonly name = 'etcd';
   readonly caps: StoreCapabilities = {
-    expiry: 'server',
+    ...USUAL_CAPS,
     watch: 'push',
-    fencing: 'native',
-    linearizable: true,
-    guards: true,
-    maxKeyBytes: 1024,
     maxValueBytes: 1024 * 1024, // a request may have half as much again
   };
   /** Each listing says it, also the one that the connection begins with. */
@@ -37,7 +40,7 @@ export class EtcdEngine implements StoreEngine {
   readonly #keys: Keys;
   readonly #random: (() => number) | undefined;
 
-  constructor(client: EtcdClient, keys: Keys, clock: Clock, random?: () => number) {
+  constructor(client: EtcdClient, keys: Keys, { clock, random }: ServerSettings) {
     this.#random = random;
     this.#client = client;
     this.#keys = keys;

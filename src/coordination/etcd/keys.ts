@@ -1,5 +1,5 @@
+import { fromBase64, toBase64 } from '../binary-text.js';
 import { StoredEntry } from '../entry.js';
-import { fromBase64, toBase64 } from '../requests/base64.js';
 import type { KeyValue } from './answers.js';
 
 const encoder = new TextEncoder();

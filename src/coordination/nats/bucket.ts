@@ -1,7 +1,7 @@
+import type { MsgHdrs } from '@nats-io/transport-node';
 import { compactBytes, type Outcome } from '../../core/index.js';
 import type { JetStream, NatsLink } from './connection.js';
 import { isConflict, storeError } from './errors.js';
-import type { MsgHdrs } from './load.js';
 
 /** The last message of a subject. */
 export interface Message {

@@ -1,23 +1,20 @@
 import {
-  checkClock,
   checkList,
   checkNumber,
   checkOptionKeys,
   checkOptions,
   InvalidOptionError,
-  type Clock,
+  loadOptional,
 } from '../../core/index.js';
 import { backOffMs } from '../../waiting/index.js';
-import { driverReporter, type StoreOptions } from '../background.js';
-import { startStore, STORE_KEYS } from '../create-store.js';
+import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { NatsLink } from './connection.js';
 import { NatsEngine } from './engine.js';
 import { storeError } from './errors.js';
-import { loadNats } from './load.js';
 
 /** Options of {@link connectNats}. */
-export interface NatsOptions extends StoreOptions {
+export interface NatsOptions extends ServerStoreOptions {
   /** Where the servers are, such as `['nats://host:4222']`. They run with JetStream. */
   readonly servers: string | readonly string[];
   /** The name of the user. @defaultValue none */
@@ -34,8 +31,6 @@ export interface NatsOptions extends StoreOptions {
   readonly bucket?: string;
   /** How many servers keep a bucket that is created: 3 survive the loss of one. @defaultValue 1 */
   readonly replicas?: number;
-  /** How long a call may take, in milliseconds. @defaultValue 5000: longer than a failover should take */
-  readonly callTimeoutMs?: number;
   /**
    * The pause between two looks for changes while something is watched, in milliseconds: clients tell each other at once, but not of sessions that
    * ended by themselves.
@@ -43,8 +38,6 @@ export interface NatsOptions extends StoreOptions {
    * @defaultValue 1000
    */
   readonly pollMs?: number;
-  /** @defaultValue `systemClock` */
-  readonly clock?: Clock;
 }
 
 /** What headers take of a message. */
@@ -70,9 +63,10 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   checkOptionKeys(
     'connectNats',
     options,
-    `servers username password user pass token bucket replicas pollMs callTimeoutMs clock ${STORE_KEYS}`,
+    `servers username password user pass token bucket replicas pollMs ${SERVER_KEYS}`,
   );
-  const { username: user = options.user, password: pass = options.pass, callTimeoutMs = 5000, pollMs = 1000 } = options;
+  const settings = checkServerOptions(options);
+  const { username: user = options.user, password: pass = options.pass, pollMs = 1000 } = options;
   const list = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
   if (list.some((server) => server.includes('@'))) {
     throw new InvalidOptionError(
@@ -83,11 +77,12 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   }
   if (!/^[\w-]+$/.test(bucket)) throw new InvalidOptionError('bucket', bucket, 'letters, digits, - and _');
   checkNumber('replicas', replicas, { min: 1, max: 5 });
-  checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 });
   checkNumber('pollMs', pollMs, { min: 1 });
-  const clock = checkClock(options.clock);
-  const report = driverReporter(options, clock);
-  const { connect, headers, jetstream } = await loadNats();
+  const { callTimeoutMs, random, report } = settings;
+  const need = 'coordination on NATS, with @nats-io/transport-node and @nats-io/jetstream,';
+  const transport = await loadOptional('@nats-io/transport-node', need, () => import('@nats-io/transport-node'));
+  const { jetstream } = await loadOptional('@nats-io/jetstream', need, () => import('@nats-io/jetstream'));
+  const { connect, headers } = transport;
   const connection = await connect({
     servers: [...list],
     ...(user !== undefined && { user }),
@@ -97,20 +92,18 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
     maxReconnectAttempts: -1,
     ignoreAuthErrorAbort: true, // a server that just started may not know its users yet
     reconnectTimeWait: RECONNECTS.backoffMs / 2,
-    reconnectDelayHandler: () => backOffMs(RECONNECTS, 1, options.random),
+    reconnectDelayHandler: () => backOffMs(RECONNECTS, 1, random),
   }).catch((error: unknown) => {
     throw storeError(error, 'failed');
   });
   const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // the engine gives up first
   const manager = await client.jetstreamManager(false);
   const engine = new NatsEngine({
+    ...settings,
     link: new NatsLink(connection, { client, manager }, report),
-    report,
     headers,
     bucket,
     replicas,
-    clock,
-    callTimeoutMs,
     pollMs,
     maxValueBytes: Math.min(MAX_VALUE_BYTES, (connection.info?.max_payload ?? Infinity) - HEADER_BYTES),
   });

@@ -1,7 +1,8 @@
+import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
+import type { NatsConnection } from '@nats-io/transport-node';
 import { isQuorateError, type Report } from '../../core/index.js';
 import { deferred, onAbort, unlessAborted } from '../../waiting/index.js';
 import { storeError } from './errors.js';
-import type { JetStreamClient, JetStreamManager, NatsConnection } from './load.js';
 
 /** What runs on a {@link NatsLink}. */
 export interface JetStream {

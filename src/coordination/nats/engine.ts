@@ -1,31 +1,34 @@
-import type { Clock, Report } from '../../core/index.js';
+import type { MsgHdrs } from '@nats-io/transport-node';
+import type { Clock } from '../../core/index.js';
 import { deferred, linkAbort, pauseInBackground } from '../../waiting/index.js';
 import { unlessAway } from '../background.js';
 import { EngineCalls } from '../engine-calls.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, SessionLostError, unavailableError } from '../errors.js';
 import { Lookout } from '../lookout.js';
+import type { ServerSettings } from '../server.js';
 import type { Listing, StoreCapabilities } from '../store.js';
 import { Bucket } from './bucket.js';
 import type { NatsLink } from './connection.js';
 import { decodeKey, encodeKey, filterOf } from './keys.js';
-import type { MsgHdrs } from './load.js';
 import { Sessions } from './sessions.js';
 
 /** What a {@link NatsEngine} is made with. */
-export interface NatsEngineOptions {
+export interface NatsEngineOptions extends ServerSettings {
   readonly link: NatsLink;
   /** Makes headers of a message. */
   readonly headers: () => MsgHdrs;
   readonly bucket: string;
   readonly replicas: number;
-  readonly clock: Clock;
-  readonly callTimeoutMs: number;
   readonly pollMs: number;
   readonly maxValueBytes: number;
-  /** Gets what fails outside of calls. */
-  readonly report: Report;
 }
 
 /** The header that names the session of an entry. */
@@ -68,12 +71,9 @@ export class NatsEngine implements StoreEngine {
   constructor(options: NatsEngineOptions) {
     const { link, bucket, replicas, clock, callTimeoutMs, pollMs, maxValueBytes } = options;
     this.caps = {
-      expiry: 'server',
-      watch: 'poll',
-      fencing: 'native',
+      ...USUAL_CAPS,
       linearizable: false, // a leader that has just been replaced may still answer
       guards: false,
-      maxKeyBytes: 1024,
       maxValueBytes,
     };
     this.clock = clock;

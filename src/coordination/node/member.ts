@@ -1,8 +1,11 @@
-import { pickOptions } from '../../core/index.js';
-import { openMember, type MemberOptions } from '../../state/node.js';
+import { checkOptionKeys, pickOptions } from '../../core/index.js';
+import { connect, openMember, type ConnectOptions, type MemberOptions } from '../../state/node.js';
+import { CONNECT_KEYS, MEMBER_KEYS } from '../../state/node/connection.js';
 import { stopOnSignals } from '../../waiting/shutdown.js';
-import { openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
-import type { storeState } from '../embedded/state.js';
+import { storeOf } from '../embedded/client.js';
+import { GROUP, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
+import { storeState } from '../embedded/state.js';
+import type { CoordinationStore } from '../store.js';
 
 /** Options of {@link openStore}: those of `openMember`, without a state. */
 export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>>;
@@ -14,10 +17,25 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>>;
  * @throws whatever `openMember` of `quorate/state/node` throws
  */
 export async function openStore(options: OpenStoreOptions): Promise<StoreMember> {
-  const { stopOnSignals: stops, ...others } = options;
+  checkOptionKeys('openStore', options, MEMBER_KEYS);
+  const { stopOnSignals: stops, ...others } = pickOptions(options, MEMBER_KEYS);
   const store = await openMemberBy(options, (settings) => openMember({ ...others, ...settings }));
   if (stops !== true) return store;
   const release = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
   const close = store.close.bind(store);
   return Object.assign(store, { close: () => close().finally(release) });
+}
+
+/** Options of {@link connectStore}: those of `connect`, without a state. */
+export type ConnectStoreOptions = Omit<ConnectOptions<typeof storeState>, 'state'>;
+
+/**
+ * Connects over TCP with the members that keep a store. Resolves at once: the first call finds the leader.
+ *
+ * @throws whatever `connect` of `quorate/state/node` throws
+ */
+export async function connectStore(options: ConnectStoreOptions): Promise<CoordinationStore> {
+  checkOptionKeys('connectStore', options, CONNECT_KEYS);
+  const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
+  return storeOf(client, options);
 }

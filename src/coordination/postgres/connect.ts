@@ -1,23 +1,20 @@
 import {
-  checkClock,
   checkNumber,
   checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   loadOptional,
   QuorateError,
-  type Clock,
 } from '../../core/index.js';
-import { driverReporter, type StoreOptions } from '../background.js';
 import { checkUrl } from '../checks.js';
-import { startStore, STORE_KEYS } from '../create-store.js';
+import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { PostgresConnections } from './connections.js';
 import { PostgresEngine, type PostgresQuery } from './engine.js';
 import { creation, FORMAT } from './schema.js';
 
 /** Options of {@link connectPostgres}: either `url` or `query`. */
-export interface PostgresOptions extends StoreOptions {
+export interface PostgresOptions extends ServerStoreOptions {
   /** Where the database is, such as `postgres://user:password@host:5432/database`. */
   readonly url?: string;
   /** Asks a pool of your own. Changes are then noticed only by asking: see `pollMs`. */
@@ -29,8 +26,6 @@ export interface PostgresOptions extends StoreOptions {
    * @defaultValue `'quorate'`
    */
   readonly schema?: string;
-  /** How long a call may take, in milliseconds. @defaultValue 5000: longer than a failover should take */
-  readonly callTimeoutMs?: number;
   /**
    * The pause between two looks for changes while something is watched, in milliseconds: watches and locks are told of changes by the server at
    * once, and when that fails after this time.
@@ -40,8 +35,6 @@ export interface PostgresOptions extends StoreOptions {
   readonly pollMs?: number;
   /** How many connections a url may take, one of them to be told of changes; at least 2. @defaultValue 4 */
   readonly maxConnections?: number;
-  /** @defaultValue `systemClock` */
-  readonly clock?: Clock;
 }
 
 /**
@@ -55,18 +48,10 @@ export interface PostgresOptions extends StoreOptions {
  */
 export async function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
   const { url, query, schema = 'quorate', maxConnections = 4 } = checkOptions('options', options);
-  checkOptionKeys(
-    'connectPostgres',
-    options,
-    `url query schema pollMs maxConnections callTimeoutMs clock ${STORE_KEYS}`,
-  );
-  const common = {
-    schema: checkSchema(schema),
-    clock: checkClock(options.clock),
-    random: options.random,
-    callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 5000, { min: 1 }),
-    pollMs: checkNumber('pollMs', options.pollMs ?? 1000, { min: 1 }),
-  };
+  checkOptionKeys('connectPostgres', options, `url query schema pollMs maxConnections ${SERVER_KEYS}`);
+  const settings = checkServerOptions(options);
+  const pollMs = checkNumber('pollMs', options.pollMs ?? 1000, { min: 1 });
+  const common = { ...settings, schema: checkSchema(schema), pollMs };
   checkNumber('maxConnections', maxConnections, { min: 2 });
   let engine: PostgresEngine;
   if (typeof query === 'function' && url === undefined) {
@@ -76,10 +61,9 @@ export async function connectPostgres(options: PostgresOptions): Promise<Coordin
       postgres: (await import('postgres')).default,
     }));
     const connections = new PostgresConnections(postgres, {
-      report: driverReporter(options, common.clock),
+      ...settings,
       url: checkUrl(url, ['postgres', 'postgresql']),
       maxConnections,
-      callTimeoutMs: common.callTimeoutMs,
       channel: schema,
       hint: (message) => engine.hint(message),
     });

@@ -1,5 +1,6 @@
-import { isQuorateError, type Report } from '../../core/index.js';
+import { isQuorateError } from '../../core/index.js';
 import { backOffMs, onAbort } from '../../waiting/index.js';
+import type { ServerSettings } from '../server.js';
 import type { PostgresRow, PostgresValue } from './engine.js';
 import { codeOf, storeError } from './errors.js';
 import type postgres from 'postgres';
@@ -15,15 +16,12 @@ const TEXT = 25;
 const BYTEA = 17;
 
 /** How {@link PostgresConnections} connect. */
-export interface PostgresConnectionsOptions {
+export interface PostgresConnectionsOptions extends ServerSettings {
   readonly url: string;
   readonly maxConnections: number;
-  readonly callTimeoutMs: number;
   /** The channel of the hints. */
   readonly channel: string;
   readonly hint: (message: string) => void;
-  /** Gets what fails outside of calls. */
-  readonly report: Report;
 }
 
 /** Connections to PostgreSQL by the package `postgres`: some for statements, and one that listens once it is needed. */
@@ -45,7 +43,7 @@ export class PostgresConnections {
     return this.#postgres(url, {
       max: maxConnections - 1,
       connect_timeout: callTimeoutMs / 1000,
-      backoff: (retries) => backOffMs(RECONNECTS, retries + 1) / 1000,
+      backoff: (retries) => backOffMs(RECONNECTS, retries + 1, this.#options.random) / 1000,
       prepare: false, // transaction poolers may not know prepared statements
       fetch_types: false,
       onnotice: () => {},

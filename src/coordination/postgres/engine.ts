@@ -1,10 +1,17 @@
 import type { Clock } from '../../core/index.js';
 import { retryTemporary } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
+import type { ServerSettings } from '../server.js';
 import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
 import { isCollision, storeError } from './errors.js';
 
@@ -32,12 +39,9 @@ const encoder = new TextEncoder();
 const COLLISIONS = { backoffMs: 2, maxBackoffMs: 50 };
 
 /** What a {@link PostgresEngine} is made with. */
-export interface PostgresEngineOptions {
+export interface PostgresEngineOptions extends ServerSettings {
   readonly query: PostgresQuery;
   readonly schema: string;
-  readonly clock: Clock;
-  readonly random: (() => number) | undefined;
-  readonly callTimeoutMs: number;
   readonly pollMs: number;
   /** Begins to give hints to {@link PostgresEngine.hint}. */
   listen(): void;
@@ -47,15 +51,7 @@ export interface PostgresEngineOptions {
 /** A store in tables of PostgreSQL: see `schema.ts`. */
 export class PostgresEngine implements StoreEngine {
   readonly name = 'PostgreSQL';
-  readonly caps: StoreCapabilities = {
-    expiry: 'server',
-    watch: 'poll',
-    fencing: 'native',
-    linearizable: true,
-    guards: true,
-    maxKeyBytes: 1024,
-    maxValueBytes: 1024 * 1024,
-  };
+  readonly caps: StoreCapabilities = { ...USUAL_CAPS };
   readonly clock: Clock;
   readonly #options: PostgresEngineOptions;
   readonly #calls: EngineCalls;

@@ -1,7 +1,7 @@
-import { checkNumber, isQuorateError } from '../../core/index.js';
+import { checkNumber } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { checkName } from '../checks.js';
-import { SessionLostError } from '../errors.js';
+import { SessionLostError, unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
 import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
@@ -83,11 +83,8 @@ export class Barrier {
 
   /** Lets all places up to a revision go on, unless another process was faster. */
   async #open(last: bigint, ifRevision: bigint, signal: AbortSignal): Promise<void> {
-    try {
-      await retryCall(this.#store, signal, () => this.#store.put(this.#gate, `${last}`, { ifRevision, signal }));
-    } catch (error) {
-      if (!isQuorateError(error, 'conflict')) throw error;
-    }
+    const put = (): Promise<bigint> => this.#store.put(this.#gate, `${last}`, { ifRevision, signal });
+    await unlessRefused('conflict', retryCall(this.#store, signal, put));
   }
 }
 

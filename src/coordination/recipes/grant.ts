@@ -97,7 +97,8 @@ export class Place implements Grant {
   }
 
   release(): Promise<void> {
-    if (!this.#owner.session.signal.aborted) holdingsOf(this.#owner.session)?.delete(this.#owner); // a loss is still to be reported
+    // The loss of a session is reported after its signal aborts, so a release in between must not hide it.
+    if (!this.#owner.session.signal.aborted) holdingsOf(this.#owner.session)?.delete(this.#owner);
     return (this.#releasing ??= leave(this.#owner, this.key, this.token));
   }
 

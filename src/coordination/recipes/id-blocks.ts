@@ -3,7 +3,6 @@ import {
   checkOptionKeys,
   checkOptions,
   describeValue,
-  isQuorateError,
   MalformedError,
   OverloadedError,
   QuorateError,
@@ -11,7 +10,7 @@ import {
 import type { CallOptions } from '../../host/index.js';
 import { unlessAborted, whileHeld } from '../../waiting/index.js';
 import { checkName } from '../checks.js';
-import type { Entry } from '../entry.js';
+import { unlessRefused } from '../errors.js';
 import type { CoordinationStore } from '../store.js';
 import { signalOf } from '../waits.js';
 
@@ -99,7 +98,8 @@ export class IdBlocks {
       if (first < this.#end) throw this.#wentBack(first);
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
-      if (!(await this.#moveTo(end, entry, options))) continue;
+      const put = this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
+      if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
       this.#end = Math.max(this.#end, end);
       return { first, last: end - 1 };
     }
@@ -113,16 +113,5 @@ export class IdBlocks {
   #wentBack(first: number): QuorateError {
     const what = `${this.#store.engine} gives numbers of ${this.#key} again: it is at ${first}, and was at ${this.#end}`;
     return new QuorateError('went-back', `${what}; pass a \`first\` above all numbers that were given`);
-  }
-
-  /** Says whether no other process was faster. */
-  async #moveTo(end: number, entry: Entry | null, options: CallOptions): Promise<boolean> {
-    try {
-      await this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
-      return true;
-    } catch (error) {
-      if (isQuorateError(error, 'conflict')) return false;
-      throw error;
-    }
   }
 }

@@ -1,36 +1,20 @@
-import {
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  isQuorateError,
-  OverloadedError,
-  type Report,
-  type ReportOptions,
-} from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, OverloadedError, type Report } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
 import { whileHeld, withAnySignal } from '../../waiting/index.js';
 import { reporterOf, unlessAway } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
+import { unlessRefused } from '../errors.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 import { retryCall, retryWhenLost, signalOf } from '../waits.js';
 import { leave, LOCK_FAILED, Place, type Grant, type Owner } from './grant.js';
+import type { OwnerOptions } from './queue.js';
 import { sharedSession } from './shared-session.js';
 
-/** Options of {@link NodeNumbers}. A lost number is reported, by default as the store does. */
-export interface NodeNumbersOptions extends ReportOptions {
+/** Options of {@link NodeNumbers}. A number is held like a lock. */
+export interface NodeNumbersOptions extends OwnerOptions {
   /** How many numbers there are, from 0; 1 to 65,536. @defaultValue 1024: the 10 bits that Snowflake ids have for them */
   readonly count?: number;
-  /** How long a number stays taken after its owner died, in milliseconds. @defaultValue 15,000, as of locks */
-  readonly ttlMs?: number;
-  /** Who takes a number, for people who look at the store. @defaultValue `''` */
-  readonly owner?: string;
-  /**
-   * Whether it works on an engine where two processes may have the same number after a failover.
-   *
-   * @defaultValue `false`: it refuses
-   */
-  readonly unsafe?: boolean;
 }
 
 /** A number that no other process has, until it is released or lost. */
@@ -108,11 +92,8 @@ export class NodeNumbers {
     const value = `${this.#owner} ${session.id}-${++attempts}`.trimStart();
     try {
       return await retryCall(store, signal, async () => {
-        try {
-          return await store.put(key, value, { ifRevision: 0n, session, signal });
-        } catch (error) {
-          if (!isQuorateError(error, 'conflict')) throw error;
-        }
+        const revision = await unlessRefused('conflict', store.put(key, value, { ifRevision: 0n, session, signal }));
+        if (revision !== null) return revision;
         const entry = await store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
         return entry?.text === value ? entry.revision : null;
       });

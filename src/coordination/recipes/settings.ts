@@ -4,7 +4,6 @@ import {
   checkOptions,
   ClosedError,
   isCount,
-  isQuorateError,
   isTemporary,
   MalformedError,
   pickOptions,
@@ -17,10 +16,10 @@ import { linkAbort, waitAtMost, whileHeld } from '../../waiting/index.js';
 import { reporterOf, WATCH_FAILED } from '../background.js';
 import { checkName } from '../checks.js';
 import type { Entry } from '../entry.js';
+import { unlessRefused } from '../errors.js';
 import type { CoordinationStore, WatchEvent } from '../store.js';
 import { signalOf } from '../waits.js';
 import { parseObject, toJson } from './json.js';
-import { LastSeen, type SettingsCache } from './settings-cache.js';
 import { stoppable } from './stoppable.js';
 
 /** Settings as they were at one time. */
@@ -32,6 +31,14 @@ export interface SettingsVersion<Value> {
   readonly changedAt: number;
   /** Why they were changed, for people. */
   readonly note: string;
+}
+
+/** A place of this process alone, such as a file. */
+export interface SettingsCache {
+  /** What was saved last; `null` for nothing. */
+  load(): string | null | Promise<string | null>;
+  /** Saves a text in the place of the last one. May return a promise. */
+  save(text: string): unknown;
 }
 
 /**
@@ -164,7 +171,8 @@ export class Settings<Value> {
       // Before it is replaced, so that no version is missing when this process ends now.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
       const next = { version: version + 1, value, changedAt: Math.max(store.clock.wall(), 0), note };
-      if (!(await this.#replace(next, entry?.revision ?? 0n, call))) continue;
+      const put = store.put(this.#key, JSON.stringify(next), { ...call, ifRevision: entry?.revision ?? 0n });
+      if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
       await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change does it
       return next;
     }
@@ -173,16 +181,6 @@ export class Settings<Value> {
   #conflict(ifVersion: number, version: number): QuorateError {
     const what = `the settings ${this.#prefix} have version ${version}, and no longer ${ifVersion}`;
     return new QuorateError('conflict', `${what}; read them, and decide again`);
-  }
-
-  async #replace(next: SettingsVersion<Value>, ifRevision: bigint, call: CallOptions): Promise<boolean> {
-    try {
-      await this.#store.put(this.#key, JSON.stringify(next), { ...call, ifRevision });
-      return true;
-    } catch (error) {
-      if (isQuorateError(error, 'conflict')) return false;
-      throw error;
-    }
   }
 
   /** Versions have as many digits, so that the oldest are listed first. */
@@ -286,4 +284,40 @@ function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersi
   const isVersion = isCount(version) && value !== undefined && isCount(changedAt) && typeof note === 'string';
   if (isVersion) return { version, value, changedAt, note };
   throw new MalformedError(`${key} holds no settings of this library; delete it, or use another name`);
+}
+
+/** The last settings that this process saw. A cache that fails is reported, and does no other harm. */
+class LastSeen {
+  readonly #cache: SettingsCache | undefined;
+  readonly #report: Report;
+  #saved = '';
+  #saving: Promise<void> = Promise.resolve();
+
+  constructor(cache: SettingsCache | undefined, report: Report) {
+    this.#cache = cache;
+    this.#report = report;
+  }
+
+  get isKept(): boolean {
+    return this.#cache !== undefined;
+  }
+
+  async load(): Promise<string | null> {
+    try {
+      return (await this.#cache?.load()) ?? null;
+    } catch (error) {
+      this.#report(error);
+      return null;
+    }
+  }
+
+  /** Saves one after another, and only the newest of those that wait. */
+  save(text: string): void {
+    if (this.#cache === undefined || text === this.#saved) return;
+    this.#saved = text;
+    this.#saving = this.#saving.then(async () => {
+      if (this.#saved === text) await this.#cache?.save(text);
+    });
+    this.#saving = this.#saving.catch(this.#report);
+  }
 }

@@ -6,7 +6,7 @@ import { urlError } from '../checks.js';
 import { KEYS, SCRIPT } from './script.js';
 
 /** The client of the package `ioredis`. */
-type RedisClient = typeof Redis;
+export type RedisClient = typeof Redis;
 
 /** What an operation of the script gives. */
 export type RedisReply = readonly (Uint8Array | null)[];

@@ -1,23 +1,25 @@
 import { compactBytes, type Clock } from '../../core/index.js';
 import { newIdentity } from '../../host/index.js';
 import { EngineCalls } from '../engine-calls.js';
-import type { EngineSession, StoreEngine, WriteConditions, PutConditions } from '../engine.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
+import type { ServerSettings } from '../server.js';
 import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
-import type { RedisReply } from './connections.js';
+import { RedisConnections, type RedisClient, type RedisReply } from './connections.js';
 
 /** What a {@link RedisEngine} is made with. */
-export interface RedisEngineOptions {
-  readonly clock: Clock;
-  readonly callTimeoutMs: number;
+export interface RedisEngineOptions extends ServerSettings {
+  readonly url: string;
+  readonly keyPrefix: string;
   readonly pollMs: number;
-  /** Runs an operation of the script. */
-  run(args: readonly (string | Uint8Array)[], signal: AbortSignal): Promise<RedisReply>;
-  /** Begins to give hints to {@link RedisEngine.hint}. */
-  listen(): void;
-  close(): void;
 }
 
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -29,29 +31,25 @@ const ALL = Number.MAX_SAFE_INTEGER;
 export class RedisEngine implements StoreEngine {
   readonly name = 'Redis';
   readonly caps: StoreCapabilities = {
-    expiry: 'server',
-    watch: 'poll',
+    ...USUAL_CAPS,
     fencing: 'none',
     linearizable: false, // a failover loses acknowledged writes
-    guards: true,
-    maxKeyBytes: 1024,
-    maxValueBytes: 1024 * 1024,
   };
   readonly clock: Clock;
-  readonly #options: RedisEngineOptions;
+  readonly #connections: RedisConnections;
   readonly #calls: EngineCalls;
   readonly #lookout: Lookout;
 
-  constructor(options: RedisEngineOptions) {
+  constructor(Redis: RedisClient, options: RedisEngineOptions) {
     const { clock, callTimeoutMs, pollMs } = options;
     this.clock = clock;
-    this.#options = options;
+    this.#connections = new RedisConnections(Redis, { ...options, hint: (message) => this.#lookout.hint(message) });
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
     this.#lookout = new Lookout({ clock, pollMs, look: () => this.look() });
   }
 
   #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
-    return this.#calls.run(signal, (until) => this.#options.run(args, until));
+    return this.#calls.run(signal, (until) => this.#connections.run(args, until));
   }
 
   /** The revision of the last change. */
@@ -114,18 +112,13 @@ export class RedisEngine implements StoreEngine {
   }
 
   changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {
-    this.#options.listen();
+    this.#connections.listen();
     return this.#lookout.changed(prefix, revision, signal);
-  }
-
-  /** Takes a message of the server. */
-  hint(message: string): void {
-    this.#lookout.hint(message);
   }
 
   async close(): Promise<void> {
     this.#calls.close();
-    this.#options.close();
+    this.#connections.close();
   }
 }
 

@@ -1,21 +1,13 @@
-import {
-  checkClock,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  InvalidOptionError,
-  type Clock,
-} from '../../core/index.js';
-import { driverReporter, type StoreOptions } from '../background.js';
+import { checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import { checkUser } from '../checks.js';
-import { startStore, STORE_KEYS } from '../create-store.js';
+import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { ZooKeeperEngine } from './engine.js';
 import { loadZooKeeper } from './load.js';
 import { Paths } from './paths.js';
 
 /** Options of {@link connectZooKeeper}. */
-export interface ZooKeeperOptions extends StoreOptions {
+export interface ZooKeeperOptions extends ServerStoreOptions {
   /** The servers, with commas between them, such as `'10.0.0.1:2181,10.0.0.2:2181'`. @defaultValue `'127.0.0.1:2181'` */
   readonly servers?: string;
   /** The node below which all is stored; created when it is missing. @defaultValue `'/quorate'` */
@@ -23,10 +15,6 @@ export interface ZooKeeperOptions extends StoreOptions {
   /** The user of the scheme `digest`: only this user may use what is stored. @defaultValue none: all may */
   readonly username?: string;
   readonly password?: string;
-  /** How long a call may take, in milliseconds. @defaultValue 5000: longer than a failover should take */
-  readonly callTimeoutMs?: number;
-  /** @defaultValue `systemClock` */
-  readonly clock?: Clock;
 }
 
 /**
@@ -36,16 +24,14 @@ export interface ZooKeeperOptions extends StoreOptions {
  * @throws QuorateError with code `timeout` when there is no server, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<CoordinationStore> {
-  const { servers = '127.0.0.1:2181', root = '/quorate', callTimeoutMs = 5000 } = checkOptions('options', options);
-  checkOptionKeys('connectZooKeeper', options, `servers root username password callTimeoutMs clock ${STORE_KEYS}`);
-  const clock = checkClock(options.clock);
+  const { servers = '127.0.0.1:2181', root = '/quorate' } = checkOptions('options', options);
+  checkOptionKeys('connectZooKeeper', options, `servers root username password ${SERVER_KEYS}`);
+  const settings = checkServerOptions(options);
   const engine = new ZooKeeperEngine({
+    ...settings,
     servers: checkServers(servers),
     paths: new Paths(checkRoot(root)),
     user: checkUser(options),
-    callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }),
-    clock,
-    report: driverReporter(options, clock),
     library: await loadZooKeeper(),
   });
   return startStore(engine, options, () => engine.prepare());

@@ -3,19 +3,25 @@ import { isQuorateError, type Clock, type QuorateError } from '../../core/index.
 import { WakeablePause } from '../../waiting/index.js';
 import { unlessAway } from '../background.js';
 import { EngineCalls } from '../engine-calls.js';
-import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import {
+  USUAL_CAPS,
+  type EngineSession,
+  type PutConditions,
+  type StoreEngine,
+  type WriteConditions,
+} from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
+import type { ServerSettings } from '../server.js';
 import type { Listing, StoreCapabilities } from '../store.js';
 import { Connection, type ConnectionOptions } from './connection.js';
 import type { AccessList, Stat, Transaction, Watcher } from './load.js';
 import { readName, split, type Paths } from './paths.js';
 
 /** What a {@link ZooKeeperEngine} is made with. */
-export interface ZooKeeperEngineOptions extends Omit<ConnectionOptions, 'ttlMs' | 'isOwner'> {
+export interface ZooKeeperEngineOptions
+  extends Omit<ConnectionOptions, 'ttlMs' | 'isOwner' | 'report'>, ServerSettings {
   readonly paths: Paths;
-  readonly clock: Clock;
-  readonly callTimeoutMs: number;
 }
 
 /** The session of the connection that no lock depends on, in milliseconds. ZooKeeper shortens it to 20 ticks. */
@@ -53,12 +59,7 @@ const revisionOf = (stat: Stat | null | undefined): bigint => stat?.mzxid.readBi
 export class ZooKeeperEngine implements StoreEngine {
   readonly name = 'ZooKeeper';
   readonly caps: StoreCapabilities = {
-    expiry: 'server',
-    watch: 'poll',
-    fencing: 'native',
-    linearizable: true,
-    guards: true,
-    maxKeyBytes: 1024,
+    ...USUAL_CAPS,
     maxValueBytes: 1_000_000, // of a request of 1 MiB, which has the path, too
   };
   readonly clock: Clock;

@@ -2,6 +2,7 @@ import { isQuorateError, type Clock, type Report } from '../../../core/index.js'
 import { unlessAway } from '../../background.js';
 import { checkName } from '../../checks.js';
 import type { Entry } from '../../entry.js';
+import { unlessRefused } from '../../errors.js';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
 import { retryCall } from '../../waits.js';
 import type { Fenced } from '../fence.js';
@@ -106,12 +107,8 @@ export class TaskTable {
     const remind = (): Promise<Guard> => this.#remind(checkName(record.id), record.due, isStart, signal);
     return this.#write(record, over, signal, async (put) => {
       while (caps.guards) {
-        const guard = await remind();
-        try {
-          return await put(guard);
-        } catch (error) {
-          if (!isQuorateError(error, 'not-held')) throw error; // a worker has just removed the reminder
-        }
+        const written = await unlessRefused('not-held', put(await remind())); // a worker may remove the reminder
+        if (written !== null) return written;
       }
       await remind();
       const revision = await put();
@@ -187,11 +184,8 @@ export class TaskTable {
   async forget({ key, name }: Reminder, seen: StoredTask | null, signal: AbortSignal): Promise<void> {
     const taskKey = `${this.#prefix}tasks/${name}`;
     if (seen !== null && this.store.caps.guards) {
-      try {
-        await this.store.delete(key, { signal, guard: { key: taskKey, token: seen.revision } });
-      } catch (error) {
-        if (!isQuorateError(error, 'not-held')) throw error;
-      }
+      const guard = { key: taskKey, token: seen.revision };
+      await unlessRefused('not-held', this.store.delete(key, { signal, guard }));
       return;
     }
     await this.store.delete(key, { signal });
@@ -226,13 +220,7 @@ export class TaskTable {
   }
 
   async #delete(key: string, ifRevision: bigint, signal?: AbortSignal): Promise<boolean> {
-    try {
-      await this.store.delete(key, { ifRevision, signal });
-      return true;
-    } catch (error) {
-      if (isQuorateError(error, 'conflict')) return false;
-      throw error;
-    }
+    return (await unlessRefused('conflict', this.store.delete(key, { ifRevision, signal }))) !== null;
   }
 
   #failedKey({ id }: TaskRecord): string {

@@ -28,7 +28,7 @@ export interface TasksOptions extends LogOptions {
   readonly ttlMs?: number;
   /** How often a task is begun before it is given up; also when its worker dies each time. @defaultValue 5 */
   readonly maxAttempts?: number;
-  /** The longest pause before the second attempt, in milliseconds; it doubles each time, up to an hour. Pauses take half to all of it. @defaultValue 1000 */
+  /** The longest first pause, in milliseconds; it doubles each time, up to an hour. @defaultValue 1000 */
   readonly retryMs?: number;
   /** How long tasks are kept that are done, in milliseconds: as long, adding one again does nothing. @defaultValue 3,600,000: an hour */
   readonly keepMs?: number;
@@ -189,7 +189,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     const stop = checkSignal(signal) ?? new AbortController().signal;
     const { ttlMs, random } = this.#options;
     const run = handler as (task: Task<never, never>) => unknown;
-    const common = { store: this.#store, table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random };
+    const common = { table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random };
     const worker = new TaskWorker({ ...common, handler: (task) => run(task as never), concurrency, timeoutMs, stop });
     await whileHeld(this.#store.clock, worker.run());
   }

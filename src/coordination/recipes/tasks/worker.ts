@@ -1,7 +1,6 @@
 import { isQuorateError, isTemporary, QuorateError, type Report } from '../../../core/index.js';
 import { backOffMs, onAbort, retryForever, waitAtMost, WakeablePause } from '../../../waiting/index.js';
 import { unlessAway } from '../../background.js';
-import type { CoordinationStore } from '../../store.js';
 import { inBackground, retryCall } from '../../waits.js';
 import { toJson } from '../json.js';
 import type { TaskRules } from './rules.js';
@@ -10,7 +9,6 @@ import { RunningTask, type WorkerIdentity } from './task.js';
 
 /** What {@link TaskWorker} is made with. */
 export interface TaskWorkerOptions {
-  readonly store: CoordinationStore;
   readonly table: TaskTable;
   readonly rules: TaskRules;
   readonly handler: (task: RunningTask) => unknown;
@@ -49,17 +47,17 @@ export class TaskWorker {
   constructor(options: TaskWorkerOptions) {
     this.#options = options;
     this.#free = options.concurrency;
-    this.#bell = new WakeablePause(options.store.clock);
-    this.#room = new WakeablePause(options.store.clock);
+    this.#bell = new WakeablePause(options.table.clock);
+    this.#room = new WakeablePause(options.table.clock);
   }
 
   /** Resolves when it was stopped, and its tasks have ended. */
   async run(): Promise<void> {
-    const { store, stop, concurrency, report } = this.#options;
+    const { table, stop, concurrency, report } = this.#options;
     try {
-      await retryCall(store, stop, () => this.#register()); // what is wrong from the beginning is thrown
+      await retryCall(table.store, stop, () => this.#register()); // what is wrong from the beginning is thrown
       void this.#listen();
-      for (;;) await retryForever(inBackground(store, stop), () => this.#step(), report);
+      for (;;) await retryForever(inBackground(table.store, stop), () => this.#step(), report);
     } catch (error) {
       if (!stop.aborted) throw error;
     } finally {
@@ -70,9 +68,9 @@ export class TaskWorker {
 
   /** Hears the bell. */
   async #listen(): Promise<void> {
-    const { store, table, stop, report } = this.#options;
+    const { table, stop, report } = this.#options;
     try {
-      for await (const _ of store.watch(table.bellKey, { signal: stop, onError: report })) this.#bell.wake();
+      for await (const _ of table.store.watch(table.bellKey, { signal: stop, onError: report })) this.#bell.wake();
     } catch (error) {
       if (!stop.aborted && !isQuorateError(error, 'closed')) report(error);
       this.#bell.wake(); // the next step finds that the store is closed
@@ -104,13 +102,13 @@ export class TaskWorker {
 
   /** Lets others see that this worker is alive. Again after its session was lost: as a new one, since its tasks may belong to others. */
   async #register(): Promise<WorkerIdentity> {
-    const { store, table, ttlMs, stop, report } = this.#options;
+    const { table, ttlMs, stop, report } = this.#options;
     if (this.#identity?.session.signal.aborted === false) return this.#identity;
-    const session = await store.openSession({ ttlMs, signal: stop, onError: report });
+    const session = await table.store.openSession({ ttlMs, signal: stop, onError: report });
     try {
       const name = encodeURIComponent(session.id);
       const key = table.workerKey(name);
-      const token = await store.put(key, '', { session, signal: stop });
+      const token = await table.store.put(key, '', { session, signal: stop });
       const over = new AbortController();
       const end = (): void => over.abort(session.signal.reason);
       const ended = (): unknown => (stop.aborted ? end() : onAbort(stop, end));
@@ -177,7 +175,7 @@ export class TaskWorker {
         rules.reportFailure(claimed.record, error);
       // If the result was stored, this changes nothing. Otherwise it must succeed: the task would wait as long as this worker lives.
       const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, over);
-      await retryForever(inBackground(table.store, over), fail, report).catch(() => {}); // stopped, or the store is closed
+      await retryForever(inBackground(table.store, over), fail, report).catch(() => {}); // it is stopped
     } finally {
       task.end();
       this.#leave();

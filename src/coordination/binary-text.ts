@@ -46,3 +46,13 @@ function toBytes(binary: string): Uint8Array {
 export function keyText(binary: string): string {
   return ASCII.test(binary) ? binary : decoder.decode(toBytes(binary));
 }
+
+/** Bytes, or a text as UTF-8, in base64. */
+export function toBase64(value: string | Uint8Array): string {
+  return btoa(toBinary(value));
+}
+
+/** @throws DOMException for what is not base64 */
+export function fromBase64(text: string): Uint8Array {
+  return toBytes(atob(text));
+}
