@@ -115,7 +115,8 @@ export class AnswerWatch {
 }
 
 function watched(response: Response, attempt: FetchAttempt, prototype: object | null): Response {
-  (response as Answered)[ATTEMPT] = attempt; // first: after a change of prototype V8 would make a new hidden class for each response
+  // First: after a change of prototype V8 would make a new hidden class for each response.
+  (response as Answered)[ATTEMPT] = attempt;
   return Object.setPrototypeOf(response, prototype) as Response;
 }
 

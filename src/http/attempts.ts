@@ -22,7 +22,9 @@ export function isRepeatable({ canRepeat, method }: Repeatable): boolean {
   return canRepeat && IDEMPOTENT.has(method);
 }
 
-/** What of a request may be repeated after its first attempt has failed, and what the caller is told when none succeeds. */
+/**
+ * What of a request may be repeated after its first attempt has failed, and what the caller is told when none succeeds.
+ */
 export class Attempts {
   readonly #pool: ServerPool;
   readonly #request: Repeatable;
@@ -45,8 +47,8 @@ export class Attempts {
   }
 
   /**
-   * An attempt has failed without an answer. Returns a server for the next one if that is safe: one that was not tried, or any
-   * when there is no other; but a server that was too slow is not given the same work twice.
+   * An attempt has failed without an answer. Returns a server for the next one if that is safe: one that was not tried,
+   * or any when there is no other; but a server that was too slow is not given the same work twice.
    *
    * @param notSent - whether it is known that the server saw nothing of it
    */

@@ -146,8 +146,9 @@ export class BalancedFetch implements AsyncDisposable {
   }
 
   /**
-   * Whether a server saw nothing of a request. Errors of TLS name no host, so they may come from the target of a redirect, after the
-   * server has done its work. Where that decides whether the request is repeated, a harmless one finds out whose error it is.
+   * Whether a server saw nothing of a request. Errors of TLS name no host, so they may come from the target of a
+   * redirect, after the server has done its work. Where that decides whether the request is repeated, a harmless one
+   * finds out whose error it is.
    */
   async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
     if (!wasNotSent(error, server)) return isShortage(error);

@@ -57,7 +57,11 @@ export interface ServersOptions extends LogOptions {
    * @defaultValue `timeoutMs`, so that none is: what takes long would be done twice
    */
   readonly attemptTimeoutMs?: number;
-  /** Called when a list of servers is refused, for each entry that is left out, and when a source fails. @defaultValue `log` gets it */
+  /**
+   * Called when a list of servers is refused, for each entry that is left out, and when a source fails.
+   *
+   * @defaultValue `log` gets it
+   */
   readonly onError?: (error: unknown) => void;
   /** Closes it when it aborts. @defaultValue none */
   readonly signal?: AbortSignal | undefined;
@@ -71,7 +75,11 @@ export interface ServersOptions extends LogOptions {
 export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs onError log
   signal random clock`;
 
-/** By what requests stay with a server: the name of a header field or of a cookie. @throws InvalidOptionError unless it is one of both */
+/**
+ * By what requests stay with a server: the name of a header field or of a cookie.
+ *
+ * @throws InvalidOptionError unless it is one of both
+ */
 export function checkSticky(sticky: unknown): { readonly header?: string; readonly cookie?: string } {
   const given = Object(sticky) as { readonly header?: string; readonly cookie?: string };
   if ((given.header === undefined) !== (given.cookie === undefined)) return given;

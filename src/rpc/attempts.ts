@@ -99,7 +99,11 @@ export class Attempts {
     return attempt.output;
   }
 
-  /** Goes on after the first attempt has failed, where that is safe. @param lease - of that attempt, if it had a server */
+  /**
+   * Goes on after the first attempt has failed, where that is safe.
+   *
+   * @param lease - of that attempt, if it had a server
+   */
   async repeat(error: unknown, input: unknown, call: OutgoingCall, start: number, lease?: Lease): Promise<unknown> {
     const nodes = this.#nodesOf(call, start, this.#options.maxAttempts);
     if (lease !== undefined) {
@@ -198,7 +202,10 @@ export class Attempts {
   }
 }
 
-/** A call at its first server. It hears of its end by itself: each further promise and closure shows in the rate of calls. */
+/**
+ * A call at its first server. It hears of its end by itself: each further promise and closure shows in the rate of
+ * calls.
+ */
 class FirstAttempt implements Waiter {
   readonly output: Promise<unknown>;
   readonly #attempts: Attempts;

@@ -43,8 +43,8 @@ export interface ArrivedCall {
 }
 
 /**
- * Writes the output of a call for its caller, and sends it if it can. The call ends only after that, so that logs, metrics and spans say
- * what the caller got.
+ * Writes the output of a call for its caller, and sends it if it can. The call ends only after that, so that logs,
+ * metrics and spans say what the caller got.
  *
  * @throws QuorateError that the caller gets instead
  */

@@ -22,12 +22,13 @@ import {
   NoNodeError,
   RoundRobin,
 } from 'quorate/balancer';
+import { budget } from '../budget.js';
 import { balancerSuite } from './balancer-suite.js';
 
 type Options = Omit<ConsistentHashingOptions<string | undefined>, 'key'>;
 const hashing = (nodes: Iterable<string | readonly [string, number]>, options: Options = {}) =>
   new ConsistentHashing(nodes, { key: (key: string | undefined) => key, ...options });
-const KEYS = Array.from({ length: 300 }, (_, i) => `key-${i}`);
+const KEYS = Array.from({ length: budget(100, 300) }, (_, i) => `key-${i}`);
 const NAMES = ['a', 'b', 'c', 'd', 'e'];
 
 /** Shares of a few hundred keys are as even as chance has it, and as the points of a ring. */

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LeastOutstanding, type Balancer } from 'quorate/balancer';
+import { budget } from '../budget.js';
 import { balancerSuite, events, play } from './balancer-suite.js';
 import { haproxyLoad, leastBy, playNaive } from './naive-nodes.js';
 
@@ -34,7 +35,7 @@ describe('LeastOutstanding', () => {
     );
   });
 
-  it.each([1, 2, 3, 8, 9, 31, 1000])('goes around %d nodes, wherever it begins', (count) => {
+  it.each([1, 2, 3, 8, 9, 31, budget(130, 1000)])('goes around %d nodes, wherever it begins', (count) => {
     const names = Array.from({ length: count }, (_, i) => i);
     for (const at of [0, 0.3, 0.5, 0.999]) {
       const balancer = new LeastOutstanding(names.map(String), { random: () => at });

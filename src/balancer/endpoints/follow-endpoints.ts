@@ -89,8 +89,8 @@ export async function followEndpoints(
 }
 
 /**
- * Reports the failures of a source of servers. Only `onError` hears of what healthy programs meet, too: a registry in which nobody is
- * registered at the moment, and a source that was closed.
+ * Reports the failures of a source of servers. Only `onError` hears of what healthy programs meet, too: a registry in
+ * which nobody is registered at the moment, and a source that was closed.
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
   const report = reporter(options, 'the list of servers was not updated');

@@ -44,7 +44,11 @@ export function attemptOf(lease: Lease, attempt: number, signal: AbortSignal): A
 /** The budgets of balancers for which no other one was given. */
 const budgets = /* @__PURE__ */ new WeakMap<object, RetryBudget>();
 
-/** The budget of an option, by default that of the balancer, on the clock of the first call. @throws InvalidOptionError */
+/**
+ * The budget of an option, by default that of the balancer, on the clock of the first call.
+ *
+ * @throws InvalidOptionError
+ */
 export function budgetOf(balancer: object, clock: Clock, budget?: RetryBudget): RetryBudget {
   const found = budget ?? budgets.get(balancer) ?? new RetryBudget({ now: () => clock.now() });
   if (typeof (found as Partial<RetryBudget>).withdraw !== 'function')
@@ -58,8 +62,8 @@ export const FAILED: RequestResult = { failed: true, aborted: false };
 export const ABORTED: RequestResult = { failed: false, aborted: true };
 
 /**
- * What the balancer learns from an attempt that ended with an error. A caller that gives up says nothing about the server,
- * unless its time was up, as with `AbortSignal.timeout`.
+ * What the balancer learns from an attempt that ended with an error. A caller that gives up says nothing about the
+ * server, unless its time was up, as with `AbortSignal.timeout`.
  *
  * @param hadAllTime - whether it was the first attempt; later ones have only the time that is left
  */
@@ -78,7 +82,11 @@ export interface AttemptRules {
   readonly deadline?: number;
   /** Whether an error is the answer of a healthy server, such as "sold out". @defaultValue none is */
   readonly isAnswer?: (error: unknown) => boolean;
-  /** Whether no server began the work. Such an attempt does not count, and the next one is free. @defaultValue all count */
+  /**
+   * Whether no server began the work. Such an attempt does not count, and the next one is free.
+   *
+   * @defaultValue all count
+   */
   readonly wasNotTaken?: (error: unknown) => boolean;
 }
 
@@ -90,15 +98,16 @@ export interface Repeating<T> extends BackOff {
   readonly random?: (() => number) | undefined;
   readonly onRetry?: ((node: string, error: unknown, attempt: number) => void) | undefined;
   /**
-   * With it, an untried server is asked at once. When there is none, it is called, and the request pauses and goes round all
-   * servers again, until the deadline. Without it, each retry follows a pause.
+   * With it, an untried server is asked at once. When there is none, it is called, and the request pauses and goes
+   * round all servers again, until the deadline. Without it, each retry follows a pause.
    */
   readonly onNoneLeft?: () => void;
 }
 
 /**
- * The attempts of one request: whether there may be another, on which server, and what the balancer learns. `retrying`, `hedged`,
- * HTTP and RPC all go through it. Code with promises calls {@link run}; code that is driven by events takes its steps.
+ * The attempts of one request: whether there may be another, on which server, and what the balancer learns. `retrying`,
+ * `hedged`, HTTP and RPC all go through it. Code with promises calls {@link run}; code that is driven by events takes
+ * its steps.
  */
 export class AttemptNodes<Context> {
   readonly rules: AttemptRules;
@@ -235,7 +244,10 @@ export class AttemptNodes<Context> {
     return this.#try(() => pickExcept(this.#balancer, this.#context, except));
   }
 
-  /** The same. When all others have failed, an ejected server comes back before its time: it may be the only healthy one. */
+  /**
+   * The same. When all others have failed, an ejected server comes back before its time: it may be the only healthy
+   * one.
+   */
   tryOther(except: ReadonlySet<string> = this.#tried): Lease | undefined {
     const other = this.tryUntried(except);
     if (other !== undefined) return other;

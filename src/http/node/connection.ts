@@ -226,8 +226,8 @@ class ConnectionLostError extends QuorateError {
 type Done = (error?: Error | null) => void;
 
 /**
- * Calls a listener when a write fails, before the socket is destroyed for it: a destroyed socket drops what has arrived and was not read.
- * The socket stays open for reading until the listener calls `fail`, or destroys it.
+ * Calls a listener when a write fails, before the socket is destroyed for it: a destroyed socket drops what has arrived
+ * and was not read. The socket stays open for reading until the listener calls `fail`, or destroys it.
  */
 function onWriteError(socket: Socket, listener: (error: NodeJS.ErrnoException, fail: () => void) => void): void {
   const write = socket._write.bind(socket);

@@ -15,8 +15,8 @@ export type FetchHandler = (request: Request) => Response | Promise<Response>;
 
 /**
  * Serves a handler written for `fetch` by a server of `node:http`: `createServer(fetchListener(handler))`. Bodies are streamed both ways; the
- * signal of the request aborts when the client goes away. A handler that throws answers with 500, and nothing of the error's text;
- * the error goes to `onError` or `log`, unless the client has left.
+ * signal of the request aborts when the client goes away. A handler that throws answers with 500, and nothing of the
+ * error's text; the error goes to `onError` or `log`, unless the client has left.
  *
  * @throws InvalidOptionError
  */

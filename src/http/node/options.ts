@@ -49,7 +49,8 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
   /** Makes the page that clients see when no server has answered. @defaultValue a short one, in HTML or JSON as they accept */
   readonly errorPage?: (failure: ProxyFailure, request: IncomingMessage) => ErrorPage;
   /**
-   * Called when a request gets no answer or only a part of it, when a list of servers is refused, and when a source fails.
+   * Called when a request gets no answer or only a part of it, when a list of servers is refused, and when a source
+   * fails.
    *
    * @defaultValue `log` gets it, except for malformed requests
    */

@@ -73,7 +73,9 @@ export abstract class Proxied implements Repeatable {
     return (this.#attempts ??= new Attempts(this.parts.pool, this, this.#until, this.turn!));
   }
 
-  /** An attempt has failed without an answer. Sends the request to another server if it may, and returns whether it did. */
+  /**
+   * An attempt has failed without an answer. Sends the request to another server if it may, and returns whether it did.
+   */
   protected sendAgain(error: Error): boolean {
     const isOurs = isShortage(error);
     const notSent = isOurs || !this.connection!.isConnected || wasNotSent(error);

@@ -35,8 +35,8 @@ export interface HttpHandlerOptions extends LogOptions {
   /** The largest body, and of a stream the largest item, in bytes. @defaultValue 8 MiB, as for messages over TCP */
   readonly maxBodyBytes?: number;
   /**
-   * Called when a request cannot be made into a call through no fault of the client, as when a framework has read the body. Errors of
-   * calls go to the `onError` of the server.
+   * Called when a request cannot be made into a call through no fault of the client, as when a framework has read the
+   * body. Errors of calls go to the `onError` of the server.
    *
    * @defaultValue `log` gets it
    */

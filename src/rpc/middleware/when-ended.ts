@@ -17,8 +17,8 @@ export interface Observable {
 }
 
 /**
- * Runs a handler, and calls `ended` with what the caller got. Makes no promise where the handler makes none: that would cost more
- * than most middleware.
+ * Runs a handler, and calls `ended` with what the caller got. Makes no promise where the handler makes none: that would
+ * cost more than most middleware.
  *
  * @param isLog - whether `ended` writes the error to a log, so that the server need not warn of it
  */
