@@ -163,7 +163,8 @@ function listening(original: Response, answers: AnswerWatch): object {
       answers.forget(attempt);
       value.then(
         () => attempt.end(),
-        (error: unknown) => attempt.end(error instanceof SyntaxError ? undefined : { error }), // which says that it is not JSON
+        // A SyntaxError only says that the body is not JSON.
+        (error: unknown) => attempt.end(error instanceof SyntaxError ? undefined : { error }),
       );
       return value;
     };

@@ -72,8 +72,8 @@ export interface ServersOptions extends LogOptions {
 }
 
 /** The keys of {@link ServersOptions}. */
-export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs onError log
-  signal random clock`;
+export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs
+  onError log signal random clock`;
 
 /**
  * By what requests stay with a server: the name of a header field or of a cookie.

@@ -8,8 +8,7 @@ import {
   type Transport,
 } from '../core/index.js';
 import { RequestError, type RequestContext } from '../host/index.js';
-import { ChannelRequests } from '../host/internal.js';
-import { unsent } from '../host/serve.js';
+import { ChannelRequests, unsent } from '../host/internal.js';
 import type { Deliver } from './call-context.js';
 import { notEncodable } from './errors.js';
 import { Streams } from './streams/streams.js';
