@@ -36,6 +36,7 @@ import { sessionTokenMutants } from './session-token/mutants.js';
 import { stateMutants } from './state/mutants.js';
 import { storageMutants } from './storage/mutants.js';
 import { tooLargeMutants } from './raft/too-large-mutants.js';
+import { supervisorMutants } from './supervisor/mutants.js';
 import { testingMutants } from './testing/mutants.js';
 import { branchesMutants } from './transaction/branches-mutants.js';
 import { coordinatorMutants } from './transaction/coordinator/mutants.js';
@@ -71,6 +72,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   http: httpMutants,
   rpc: rpcMutants,
   inspect: inspectMutants,
+  supervisor: supervisorMutants,
   cache: cacheMutants,
   clock: clockMutants,
   'merge-ranges': rangesMutants,

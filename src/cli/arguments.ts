@@ -1,7 +1,6 @@
 import { isIP } from 'node:net';
 import { type JournalKeys, journalKeysOf, KEY_OPTIONS } from './journal-keys.js';
-import { numberOf, parseOptions } from './options.js';
-import { shown, wrong } from './usage.js';
+import { numberOf, parseOptions, shown, wrong } from './shell.js';
 
 /** What was asked for. */
 export type Command =

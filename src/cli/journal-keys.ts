@@ -1,5 +1,5 @@
 import { type EncryptionOptions, readKeyFile } from '../storage/encrypted.js';
-import { wrong } from './usage.js';
+import { wrong } from './shell.js';
 
 /** The options of commands that read journals which may be encrypted. */
 export const KEY_OPTIONS = { 'key-file': { type: 'string' }, 'accept-plain': { type: 'boolean' } } as const;

@@ -14,7 +14,7 @@ import {
 import { decryptReplay, EncryptedJournal, type EncryptionOptions } from '../storage/encrypted.js';
 import type { BackupCommand, RestoreCommand } from './arguments.js';
 import { readJournalKeys } from './journal-keys.js';
-import { untilSignal } from './store/signals.js';
+import { untilSignal } from './shell.js';
 import { reportText, restoreText } from './text.js';
 
 /** The commands that begin with `quorate journal`. Each prints what it did, and throws when it could not. */

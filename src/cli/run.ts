@@ -1,26 +1,16 @@
-import { readFile } from 'node:fs/promises';
-import { isQuorateError } from '../core/index.js';
+import { parseArgs } from 'node:util';
+import { readTextFile } from '../config/node/text-file.js';
+import { isQuorateError, meaningOf } from '../core/index.js';
 import { doubtsAbout, parseCommand } from './arguments.js';
-import { commandFirst } from './command-first.js';
 import { helpOf } from './help.js';
 import { JournalCommands } from './journal.js';
-import { isStoreCommand, parseStoreCommand } from './store/arguments.js';
+import { UsageError, type Streams } from './shell.js';
+import { isStoreCommand, LOCK_OPTIONS, parseStoreCommand, START_OPTIONS } from './store/arguments.js';
 import { runStoreCommand } from './store/run.js';
-import type { Streams } from './streams.js';
-import { isSuperviseCommand, parseSuperviseCommand } from './supervise/arguments.js';
+import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
 import { runSuperviseCommand } from './supervise/run.js';
-import { parseTransactionCommand } from './transactions/arguments.js';
+import { parseTransactionCommand, TRANSACTION_OPTIONS } from './transactions/arguments.js';
 import { runTransactionCommand } from './transactions/run.js';
-import { UsageError } from './usage.js';
-
-/** Errors that say that the call is wrong, and not what it looked at. */
-const WRONG_CALL = new Set([
-  'invalid-option',
-  'invalid-key',
-  'journal-directory',
-  'journal-permission',
-  'journal-mismatch',
-]);
 
 /**
  * Runs one command and resolves to its exit code: 0 as wished, 1 what was checked does not hold or could not be done,
@@ -59,9 +49,23 @@ export async function runCommand(args: readonly string[], streams: Streams): Pro
   }
 }
 
+/** The same call with its command first: options may stand before it. */
+function commandFirst(args: readonly string[]): readonly string[] {
+  const options = {
+    ...START_OPTIONS,
+    ...LOCK_OPTIONS,
+    ...TRANSACTION_OPTIONS,
+    ...SUPERVISE_OPTIONS,
+    'as-new-cluster': { type: 'string' },
+  } as const;
+  const { tokens } = parseArgs({ args: [...args], options, strict: false, allowPositionals: true, tokens: true });
+  const at = tokens.find(({ kind }) => kind !== 'option')?.index ?? 0;
+  return [...args.slice(at, at + 1), ...args.slice(0, at), ...args.slice(at + 1)];
+}
+
 /** The file is as far from here in the sources as it is from the program that is built of them. */
 async function version(): Promise<string> {
-  const text = await readFile(new URL('../../package.json', import.meta.url), 'utf8');
+  const text = await readTextFile(new URL('../../package.json', import.meta.url));
   return (JSON.parse(text) as { readonly version: string }).version;
 }
 
@@ -69,7 +73,8 @@ function fail(error: unknown, json: boolean, { out, error: tell }: Streams): num
   const { code, message, path, offset } = describe(error);
   tell(`quorate: ${message}\n`);
   if (json) out(`${JSON.stringify({ ok: false, code, path, offset, message })}\n`);
-  return error instanceof UsageError || WRONG_CALL.has(code) ? 2 : 1;
+  if (isQuorateError(error)) return meaningOf(error).exit ?? 1;
+  return error instanceof UsageError ? 2 : 1;
 }
 
 function describe(error: unknown): { code: string; message: string; path: string | null; offset: number | null } {

@@ -1,10 +1,20 @@
-import { checkBytes, isNodeId, MalformedError, MAX_COUNT_BYTES, readCount, writeCount } from '../core/index.js';
+import {
+  checkBytes,
+  checkNodeId,
+  InvalidOptionError,
+  isCount,
+  isNodeId,
+  MalformedError,
+  MAX_COUNT_BYTES,
+  readCount,
+  writeCount,
+} from '../core/index.js';
 import type { Cursor, NodeId } from '../core/index.js';
 
 /** The first byte. Later versions write another one when they change the form. */
 const FORMAT = 1;
 
-/** Puts ids of nodes and counts together. */
+/** Puts ids of nodes and counts together. Throws InvalidOptionError for what a {@link CountReader} would refuse. */
 export class CountWriter {
   #bytes = new Uint8Array(64);
   #used = 1;
@@ -14,13 +24,14 @@ export class CountWriter {
   }
 
   count(value: number): void {
+    if (!isCount(value)) throw new InvalidOptionError('a count of events', value, 'a whole number from 0');
     this.#reserve(MAX_COUNT_BYTES);
     this.#used = writeCount(this.#bytes, this.#used, value);
   }
 
   /** An id, whose length takes a byte. */
   node(id: NodeId): void {
-    this.#reserve(1 + id.length);
+    this.#reserve(1 + checkNodeId('node', id).length);
     this.#bytes[this.#used++] = id.length;
     for (let i = 0; i < id.length; i++) this.#bytes[this.#used++] = id.charCodeAt(i);
   }

@@ -1,4 +1,4 @@
-import { isCount, isNodeId, type NodeId } from '../core/index.js';
+import { InvalidOptionError, isCount, isNodeId, type NodeId } from '../core/index.js';
 import { CountReader, CountWriter } from './bytes.js';
 import { isVersionVector } from './vector.js';
 
@@ -74,7 +74,7 @@ export function isCausalContext(value: unknown): value is CausalContext {
   return Object.entries(beyond!).every(([node, runs]) => isNodeId(node) && areRuns(runs, vector[node] ?? 0));
 }
 
-/** The bytes of a set: the same for equal ones. */
+/** The bytes of a set: the same for equal ones. @throws InvalidOptionError for an invalid node id or number */
 export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
   const writer = new CountWriter();
   const begun = Object.keys(vector).filter((node) => vector[node]! > 0);
@@ -84,6 +84,8 @@ export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
     const runs = beyond[node] ?? [];
     let before = vector[node] ?? 0;
     writer.node(node);
+    if (!areRuns(runs, before) && (runs.length > 0 || before === 0))
+      throw new InvalidOptionError(`beyond.${node}`, runs, 'ascending runs of whole numbers, as addDots makes them');
     writer.count(before);
     writer.count(runs.length / 2);
     for (const count of runs) {

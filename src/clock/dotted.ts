@@ -1,5 +1,5 @@
-import { checkNodeId, isCount, isNodeId, type NodeId } from '../core/index.js';
-import type { VersionVector } from './vector.js';
+import { checkNodeId, InvalidOptionError, isCount, isNodeId, type NodeId } from '../core/index.js';
+import { isVersionVector, type VersionVector } from './vector.js';
 
 /** What {@link DottedVersions} has of one server. */
 export interface DottedVersion<Value> {
@@ -32,6 +32,7 @@ export function dottedVector(versions: DottedVersions<unknown>): VersionVector {
  *
  * @param node - the server that takes the write. It must have all its own earlier ones: one that lost its data needs a new id
  * @param read - the vector that came with the last read; `{}` when there was none
+ * @throws InvalidOptionError for an invalid node id or vector
  */
 export function writeDotted<Value>(
   versions: DottedVersions<Value>,
@@ -39,6 +40,7 @@ export function writeDotted<Value>(
   value: Value,
   read: VersionVector,
 ): DottedVersions<Value> {
+  if (!isVersionVector(read)) throw new InvalidOptionError('read', read, 'a version vector, as dottedVector returns');
   const seen = Object.entries(read).map(([id, count]) => [id, { count, values: [] }] as const);
   const left = mergeDotted(versions, Object.fromEntries(seen));
   const { count, values } = left[checkNodeId('node', node)] ?? { count: 0, values: [] };

@@ -3,6 +3,7 @@ import {
   checkClock,
   checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   MalformedError,
@@ -73,6 +74,7 @@ export class HybridClock {
   /** @throws InvalidOptionError */
   constructor(options: HybridClockOptions = {}) {
     const { clock = systemClock, maxOffsetMs = 500, after = LOWEST, storeBound } = checkOptions('options', options);
+    checkOptionKeys('HybridClock', options, 'clock maxOffsetMs after storeBound');
     this.#clock = checkClock(clock);
     this.#maxOffsetMs = checkNumber('maxOffsetMs', maxOffsetMs, { min: 1 });
     ({ ms: this.#ms, counter: this.#counter } = checkTimestamp('after', after));

@@ -1,4 +1,12 @@
-import { checkNodeId, checkNumber, checkOptions, isCount, MalformedError, type NodeId } from '../core/index.js';
+import {
+  checkNodeId,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  isCount,
+  MalformedError,
+  type NodeId,
+} from '../core/index.js';
 
 /** A moment of a {@link LamportClock}. Plain data. No two are equal, as long as no two nodes have one id. */
 export interface LamportTimestamp {
@@ -26,6 +34,7 @@ export class LamportClock {
   /** @throws InvalidOptionError */
   constructor(options: LamportClockOptions) {
     const { id, after = 0 } = checkOptions('options', options, 'an object with id');
+    checkOptionKeys('LamportClock', options, 'id after');
     this.#node = checkNodeId('id', id);
     this.#time = checkNumber('after', after, { min: 0 });
   }

@@ -52,7 +52,11 @@ export function isVersionVector(value: unknown): value is VersionVector {
   return Object.entries(value as object).every(([node, count]) => isNodeId(node) && isCount(count));
 }
 
-/** The bytes of a vector: the same for equal ones. An id takes its length and one, a count one for each seven bits. */
+/**
+ * The bytes of a vector: the same for equal ones. An id takes its length and one, a count one for each seven bits.
+ *
+ * @throws InvalidOptionError for a key that is not a node id, or a count that is not a whole number
+ */
 export function encodeVector(vector: VersionVector): Uint8Array {
   const writer = new CountWriter();
   const nodes = Object.keys(vector).filter((node) => vector[node]! > 0);

@@ -31,6 +31,8 @@ export interface ErrorMeaning {
   readonly http?: number;
   /** The HTTP status in the API of `quorate/inspect`, if the code has one of its own there. */
   readonly inspection?: number;
+  /** The exit code of the command `quorate`, if it is not 1. */
+  readonly exit?: number;
 }
 
 const kindOf = (
@@ -79,7 +81,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   // ## Everywhere
   closed: STOPPED, // The handle was closed before or during the call. Open a new one.
   conflict: OUTDATED, // Somebody else changed the value first. Read it again, then decide.
-  'invalid-option': { ...WRONG_CALL, inspection: 400 }, // An option or argument is wrong. The message names it.
+  'invalid-option': { ...WRONG_CALL, inspection: 400, exit: 2 }, // An option or argument is wrong. The message names it.
   malformed: { ...WRONG_CALL, http: 400, inspection: 400 }, // Data from outside has the wrong form. Check its sender.
   'missing-package': WRONG_CALL, // An optional package did not load. Install the one that the message names.
   'not-encodable': WRONG_CALL, // The codec cannot hold the value. Pass plain data.
@@ -91,7 +93,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   unauthorized: { ...NO_ACCESS, inspection: 401 }, // The server refused the credentials. Check them and their rights.
   unavailable: { ...NO_ANSWER, http: 503 }, // The server cannot be reached or cannot answer. Try again later.
   'unknown-format': BROKEN, // A newer version wrote this data. Upgrade.
-  'unknown-option': WRONG_CALL, // An option has an unknown name. Correct it.
+  'unknown-option': { ...WRONG_CALL, exit: 2 }, // An option has an unknown name. Correct it.
 
   // ## Values, ids and settings
   'clock-offset': OTHER, // A timestamp is too far ahead of this clock. Synchronize the clocks.
@@ -128,16 +130,16 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'journal-backup': REFUSED, // The directory is a backup. Restore it as a new cluster.
   'journal-corrupt': BROKEN, // Stored bytes are damaged. Replace the member, or restore a backup.
   'journal-damaged': BROKEN, // An encrypted record fails its check. Replace the member, or restore a backup.
-  'journal-directory': BROKEN, // The directory cannot be used. Check the path.
+  'journal-directory': { ...BROKEN, exit: 2 }, // The directory cannot be used. Check the path.
   'journal-failed': unknown(BROKEN), // A write or sync failed. Check the disk, then open the journal again.
   'journal-full': unknown(BROKEN), // The disk is full. Make room, then open the journal again.
   'journal-inconsistent': BROKEN, // The records contradict each other. Replace the member.
   'journal-key': BROKEN, // The key of an encrypted journal is missing or wrong. Pass it in `keys`.
   'journal-locked': OTHER, // Another open journal holds the directory. Close it, or use another directory.
   'journal-lost': BROKEN, // The others know this member with another journal. Remove it, and add it with a new id.
-  'journal-mismatch': BROKEN, // The journal is of another member, cluster or version. Check the directory.
+  'journal-mismatch': { ...BROKEN, exit: 2 }, // The journal is of another member, cluster or version. Check the directory.
   'journal-missing-file': BROKEN, // A file of the journal is gone. Replace the member, or restore a backup.
-  'journal-permission': BROKEN, // The system forbids the access. Check the owner, the mode and the mount.
+  'journal-permission': { ...BROKEN, exit: 2 }, // The system forbids the access. Check the owner, the mode and the mount.
   'journal-plain': BROKEN, // An encrypted journal has a record that is not encrypted. See the storage guide.
   'journal-read': BROKEN, // A read failed. Check the disk, then read again.
   'journal-stalled': unknown(BROKEN), // The disk did not answer in time. Check it.
@@ -219,6 +221,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
 
   // ## Membership, merging and session tokens
   'membership-failed': BROKEN, // The membership stopped after an error. Look at `cause`, then open it again.
+  'values-lost': BROKEN, // Broadcast values will not arrive. Fetch them elsewhere, or raise `giveUpAfterMs`.
   'no-secret': WRONG_CALL, // A group without a secret has no key to rotate. Restart it with one.
   'no-seed': NOT_TAKEN, // No seed answered in time. Start one, or check the addresses.
   overflow: REFUSED, // The counter is full. Use another key.
@@ -234,7 +237,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'duplicate-key': WRONG_CALL, // A transaction writes one key twice. Write it once.
   'foreign-token': WRONG_CALL, // The fencing token is from another engine. Use one engine for a resource.
   'future-revision': { ...OUTDATED, grpc: 11 }, // The revision does not exist yet. Read the current one.
-  'invalid-key': WRONG_CALL, // The store cannot hold this key. The message says what is allowed.
+  'invalid-key': { ...WRONG_CALL, exit: 2 }, // The store cannot hold this key. The message says what is allowed.
   'lease-exists': REFUSED, // There is a lease with this id. Choose another id.
   'no-fencing': REFUSED, // The engine gives no fencing tokens. Use another engine, or do without them.
   'no-such-key': WRONG_CALL, // A write keeps the value or lease of a key that is not there. Create the key first.
@@ -294,6 +297,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'no-versions': REFUSED, // No version is set up. Set one in the configuration or the plan.
   'not-json': { ...WRONG_CALL, inspection: 415 }, // The arguments are not JSON. Set `Content-Type: application/json`.
   opening: { ...NOT_YET, inspection: 503 }, // The part is being opened. Ask again in a moment.
+  'gate-failed': BROKEN, // The gate of an upgrade gave no verdict. Look at `cause`.
   'program-failed': BROKEN, // The program ended too often. Read its output.
   'rollout-running': OTHER, // Another upgrade is under way. Wait for it, or roll it back.
   'state-damaged': BROKEN, // A file of the agent is damaged. Remove the file that the message names.

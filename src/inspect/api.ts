@@ -1,15 +1,14 @@
-import { isQuorateError, QuorateError, type Clock, type NodeId } from '../core/index.js';
+import { isQuorateError, meaningOf, QuorateError, type Clock, type NodeId } from '../core/index.js';
+import { withLimit } from '../waiting/index.js';
 import { viewOf, type ClusterView } from './cluster.js';
 import type { CommandRecord, Commands } from './commands.js';
-import type { EventLog } from './events.js';
+import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.js';
 import { readLogStatus } from './log-status.js';
 import type { PartCommand } from './part.js';
 import { failureOf, type NamedPart } from './parts.js';
-import { readEvents, SHARED_EVENTS, type MemberEvent } from './peer-events.js';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
 import { toJson, type Json } from './to-json.js';
 import type { Tokens } from './tokens.js';
-import { within } from './within.js';
 
 /** What the {@link Api} answers from. */
 export interface ApiParts {
@@ -138,8 +137,8 @@ export class Api {
   }
 
   async #statusOf(named: NamedPart): Promise<Json> {
-    const status = named.require().status();
-    return toJson(await within(this.#given.clock, STATUS_WITHIN_MS, `status() of ${named.name}`, status));
+    const limit = { clock: this.#given.clock, timeoutMs: STATUS_WITHIN_MS, what: `status() of ${named.name}` };
+    return toJson(await withLimit(limit, () => named.require().status()));
   }
 
   /** How each cluster is that a part belongs to, and all parts. For the page, since a request costs more than its answer. */
@@ -207,21 +206,8 @@ function parseBody(text: string): unknown {
   }
 }
 
-const statuses: Readonly<Record<string, number | undefined>> = {
-  malformed: 400,
-  'invalid-option': 400,
-  unauthorized: 401,
-  'read-only': 403,
-  'not-found': 404,
-  'unknown-command': 404,
-  'wrong-method': 405,
-  overloaded: 503,
-  opening: 503,
-  timeout: 504,
-};
-
 /** 502 for what is known to have failed at another member, such as one that is not there. */
 function statusOf(error: unknown): number {
   if (!isQuorateError(error)) return 500;
-  return statuses[error.code] ?? (error.outcome === 'failed' ? 502 : 504);
+  return meaningOf(error).inspection ?? (error.outcome === 'failed' ? 502 : 504);
 }

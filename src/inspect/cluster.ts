@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/index.js';
 import type { MemberProblem } from '../host/index.js';
+import type { MemberEvent } from './events.js';
 import type { Verdict } from './part.js';
-import type { MemberEvent } from './peer-events.js';
 import type { Json } from './to-json.js';
 
 /** How one member of a cluster is. */

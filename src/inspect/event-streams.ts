@@ -1,4 +1,5 @@
 import type { Clock } from '../core/index.js';
+import { onAbort } from '../waiting/index.js';
 import type { EventLog, InspectedEvent } from './events.js';
 
 /** Browsers and people are few; each stream holds a connection. */
@@ -33,8 +34,7 @@ export class EventStreams {
     return new ReadableStream(
       {
         start: (controller) => {
-          end = this.#write(controller, lastId);
-          signal.addEventListener('abort', end, { once: true });
+          end = this.#write(controller, lastId, signal);
           if (signal.aborted) end();
         },
         cancel: () => end(),
@@ -44,7 +44,7 @@ export class EventStreams {
   }
 
   /** Returns what ends the stream. */
-  #write(controller: ReadableStreamDefaultController<Uint8Array>, lastId: number): () => void {
+  #write(controller: ReadableStreamDefaultController<Uint8Array>, lastId: number, signal: AbortSignal): () => void {
     const encoder = new TextEncoder();
     const write = (text: string): void => {
       controller.enqueue(encoder.encode(text));
@@ -60,8 +60,10 @@ export class EventStreams {
       if (!this.#open.delete(end)) return;
       cancel();
       unfollow();
+      unwatch();
       close(controller);
     };
+    const unwatch = onAbort(signal, end);
     this.#open.add(end);
     live(); // at once, so that the reader gets the head of the answer
     for (const event of this.#log.after(lastId)) write(textOf(event));

@@ -1,6 +1,5 @@
-import { isQuorateError, QuorateError } from '../core/index.js';
+import { isQuorateError, meaningOf, QuorateError, readBody } from '../core/index.js';
 import type { Api } from './api.js';
-import { readBody } from './body.js';
 import type { EventLog } from './events.js';
 import type { EventStreams } from './event-streams.js';
 import type { Settings } from './options.js';
@@ -120,16 +119,14 @@ export class Handler {
       return answer(status, JSON_TYPE, json, status === 401 ? { 'www-authenticate': 'Bearer' } : {});
     } catch (error) {
       const { code, message } = failureOf(error);
-      return refuse(isQuorateError(error) ? (refusals[code] ?? 400) : 500, code, message);
+      const { inspection, http = 400 } = meaningOf(error);
+      return refuse(isQuorateError(error) ? (inspection ?? http) : 500, code, message);
     }
   }
 }
 
-const refusals: Readonly<Record<string, number | undefined>> = {
-  'too-large': 413,
-  'not-json': 415,
-  'cross-site': 403,
-};
+/** The largest body of a request, in bytes: the arguments of a command are a few words. */
+export const MAX_BODY_BYTES = 16 * 1024;
 
 /**
  * The body of a request that may change something. A browser asks first before it sends JSON for another site, and gets no leave.
@@ -144,7 +141,7 @@ async function readWrite({ headers, body }: Request): Promise<string> {
   if (!/^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? '')) {
     throw new QuorateError('not-json', 'send the arguments as JSON, with Content-Type: application/json');
   }
-  return readBody(body);
+  return new TextDecoder().decode(await readBody(body, MAX_BODY_BYTES, 'send only the arguments of the command'));
 }
 
 function isProbe(path: string): boolean {

@@ -14,6 +14,5 @@ export type { CommandRecord } from './commands.js';
 export { balancerPart } from './kinds/balancer.js';
 export { coordinationPart } from './kinds/coordination.js';
 export type { ClusterView, MemberView } from './cluster.js';
-export type { InspectedEvent } from './events.js';
-export type { MemberEvent } from './peer-events.js';
+export type { InspectedEvent, MemberEvent } from './events.js';
 export type { Json } from './to-json.js';

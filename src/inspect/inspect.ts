@@ -1,4 +1,4 @@
-import { tell, type Transport } from '../core/index.js';
+import { reporter, tell, type Transport } from '../core/index.js';
 import { Api } from './api.js';
 import { Commands } from './commands.js';
 import { EventLog } from './events.js';
@@ -6,7 +6,7 @@ import { EventStreams } from './event-streams.js';
 import { Handler } from './handler.js';
 import { hasMethods } from './kinds/kind.js';
 import { checkInspectOptions, type InspectOptions } from './options.js';
-import { openParts, type Parts } from './parts.js';
+import { openParts, type NamedPart, type Parts } from './parts.js';
 import { Peers } from './peers.js';
 import { Probes } from './probes.js';
 
@@ -31,6 +31,9 @@ export interface Inspection extends AsyncDisposable {
 export function inspect(parts: Parts, options: InspectOptions = {}): Inspection {
   const settings = checkInspectOptions(options);
   const { clock, tokens, onCommand } = settings;
+  const failed = reporter<[part: string]>(options, 'a part of the inspection could not be opened', (part) => ({
+    part,
+  }));
   const events = new EventLog(clock);
   const streams = new EventStreams(events, clock);
   const commands = new Commands(clock, events, (record) => tell(() => onCommand(record)));
@@ -40,8 +43,7 @@ export function inspect(parts: Parts, options: InspectOptions = {}): Inspection 
     if (transport === null || peers !== null) return;
     peers = new Peers(transport, clock, (request) => api.answer(request, true));
   };
-  meet(settings.transport);
-  const named = openParts(parts, events, (given) => meet(transportOf(given)));
+  const named = new Map<string, NamedPart>();
   const api = new Api({ parts: named, tokens, commands, events, clock, peers: () => peers });
   const probes = new Probes(named, clock);
   const handler = new Handler({ settings, api, probes, events, streams });
@@ -53,6 +55,13 @@ export function inspect(parts: Parts, options: InspectOptions = {}): Inspection 
     streams.close();
     await peers?.close();
   };
+  try {
+    meet(settings.transport);
+    openParts(parts, named, { events, opened: (given) => meet(transportOf(given)), failed });
+  } catch (error) {
+    void close();
+    throw error;
+  }
   return Object.assign((request: Request) => handler.answer(request), { close, [Symbol.asyncDispose]: close });
 }
 

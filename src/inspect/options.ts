@@ -1,9 +1,11 @@
 import {
   checkClock,
   checkFunction,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   type Clock,
+  type ReportOptions,
   type Transport,
 } from '../core/index.js';
 import type { CommandRecord } from './commands.js';
@@ -18,7 +20,7 @@ export interface MetricsSource {
 }
 
 /** Options of `inspect`. */
-export interface InspectOptions {
+export interface InspectOptions extends ReportOptions {
   /**
    * Opens the inspection to those who send it in the header `Authorization: Bearer TOKEN`: at least 16 random characters. Give one to each
    * person or program, `{ ann: '...', ci: '...' }`, and records of commands say who gave them. Probes and metrics need none.
@@ -49,6 +51,9 @@ export interface InspectOptions {
   readonly clock?: Clock;
 }
 
+/** The keys of {@link InspectOptions}. */
+export const INSPECT_KEYS = 'token hosts path metrics onCommand transport clock onError log';
+
 /** Options that are checked. */
 export interface Settings {
   readonly tokens: Tokens;
@@ -69,7 +74,7 @@ export function checkInspectOptions(options: InspectOptions): Settings {
     metrics = null,
     onCommand = () => {},
     transport = null,
-  } = checkOptions('options', options);
+  } = checkOptionKeys('inspect', checkOptions('options', options), INSPECT_KEYS);
   if (typeof path !== 'string' || !/^(\/[^/?#]+)*$/.test(path)) {
     throw new InvalidOptionError('path', path, "a path without a slash at its end, such as '/cluster'");
   }

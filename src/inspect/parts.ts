@@ -1,4 +1,4 @@
-import { checkRecord, InvalidOptionError, isQuorateError, QuorateError, reasonOf } from '../core/index.js';
+import { checkRecord, InvalidOptionError, isQuorateError, QuorateError, reasonOf, type Report } from '../core/index.js';
 import type { EventLog } from './events.js';
 import { hasMethods, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
@@ -47,6 +47,13 @@ function ownOf({ kind, commands, checks, events, verdict }: Part): Omit<Part, 's
   return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
 }
 
+/** Whom a {@link NamedPart} tells what becomes of it. */
+interface PartListeners {
+  readonly events: EventLog;
+  readonly opened: (part: object) => void;
+  readonly failed: Report<[part: string]>;
+}
+
 /** A part by its name: it may be yet to come. */
 export class NamedPart {
   readonly name: string;
@@ -57,7 +64,7 @@ export class NamedPart {
   #unfollow = (): void => {};
   #isClosed = false;
 
-  constructor(name: string, given: Part | Promise<Part>, events: EventLog, opened: (part: object) => void) {
+  constructor(name: string, given: Part | Promise<Part>, { events, opened, failed }: PartListeners) {
     this.name = name;
     const open = (part: Part): void => {
       if (this.#isClosed) return;
@@ -72,6 +79,7 @@ export class NamedPart {
     given.then(open).catch((error: unknown) => {
       this.failure = error instanceof Error ? error : new Error(reasonOf(error));
       events.add(name, { name: 'not-opened', message: `it could not be opened: ${reasonOf(error)}` });
+      if (!this.#isClosed) failed(error, name);
     });
   }
 
@@ -91,17 +99,13 @@ export class NamedPart {
 /** Names are parts of URLs. */
 const NAME = /^[\w.-]{1,64}$/;
 
-/** All parts, in their order. @throws InvalidOptionError */
-export function openParts(
-  parts: Parts,
-  events: EventLog,
-  opened: (part: object) => void,
-): ReadonlyMap<string, NamedPart> {
+/** Adds all parts to `named`, in their order. @throws InvalidOptionError */
+export function openParts(parts: Parts, named: Map<string, NamedPart>, listeners: PartListeners): void {
   const entries = checkRecord('parts', parts, 'an object with what is to be shown by name, such as { member }');
   for (const [name] of entries) {
     if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
   }
-  return new Map(entries.map(([name, part]) => [name, new NamedPart(name, part, events, opened)]));
+  for (const [name, part] of entries) named.set(name, new NamedPart(name, part, listeners));
 }
 
 /** What is told of an error. */

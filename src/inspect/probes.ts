@@ -1,7 +1,6 @@
-import { TimeoutError, type Clock } from '../core/index.js';
-import { onDeadline } from '../waiting/index.js';
+import type { Clock } from '../core/index.js';
+import { withLimit } from '../waiting/index.js';
 import { failureOf, type NamedPart } from './parts.js';
-import { within } from './within.js';
 
 /**
  * What a probe asks. `livez`: whether only a restart helps. `readyz`: whether this process may have traffic. `startupz`: whether it has
@@ -53,14 +52,11 @@ export class Probes {
 
   async #checkReady(named: NamedPart): Promise<void> {
     const { checks } = named.require();
-    const late = new AbortController();
-    const reason = new TimeoutError('the check', READY_WITHIN_MS);
-    const cancel = onDeadline(this.#clock, READY_WITHIN_MS, () => late.abort(reason));
-    try {
-      await within(this.#clock, GIVEN_UP_AFTER_MS, 'the check', checks.ready?.(late.signal));
-    } finally {
-      cancel();
-    }
+    const limit = { clock: this.#clock, what: 'the check' };
+    const inner = { ...limit, timeoutMs: READY_WITHIN_MS, awaitsAction: true, letsProcessEnd: true };
+    await withLimit({ ...limit, timeoutMs: GIVEN_UP_AFTER_MS }, () =>
+      withLimit(inner, (signal) => checks.ready?.(signal)),
+    );
   }
 }
 

@@ -2,18 +2,18 @@ import { messagePackCodec } from '../codec/index.js';
 import {
   checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   OverloadedError,
   type Clock,
   type NodeId,
 } from '../core/index.js';
-import { checkSignal } from '../waiting/index.js';
+import { checkSignal, deferred, waitAtMost } from '../waiting/index.js';
 import type { MembershipCommand } from './commands.js';
 import { MAX_EVENTS } from './dissemination.js';
 import type { MembershipMachine } from './machine.js';
 import { isLiving, utf8Length } from './member.js';
-import { newWaiter, settled } from './waiter.js';
 import { MAX_EVENT_BYTES, MAX_RELAYS, type GroupEvent } from './messages.js';
 
 /** Something that a member told all. */
@@ -33,6 +33,9 @@ export interface QueryOptions {
   /** Through how many other members each answer travels besides, at most 8: for networks that lose messages. @defaultValue 0 */
   readonly relays?: number;
 }
+
+/** The keys of {@link QueryOptions}. */
+export const QUERY_KEYS = 'signal timeoutMs relays';
 
 /** What members answered to a query. */
 export interface QueryResult {
@@ -93,18 +96,19 @@ export class Broadcasts {
   }
 
   async query(name: string, value: unknown, options: QueryOptions): Promise<QueryResult> {
-    const signal = checkSignal(checkOptions('options', options).signal);
+    checkOptionKeys('query', checkOptions('options', options), QUERY_KEYS);
+    const signal = checkSignal(options.signal);
     const rounds = QUERY_ROUNDS * Math.ceil(Math.log10(this.#machine.size + 1));
     const { timeoutMs = 2 * rounds * this.#gossipIntervalMs, relays = 0 } = options;
     checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.broadcast(name, value, checkNumber('relays', relays, { min: 0, max: MAX_RELAYS }));
     const others = Array.from(this.#machine.members()).filter(isLiving);
     const missing = new Set([this.#machine.self, ...others].map((member) => member.name));
-    const waiter = newWaiter();
-    const open: Open = { answers: new Map(), missing, isOver: false, done: waiter.resolve };
+    const answered = deferred();
+    const open: Open = { answers: new Map(), missing, isOver: false, done: answered.resolve };
     this.#asking.push(open);
     try {
-      await settled(waiter, this.#clock, timeoutMs, signal, waiter.resolve);
+      await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answered.promise);
     } finally {
       open.isOver = true;
       for (const [time, other] of this.#open) if (other.isOver) this.#open.delete(time);

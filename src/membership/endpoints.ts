@@ -1,7 +1,6 @@
-import { checkFunction, checkOptions } from '../core/index.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Endpoint, HealthSource } from '../health/index.js';
-import { checkSignal, onAbort } from '../waiting/index.js';
-import { CHANGES } from './changes.js';
+import { checkSignal, Feed, onAbort } from '../waiting/index.js';
 import { isLiving, type Member } from './member.js';
 import type { Membership } from './membership.js';
 
@@ -18,7 +17,11 @@ export interface MemberEndpointsOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The events after which a member may be healthy, or not. */
 const VERDICTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const;
+
+/** The events after which the living members, or their metadata, may differ. */
+export const CHANGES = [...VERDICTS, 'updated', 'announced'] as const;
 
 /**
  * The members that live, as a source for all that follows lists of servers: `followEndpoints` of `quorate/balancer/layers` keeps a balancer
@@ -33,78 +36,26 @@ export function memberEndpoints(
   membership: Membership,
   options: MemberEndpointsOptions = {},
 ): AsyncIterableIterator<readonly Endpoint[]> {
-  const { toEndpoint = ({ name }: Member): string => name } = checkOptions('options', options);
+  checkOptionKeys('memberEndpoints', checkOptions('options', options), 'toEndpoint signal');
+  const { toEndpoint = ({ name }: Member): string => name } = options;
   checkFunction('toEndpoint', toEndpoint);
-  return new MemberEndpoints(membership, toEndpoint, checkSignal(options.signal));
-}
-
-class MemberEndpoints implements AsyncIterableIterator<readonly Endpoint[]> {
-  /** For `followEndpoints`: a member that names an invalid server must not hide the others. */
-  readonly skipInvalid = true;
-  readonly #membership: Membership;
-  readonly #toEndpoint: (member: Member) => Endpoint | string | null;
-  readonly #unwatch: () => void;
-  /** As text, since lists are compared by what is in them. */
-  #given: string | null = null;
-  #state: 'open' | 'closed' | { readonly reason: unknown } = 'open';
-  #asked: (() => void)[] = [];
-
-  constructor(
-    membership: Membership,
-    toEndpoint: (member: Member) => Endpoint | string | null,
-    signal: AbortSignal | undefined,
-  ) {
-    this.#membership = membership;
-    this.#toEndpoint = toEndpoint;
-    for (const name of CHANGES) membership.on(name, this.#changed);
-    const ignore = signal && onAbort(signal, () => this.#end({ reason: signal.reason as unknown }));
-    const ignoreEnd = onAbort(membership.ended, () => this.#end('closed'));
-    this.#unwatch = () => {
-      ignoreEnd();
-      ignore?.();
-      for (const name of CHANGES) membership.off(name, this.#changed);
-    };
-    if (membership.ended.aborted) this.#end('closed');
-  }
-
-  async next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    while (this.#state === 'open') {
-      const endpoints = this.#list();
-      const text = JSON.stringify(endpoints);
-      if (text !== this.#given) {
-        this.#given = text;
-        return { done: false, value: endpoints };
-      }
-      await new Promise<void>((resolve) => this.#asked.push(resolve));
-    }
-    if (typeof this.#state === 'object') throw this.#state.reason;
-    return { done: true, value: undefined };
-  }
-
-  async return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
-    this.#end('closed');
-    return { done: true, value: undefined };
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  #list(): readonly Endpoint[] {
-    const endpoints = this.#membership.members().filter(isLiving).map(this.#toEndpoint);
-    return endpoints.filter((one) => one !== null).map((one) => (typeof one === 'string' ? { node: one } : one));
-  }
-
-  readonly #changed = (): void => {
-    for (const resolve of this.#asked.splice(0)) resolve();
-  };
-
-  #end(state: 'closed' | { readonly reason: unknown }): void {
-    if (this.#state !== 'open') return;
-    this.#state = state;
-    this.#unwatch();
-    this.#changed();
-  }
+  const feed = new Feed<readonly Endpoint[]>({
+    signal: checkSignal(options.signal),
+    newest() {
+      const endpoints = membership.members().filter(isLiving).map(toEndpoint);
+      return endpoints.filter((one) => one !== null).map((one) => (typeof one === 'string' ? { node: one } : one));
+    },
+    stop() {
+      unwatch();
+      for (const name of CHANGES) membership.off(name, changed);
+    },
+  });
+  const changed = (): void => feed.changed();
+  for (const name of CHANGES) membership.on(name, changed);
+  const unwatch = onAbort(membership.ended, () => feed.end());
+  if (membership.ended.aborted) feed.end();
+  // For `followEndpoints`: a member that names an invalid server must not hide the others.
+  return Object.assign(feed, { skipInvalid: true });
 }
 
 /**

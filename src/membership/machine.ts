@@ -1,5 +1,5 @@
 import { nextRandom, NOTHING, type Effects, type Input, type Machine, type NodeId } from '../core/index.js';
-import { Beliefs } from './beliefs.js';
+import { Beliefs } from './member-updates.js';
 import type { MembershipCommand, MembershipOutput } from './commands.js';
 import { Dissemination } from './dissemination.js';
 import { Exchange } from './exchange.js';

@@ -2,37 +2,41 @@ import {
   checkClock,
   checkNodeId,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   checkRecord,
   ClosedError,
+  formatAddress,
   InvalidOptionError,
   OverloadedError,
   parseAddress,
-  formatAddress,
   QuorateError,
   reasonOf,
+  reporter,
   systemSeed,
+  tell,
   type Channel,
   type Clock,
   type NodeId,
+  type Report,
+  type ReportOptions,
   type Transport,
 } from '../core/index.js';
 import { Emitter, type NodeEmitter } from '../host/emitter.js';
-import { Driver, MemberAddresses, tell, tellFailure } from '../host/index.js';
-import { checkSignal, holdProcess } from '../waiting/index.js';
+import { Driver, MemberAddresses } from '../host/index.js';
+import { checkSignal, deferred, soon, waitAtMost, whileHeld, type Deferred } from '../waiting/index.js';
 import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.js';
 import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.js';
 import { MembershipMachine } from './machine.js';
 import type { Member, MemberMetadata } from './member.js';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.js';
 import { OwnMetadata } from './own-metadata.js';
-import { resolveOptions, type MembershipProtocolOptions } from './options.js';
+import { PROTOCOL_KEYS, resolveOptions, type MembershipProtocolOptions } from './options.js';
 import { sendAt } from './send-at.js';
-import { newWaiter, settled, type Waiter } from './waiter.js';
 import { initialState, type MembershipCounters, type MembershipState } from './state.js';
 
 /** Options of {@link Membership}. */
-export interface MembershipOptions extends MembershipProtocolOptions {
+export interface MembershipOptions extends MembershipProtocolOptions, ReportOptions {
   /** Carries the messages; its id is the name of this member. Stays open when the membership is closed. */
   readonly transport: Transport;
   /**
@@ -48,6 +52,9 @@ export interface MembershipOptions extends MembershipProtocolOptions {
   /** Determines what is drawn at random. @defaultValue drawn by the platform */
   readonly seed?: number;
 }
+
+/** The keys of {@link MembershipOptions}, without `transport` and `gpid`. */
+export const MEMBERSHIP_KEYS = `${PROTOCOL_KEYS} address channelName clock seed onError log` as const;
 
 /** Options of {@link Membership.join}. */
 export interface JoinOptions {
@@ -81,13 +88,14 @@ export interface MembershipEvents {
   answered: [answer: PingAnswered];
   /**
    * Another process that lives has the name of this one, and began later: others see that one. Stop one of the two, or give it another
-   * name. This one comes back by itself when the other is gone.
+   * name. This one comes back by itself when the other is gone. Without a listener, `onError` gets the code `same-id`.
    */
   conflict: [member: Member];
   /**
-   * With code `overloaded`: there are more than `maxMembers`, and some are not seen. With code `membership-failed`: it is all over,
-   * because something threw that must not. Where nobody listens, that surfaces as an uncaught error. With code `query-failed`: a handler of
-   * queries threw, or what a member told cannot be read.
+   * With code `overloaded`: there are more than `maxMembers`, and some are not seen. With code `query-failed`: a handler
+   * of queries threw, or a broadcast cannot be read. Without a listener, these go to `onError`.
+   *
+   * With code `membership-failed`: this member has stopped for good. Without a listener or `onError`, that is uncaught.
    */
   error: [error: QuorateError];
 }
@@ -126,8 +134,10 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #stopListening: () => void;
   /** Members whose address the transport is to be told. */
   #moved: Member[] = [];
-  #joining: Waiter[] = [];
-  #leaving: Waiter[] = [];
+  readonly #joining = new Set<Deferred<true>>();
+  #leaving: Deferred | null = null;
+  readonly #report: Report;
+  readonly #hasOnError: boolean;
   /** The process that had the name of this one at the last conflict. */
   #holder: Member | null = null;
   #metadata: OwnMetadata;
@@ -149,6 +159,9 @@ export class Membership extends Emitter<MembershipEvents> {
       channelName = 'membership',
       seed = systemSeed(),
     } = checkOptions('options', options, 'an object with a gpid and a transport');
+    checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
+    this.#report = reporter(options, 'membership has a problem');
+    this.#hasOnError = options.onError !== undefined;
     if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = checkClock(options.clock);
@@ -190,7 +203,8 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws QuorateError with code `same-id` when a living member that began later has the name of this one
    */
   async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
-    const signal = checkSignal(checkOptions('options', options).signal);
+    checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs');
+    const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
     const names = this.#tellSeeds(seeds).filter((name) => name !== this.#transport.id);
     void this.#announce({ type: 'join', seeds: names });
@@ -254,8 +268,7 @@ export class Membership extends Emitter<MembershipEvents> {
   #announce(command: MembershipCommand): Promise<void> {
     const before = this.#machine.self;
     this.#command(command);
-    const clock = this.#clock;
-    const taken = new Promise<void>((resolve) => (clock.soon ? clock.soon(resolve) : queueMicrotask(resolve)));
+    const taken = new Promise<void>((resolve) => soon(this.#clock, resolve));
     return taken.then(() => {
       const { self } = this.#machine;
       if (self !== before) tell(() => this.emit('announced', self));
@@ -309,9 +322,7 @@ export class Membership extends Emitter<MembershipEvents> {
     if (this.#over) return;
     void this.#announce({ type: 'leave' });
     this.#hasLeft = true;
-    const waiter = newWaiter();
-    this.#leaving.push(waiter);
-    await waiter.promise.finally(holdProcess(this.#clock));
+    await whileHeld(this.#clock, (this.#leaving ??= deferred()).promise);
   }
 
   /** Ends it at once, without a word: others will find that this member has failed, unless it left. Closing twice is harmless. */
@@ -326,14 +337,13 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Waits for the answer of a seed. */
   async #answer(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const waiter = newWaiter();
-    this.#joining.push(waiter);
-    const late = (): void =>
-      waiter.reject(this.#machine.standing === 'displaced' ? nameTaken(this.#holder!) : noSeed(names, timeoutMs));
+    const answer = deferred<true>();
+    this.#joining.add(answer);
     try {
-      await settled(waiter, this.#clock, timeoutMs, signal, late);
+      if (await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answer.promise)) return;
+      throw this.#machine.standing === 'displaced' ? nameTaken(this.#holder!) : noSeed(names, timeoutMs);
     } finally {
-      this.#joining = this.#joining.filter((other) => other !== waiter);
+      this.#joining.delete(answer);
     }
   }
 
@@ -357,7 +367,7 @@ export class Membership extends Emitter<MembershipEvents> {
     this.#addresses.close();
     this.#broadcasts.close();
     for (const { reject } of this.#joining) reject(reason);
-    for (const { resolve } of this.#leaving) resolve();
+    this.#leaving?.resolve();
     this.#ended.abort(new ClosedError('this Membership'));
   }
 
@@ -366,7 +376,7 @@ export class Membership extends Emitter<MembershipEvents> {
     const error = new QuorateError('membership-failed', message, { cause });
     this.#failed = error;
     this.#end(error);
-    tellFailure(error, () => this.emit('error', error));
+    this.#error(error);
   }
 
   #send(to: NodeId, message: MembershipMessage): void {
@@ -382,10 +392,11 @@ export class Membership extends Emitter<MembershipEvents> {
   #deliver(output: MembershipOutput): void {
     switch (output.type) {
       case 'synced':
-        for (const { resolve } of this.#joining) resolve();
+        for (const { resolve } of this.#joining) resolve(true);
         return;
       case 'departed':
-        for (const { resolve } of this.#leaving.splice(0)) resolve();
+        this.#leaving?.resolve();
+        this.#leaving = null;
         return;
       case 'refused':
         return this.#error(new OverloadedError(`the group, of which ${output.name} is not seen,`, output.limit));
@@ -400,9 +411,7 @@ export class Membership extends Emitter<MembershipEvents> {
       case 'namesake':
         return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));
       case 'conflict':
-        this.#holder = output.member;
-        for (const { reject } of this.#joining) reject(nameTaken(output.member));
-        return tell(() => this.emit('conflict', output.member));
+        return this.#conflict(output.member);
       case 'joined':
       case 'restarted':
       case 'updated':
@@ -426,8 +435,20 @@ export class Membership extends Emitter<MembershipEvents> {
     }
   }
 
+  #conflict(holder: Member): void {
+    this.#holder = holder;
+    for (const { reject } of this.#joining) reject(nameTaken(holder));
+    tell(() => this.emit('conflict', holder) || this.#joining.size > 0 || this.#report(nameTaken(holder)));
+  }
+
   #error(error: QuorateError): void {
-    tell(() => this.emit('error', error));
+    tell(() => this.emit('error', error) || this.unheard(error));
+  }
+
+  /** Takes an `error` to which the program does not listen. @internal */
+  unheard(error: unknown): void {
+    if (error === this.#failed && !this.#hasOnError) throw error;
+    this.#report(error);
   }
 
   /** Tells the transport where members are: of all that change in one turn at once, since it looks at all that it knows. */

@@ -75,6 +75,11 @@ export interface MembershipProtocolOptions {
   readonly maxMembers?: number;
 }
 
+/** The keys of {@link MembershipProtocolOptions}, without `gpid`. */
+export const PROTOCOL_KEYS = `metadata preset probeIntervalMs probeTimeoutMs indirectProbes suspicionMultiplier
+  maxSuspicionFactor suspicionConfirmations maxStretch stretchTimeout gossipIntervalMs gossipFanout retransmitMultiplier
+  syncIntervalMs healIntervalMs forgetAfterMs maxMembers`;
+
 /** Options of a `MembershipMachine`. @group Machine */
 export interface MembershipMachineOptions extends MembershipProtocolOptions {
   /** The id of this member. */

@@ -2,8 +2,10 @@ import { HybridClock } from '../clock/index.js';
 import {
   checkClock,
   checkFunction,
+  checkKey,
   checkNodeId,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   checkRecord,
   InvalidOptionError,
@@ -64,6 +66,7 @@ export class MergeState<Shape extends MergeShape> {
   /** @throws InvalidOptionError */
   constructor(shape: Shape, options: MergeStateOptions) {
     const { id, clock, random = systemRandom } = checkOptions('options', options, 'an object with an id');
+    checkOptionKeys('MergeState', options, 'id clock random maxValueBytes');
     this.actor = newActor(id, checkFunction('random', random));
     this.replica = {
       store: this.store,
@@ -74,7 +77,7 @@ export class MergeState<Shape extends MergeShape> {
     };
     const views = checkRecord('shape', shape, 'an object such as { visits: counter() }').map(([name, type]) => {
       checkFunction(`shape.${name}`, (type as MergeType<unknown> | undefined)?.view as () => unknown, KIND);
-      return [name, type.view(new Site(this.replica, [name]))] as const;
+      return [name, type.view(new Site(this.replica, [checkKey(name)]))] as const;
     });
     this.data = Object.freeze(Object.fromEntries(views)) as MergedData<Shape>;
   }
@@ -116,5 +119,5 @@ function newActor(id: NodeId, random: () => number): NodeId {
   const most = MAX_NODE_ID_LENGTH - RUN_LENGTH - 1;
   if (id.length > most) throw new InvalidOptionError('id', id, `at most ${most} characters`);
   const run = Math.floor(random() * 36 ** RUN_LENGTH);
-  return `${id}~${run.toString(36).padStart(RUN_LENGTH, '0')}`;
+  return checkNodeId('id with what random drew', `${id}~${run.toString(36).padStart(RUN_LENGTH, '0')}`);
 }

@@ -3,7 +3,7 @@
  *
  * @module metrics
  */
-export type { Log, LogLevel } from '../core/index.js';
+export type { Log, Logger, LogLevel } from '../core/index.js';
 export { consoleLog, countLines, logEvents, logMetrics, pinoLog, winstonLog } from './logs.js';
 export type { CountedLog } from './logs.js';
 export { rpcMetrics, serverMetrics } from './collectors/calls.js';

@@ -1,4 +1,4 @@
-import type { Log, LogLevel } from '../core/index.js';
+import { toLog, type Log, type Logger, type LogLevel } from '../core/index.js';
 import type { MultiPaxosNode } from '../paxos/index.js';
 import type { RaftNode } from '../raft/index.js';
 import { counter } from './metric.js';
@@ -18,7 +18,8 @@ export type CountedLog = Log & {
 };
 
 /** Counts the lines of a log by level, for {@link logMetrics}. */
-export function countLines(log: Log): CountedLog {
+export function countLines(logger: Logger): CountedLog {
+  const log = toLog(logger);
   const lines = { trace: 0, debug: 0, info: 0, warn: 0, error: 0, fatal: 0 };
   const counted: Log = (level, event, fields) => {
     lines[level]++;
@@ -41,8 +42,9 @@ export function logMetrics(log: CountedLog): Collector<ReturnType<CountedLog['st
  */
 export function logEvents<Result>(
   node: Pick<RaftNode<Result>, 'on'> | Pick<MultiPaxosNode<Result>, 'on'>,
-  log: Log,
+  logger: Logger,
 ): void {
+  const log = toLog(logger);
   const events = node as Pick<RaftNode<Result>, 'on'>; // both have these
   events.on('leader', (leader) => log(leader === null ? 'warn' : 'info', 'leader changed', { leader }));
   events.on('snapshotFailed', (error) => log('warn', 'snapshot failed', { error }));

@@ -1,4 +1,13 @@
-import { checkFunction, checkNumber, checkOptions, checkRecord, InvalidOptionError, tell } from '../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  checkRecord,
+  InvalidOptionError,
+  reporter,
+  type Report,
+  type ReportOptions,
+} from '../core/index.js';
 import { readFamily, type Labels, type MetricFamily } from './family.js';
 import { counter, gauge, type Metric } from './metric.js';
 import { checkLabels, checkMetric } from './names.js';
@@ -22,7 +31,7 @@ export function collector<Source>(read: () => Source, metrics: readonly Metric<S
 }
 
 /** Options of {@link Metrics}. */
-export interface MetricsOptions {
+export interface MetricsOptions extends ReportOptions {
   /** Labels of all metrics, such as the number of a worker. @defaultValue none: Prometheus adds the address that it asked */
   readonly labels?: Labels;
   /**
@@ -31,8 +40,6 @@ export interface MetricsOptions {
    * @defaultValue 10000: far more than all parts of this library have, and little for Prometheus
    */
   readonly maxSeries?: number;
-  /** Told what a collector threw. Its metrics are missing then. @defaultValue none: `quorate_metrics_errors_total` counts them */
-  readonly onError?: (error: unknown) => void;
 }
 
 /** A collector and the labels that tell it from others of its kind. */
@@ -66,17 +73,18 @@ export class Metrics {
   readonly #entries = new Set<Entry>();
   readonly #labels: Labels;
   readonly #maxSeries: number;
-  readonly #onError: (error: unknown) => void;
+  readonly #report: Report;
   #errors = 0;
 
   /** @throws InvalidOptionError */
   constructor(options: MetricsOptions = {}) {
-    const { labels = {}, maxSeries = 10_000, onError = () => {} } = checkOptions('options', options);
+    const { labels = {}, maxSeries = 10_000 } = checkOptions('options', options);
+    checkOptionKeys('Metrics', options, 'labels maxSeries onError log');
     checkRecord('labels', labels, 'an object with a text for each name');
     checkLabels(Object.keys(labels));
     this.#labels = { ...labels };
     this.#maxSeries = checkNumber('maxSeries', maxSeries, { min: 1 });
-    this.#onError = checkFunction('onError', onError);
+    this.#report = reporter(options, 'a collector failed, and its metrics are missing');
   }
 
   /**
@@ -142,7 +150,7 @@ export class Metrics {
         return job();
       } catch (error) {
         this.#errors++;
-        tell(() => this.#onError(error));
+        this.#report(error);
         return [];
       }
     };

@@ -2,13 +2,15 @@ import {
   checkClock,
   checkFunction,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   ClosedError,
+  isPlain,
   OverloadedError,
   type Clock,
   type Outcome,
 } from '../core/index.js';
-import { checkSignal, holdProcess, onAbort, onDeadline } from '../waiting/index.js';
+import { checkSignal, deferred, waitAtMost } from '../waiting/index.js';
 import { ReplicaBehindError, sessionLostError, tokenTooLargeError } from './errors.js';
 import {
   comparePositions,
@@ -75,6 +77,15 @@ export interface SessionReplicaOptions {
   readonly clock?: Clock;
 }
 
+const KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes timeoutMs maxWaiting clock';
+
+/** A replica may stand in for the options, itself or spread into them: its other fields are not mistakes. */
+function checkKeys(options: SessionReplicaOptions): void {
+  const others = { data: undefined, _events: undefined, _eventsCount: undefined };
+  if (isPlain(options))
+    checkOptionKeys<SessionReplicaOptions, typeof KEYS>('SessionReplica', { ...options, ...others }, KEYS);
+}
+
 /** What {@link SessionReplica.run} resolves with. */
 export interface SessionAnswer<Value> {
   readonly value: Value;
@@ -103,6 +114,7 @@ export class SessionReplica {
       'options',
       options,
     );
+    checkKeys(options);
     this.#options = {
       positions: checkFunction('positions', positions),
       flush: async () => options.flush?.(), // a method of merged replicas
@@ -134,10 +146,11 @@ export class SessionReplica {
   async run<Value>(
     token: string | undefined,
     call: () => Value | Promise<Value>,
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<SessionAnswer<Value>> {
+    const signal = checkSignal(checkOptionKeys('run', options, 'signal')?.signal);
     const seen = parseToken(token ?? '');
-    await this.#reached(seen, checkSignal(options.signal));
+    await this.#reached(seen, signal);
     this.#format(this.#options.positions([]), 'failed'); // no call is made that cannot be answered
     const value = await this.#options.settle(call);
     const answer = { value, token: this.#tokenFor(seen) };
@@ -152,9 +165,15 @@ export class SessionReplica {
 
   /** Rejects the calls that wait. Harmless when called twice. */
   close(): void {
+    if (this.#closed) return;
     this.#closed = true;
     this.#stopListening();
     this.#checkAll();
+  }
+
+  /** Closes it: for `using`. */
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   /** How far this replica is after a call, and which shards the session can drop. */
@@ -182,31 +201,23 @@ export class SessionReplica {
     const { clock, timeoutMs, maxWaiting } = this.#options;
     if (this.#missing(token) === null) return;
     if (this.#waiting.size >= maxWaiting) throw new OverloadedError('the calls that wait for this replica', maxWaiting);
-    let end = (): void => {};
-    const reached = new Promise<void>((resolve, reject) => {
-      const judge = (isLate: boolean): void => {
-        try {
-          if (this.#closed) throw new ClosedError('the replica');
-          const behind = this.#missing(token);
-          if (behind === null) resolve();
-          else if (isLate) throw new ReplicaBehindError(behind.shard, behind.position, token[behind.shard]!, timeoutMs);
-        } catch (error) {
-          reject(error);
-        }
-      };
-      const check = (): void => judge(false);
-      const cancel = onDeadline(clock, timeoutMs, () => judge(true));
-      const unwatch = signal === undefined ? (): void => {} : onAbort(signal, () => reject(signal.reason));
-      const release = holdProcess(clock);
-      this.#waiting.add(check);
-      end = () => {
-        release();
-        this.#waiting.delete(check);
-        cancel();
-        unwatch();
-      };
-    });
-    await reached.finally(end);
+    const reached = deferred<true>();
+    const check = (): void => {
+      try {
+        if (this.#closed) throw new ClosedError('the replica');
+        if (this.#missing(token) === null) reached.resolve(true);
+      } catch (error) {
+        reached.reject(error);
+      }
+    };
+    this.#waiting.add(check);
+    try {
+      if (await waitAtMost({ clock, timeoutMs, signal }, reached.promise)) return;
+    } finally {
+      this.#waiting.delete(check);
+    }
+    const behind = this.#missing(token);
+    if (behind !== null) throw new ReplicaBehindError(behind.shard, behind.position, token[behind.shard]!, timeoutMs);
   }
 
   /** The first shard that has not come as far as the token. Shards of other replicas do not count. */

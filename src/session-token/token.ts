@@ -1,4 +1,4 @@
-import { checkList, checkOptions, InvalidOptionError, isCount, MalformedError } from '../core/index.js';
+import { checkList, checkRecord, InvalidOptionError, isCount, MalformedError, wellFormed } from '../core/index.js';
 
 /** How far a shard had come: a place in the order of its changes. */
 export interface Position {
@@ -30,27 +30,46 @@ export function comparePositions(a: Position, b: Position): number {
   return a.epoch - b.epoch || a.index - b.index;
 }
 
+/** Takes a token in either form. @throws MalformedError for a text, and InvalidOptionError for a value, that is not one */
+function shardsOf(token: SessionToken | string): [string, Position][] {
+  return checkRecord('token', typeof token === 'string' ? parseToken(token) : token, 'a session token');
+}
+
+/** What the texts of two tokens have seen together, as a text. @throws MalformedError */
+export function joinTokens(a: string, b: SessionToken | string): string;
 /** What two tokens have seen together: for each shard the later position. */
-export function joinTokens(a: SessionToken, b: SessionToken): SessionToken {
-  const joined = new Map(Object.entries(a));
-  for (const [shard, position] of Object.entries(b)) {
+export function joinTokens(a: SessionToken, b: SessionToken | string): SessionToken;
+export function joinTokens(a: SessionToken | string, b: SessionToken | string): SessionToken | string {
+  const joined = new Map(shardsOf(a));
+  for (const [shard, position] of shardsOf(b)) {
     const before = joined.get(shard);
     if (before === undefined || comparePositions(before, position) < 0) joined.set(shard, position);
   }
-  return Object.fromEntries(joined);
+  const token = Object.fromEntries(joined);
+  return typeof a === 'string' ? formatToken(token) : token;
 }
 
 /**
- * The token after a shard was split: each part inherits the position of the whole, so that no session reads from a part that is older
- * than what it saw. For servers that get tokens from before the split.
+ * The text of a token after a shard was split: each part inherits the position of the whole, so that no session reads
+ * from a part that is older than what it saw. For servers that get tokens from before the split.
  *
+ * @param token - what the client sent; `undefined` or the empty text if it sent none
  * @param parts - the names of the parts; the old name may be one of them
+ * @throws MalformedError for a text that is not a token
  */
-export function splitToken(token: SessionToken, shard: string, parts: readonly string[]): SessionToken {
-  if (!Object.hasOwn(checkOptions('token', token, 'a session token'), shard)) return token;
-  const { [shard]: position, ...others } = token;
+export function splitToken(token: string | undefined, shard: string, parts: readonly string[]): string;
+/** The same for a token that was parsed. */
+export function splitToken(token: SessionToken, shard: string, parts: readonly string[]): SessionToken;
+export function splitToken(
+  token: SessionToken | string = '',
+  shard: string,
+  parts: readonly string[],
+): SessionToken | string {
+  const { [shard]: position, ...others } = Object.fromEntries(shardsOf(token));
+  if (!isPosition(position)) return token;
   const inherited = checkList('parts', parts, 'names of shards').map((part) => [part, position!] as const);
-  return joinTokens(others, Object.fromEntries(inherited));
+  const split = joinTokens(others, Object.fromEntries(inherited));
+  return typeof token === 'string' ? formatToken(split) : split;
 }
 
 /**
@@ -58,11 +77,12 @@ export function splitToken(token: SessionToken, shard: string, parts: readonly s
  *
  * @throws InvalidOptionError when it is not a token, or names more than 1000 shards
  */
-export function formatToken(token: SessionToken): string {
-  const shards = Object.entries(checkOptions('token', token, 'a session token')).sort(([a], [b]) => (a < b ? -1 : 1));
+export function formatToken(token: SessionToken | string): string {
+  const shards = shardsOf(token).sort(([a], [b]) => (a < b ? -1 : 1));
   if (shards.length > MAX_SHARDS) throw new InvalidOptionError('token', token, `of at most ${MAX_SHARDS} shards`);
   const parts = shards.map(([shard, position]) => {
     if (!isPosition(position)) throw new InvalidOptionError(`token.${shard}`, position, 'a position: { epoch, index }');
+    if (wellFormed(shard) !== shard) throw new InvalidOptionError('a shard', shard, 'a well-formed Unicode text');
     return `${encodeURIComponent(shard)}=${position.epoch}.${position.index}`;
   });
   return `${VERSION}:${parts.join(';')}`;

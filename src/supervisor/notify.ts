@@ -1,4 +1,5 @@
 import { renameSync, writeFileSync } from 'node:fs';
+import { checkOptionKeys } from '../core/index.js';
 
 /** What a program tells its supervisor. */
 export interface Notice {
@@ -20,7 +21,12 @@ export const NOTIFY_VARIABLE = 'QUORATE_NOTIFY';
  *
  * @throws whatever keeps the file from being written
  */
-export function notifySupervisor({ ready = true, leader = false, status = '' }: Notice = {}): void {
+export function notifySupervisor(notice: Notice = {}): void {
+  const {
+    ready = true,
+    leader = false,
+    status = '',
+  } = checkOptionKeys('notifySupervisor', notice, 'ready leader status');
   const path = process.env[NOTIFY_VARIABLE];
   if (path === undefined) return;
   const text = `READY=${Number(ready)}\nLEADER=${Number(leader)}\nSTATUS=${status.replace(/\s+/g, ' ')}\n`;

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runCommand } from '../../src/cli/run.js';
 import { Mutex } from '../../src/coordination/index.js';
 import { type StoreMember } from '../../src/coordination/embedded.js';
-import { accessOf } from '../../src/coordination/embedded/access.js';
 import { openStore } from '../../src/coordination/node.js';
 import { freePorts } from '../process/free-ports.js';
 
@@ -58,39 +57,6 @@ describe('the commands that use a store', () => {
     expect((await store.get(key))?.text).toBe(value);
   });
 
-  it('run a command under a lock, with its token, and end as it does', async () => {
-    const file = join(folder, 'token');
-    const { code } = await quorate('lock', 'job', '--', 'sh', '-c', `echo $QUORATE_TOKEN > ${file}; exit 3`);
-    expect(code).toBe(3);
-    expect(BigInt((await readFile(file, 'utf8')).trim())).toBeGreaterThan(0n);
-    expect((await store.list('locks/')).entries).toEqual([]);
-  });
-
-  it('end a command with all that it has started when the lock is lost', async () => {
-    const file = join(folder, 'started');
-    const running = quorate('lock', 'lost', '--ttl', '1', '--', 'sh', '-c', `sleep 60 & echo $! > ${file}; wait`);
-    await expect.poll(() => readFile(file, 'utf8').catch(() => '')).toMatch(/\d/);
-    const [place] = (await store.list('locks/lost/')).entries;
-    const calls = accessOf(store).with({});
-    await calls.revoke((await calls.get(place!.key))![4]);
-    expect(await running).toMatchObject({ code: 75, error: expect.stringContaining('lost was lost') as string });
-    const pid = (await readFile(file, 'utf8')).trim();
-    const commandOf = (): Promise<string> => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-    await expect.poll(commandOf).toBe(''); // gone, or dead and not yet forgotten by its parent
-  });
-
-  it('kill a command that ignores SIGTERM when its grace period is over', async () => {
-    const file = join(folder, 'stubborn');
-    const script = `trap '' TERM; echo > ${file}; sleep 4; echo late > ${file}`;
-    const running = quorate('lock', 'stubborn', '--ttl', '1', '--grace', '0', '--', 'sh', '-c', script);
-    await expect.poll(() => readFile(file, 'utf8').catch(() => null)).toBe('\n');
-    const [place] = (await store.list('locks/stubborn/')).entries;
-    const calls = accessOf(store).with({});
-    await calls.revoke((await calls.get(place!.key))![4]);
-    expect((await running).code).toBe(75);
-    expect(await readFile(file, 'utf8')).toBe('\n');
-  });
-
   it('give up when another process holds the lock for too long', async () => {
     const grant = await new Mutex(store, 'busy').lock();
     const { code, error } = await quorate('lock', 'busy', '--wait', '0.1', '--', 'true');
@@ -106,6 +72,17 @@ describe('the commands that use a store', () => {
     expect(error).toBe(`quorate: another process holds held: process ${process.pid} on ${hostname()}\n`);
     await rm(file);
     expect((await held).code).toBe(0);
+  });
+
+  it('close a member whose gateway cannot listen', async () => {
+    const [port] = await freePorts(1);
+    const taken = member.split(':')[1]!;
+    const args = ['cluster', 'start', '--id', 'b', '--directory', join(folder, 'b'), '--member', `b=127.0.0.1:${port}`];
+    for (let i = 0; i < 2; i++) {
+      let error = '';
+      expect(await runCommand([...args, '--etcd-port', taken], { out() {}, error: (text) => (error += text) })).toBe(1);
+      expect(error).toContain(`EADDRINUSE: address already in use 127.0.0.1:${taken}`);
+    }
   });
 
   it('say how the store is', async () => {

@@ -6,7 +6,7 @@ import Sqlite from 'libsql';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { runCommand } from '../../src/cli/run.js';
 import { drivers, openByFirst } from '../../src/cli/transactions/load.js';
-import { isQuorateError } from '../../src/core/index.js';
+import { isQuorateError, loadOptional } from '../../src/core/index.js';
 import { openMember } from '../../src/state/node.js';
 import {
   replicatedTransactions,
@@ -175,7 +175,7 @@ describe('quorate transactions', () => {
 
   it('names the driver that is missing', async () => {
     const missing = (name: string) => () =>
-      Promise.reject(Object.assign(new Error(name), { code: 'ERR_MODULE_NOT_FOUND' }));
+      loadOptional<never>(name, 'a test', () => Promise.reject(new Error(`Cannot find package '${name}'`)));
     await expect(openByFirst({ one: missing('one'), two: missing('two') }, 'one:')).rejects.toMatchObject({
       code: 'missing-package',
       message: 'this database needs the package one or two; install it beside quorate: npm install one',

@@ -111,3 +111,20 @@ describe('a causal context', () => {
     expect([null, {}, { vector: {} }, { vector: [], beyond: {} }, ...others].filter(isCausalContext)).toEqual([]);
   });
 });
+
+it.each([
+  ['größer', 1, 1],
+  ['a b', 5, 5],
+  ['a', 1, 1.5],
+  ['a', 5, 4],
+  ['a', 2 ** 53 - 2, 2 ** 53],
+])('encodeContext refuses the events of %j from %d to %d, which could not be decoded', (node, first, last) => {
+  const context = emptyContext();
+  addDots(context, node, first, last);
+  expect(() => encodeContext(context)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
+});
+
+it('encodeContext refuses runs that addDots does not make', () => {
+  for (const a of [[], [1, 1], [3], [3, 4, 5, 6]])
+    expect(() => encodeContext({ vector: {}, beyond: { a } })).toThrow('beyond.a');
+});

@@ -88,3 +88,8 @@ class Twin {
     return [...this.#seen].filter((value) => !this.#replaced.has(value)).sort();
   }
 }
+
+it('writeDotted refuses a vector that would make the versions invalid', () => {
+  for (const read of [{ 'a b': 1 }, { a: 0.5 }])
+    expect(() => writeDotted({}, 'a', 'x', read as never)).toThrow('read is');
+});

@@ -128,4 +128,11 @@ export const clockMutants: readonly Mutant[] = [
     find: 'if (last !== undefined && first <= last + 1) return;',
     replace: 'if (last !== undefined) return;',
   },
+  {
+    name: 'a vector with an invalid id is encoded',
+    suite: 'test/clock/vector.test.ts',
+    file: 'clock/bytes.ts',
+    find: "checkNodeId('node', id).length",
+    replace: 'id.length',
+  },
 ];

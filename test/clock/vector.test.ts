@@ -120,3 +120,15 @@ describe('isVersionVector', () => {
     expect(others.filter(isVersionVector)).toEqual([]);
   });
 });
+
+it.each([
+  { 'a b': 1 },
+  { größer: 1 },
+  { '': 1 },
+  { ['x'.repeat(129)]: 1 },
+  { a: 1.5 },
+  { a: 2 ** 53 },
+  { a: Infinity },
+])('encodeVector refuses %j, which could not be decoded', (vector) =>
+  expect(() => encodeVector(vector as never)).toThrow(InvalidOptionError),
+);

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { MAX_BODY_BYTES } from '../../src/inspect/body.js';
+import { MAX_BODY_BYTES } from '../../src/inspect/handler.js';
 import { inspect, type Part } from '../../src/inspect/index.js';
 import { ask, bearer, command, TOKEN } from './ask.js';
 

@@ -1,8 +1,9 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { inspect, type ClusterView, type Inspection } from '../../src/inspect/index.js';
-import { readEvents, SHARED_EVENTS } from '../../src/inspect/peer-events.js';
+import { readEvents, SHARED_EVENTS } from '../../src/inspect/events.js';
 import { toJson } from '../../src/inspect/to-json.js';
 import { defineState, map } from '../../src/state/index.js';
+import { MemoryNetwork } from '../../src/transport/memory.js';
 import { StateCluster } from '../state/cluster.js';
 import { ask } from './ask.js';
 
@@ -101,4 +102,12 @@ it.each([
   ['too many', Array.from({ length: SHARED_EVENTS + 1 }, () => event), SHARED_EVENTS],
 ])('reads the events of a member that sends %s', (_, sent, count) => {
   expect(readEvents('b', sent)).toEqual(Array.from({ length: count }, () => ({ member: 'b', ...event })));
+});
+
+it('an inspection with a wrong part leaves the transport and the other parts alone', async () => {
+  const [transport, unfollow] = [new MemoryNetwork().transport('a'), vi.fn()];
+  const right = { status: () => null, events: () => unfollow };
+  expect(() => inspect({ right, wrong: {} as never }, { transport })).toThrow('parts.wrong');
+  expect(unfollow).toHaveBeenCalledOnce();
+  await inspect({}, { transport }).close();
 });

@@ -29,17 +29,10 @@ it('wants a token before it listens for other machines', async () => {
   );
 });
 
-it.each([
-  ['tokens', 'tokens is not an option of openInspection; did you mean token?'],
-  ['colour', 'colour is not an option of openInspection; see its declaration'],
-])('refuses the option %s, and does not tell its value', async (name, message) => {
-  const opening = open({ [name]: TOKEN });
-  await expect(opening).rejects.toMatchObject({ code: 'unknown-option', message: expect.stringContaining(message) });
-  await expect(opening).rejects.not.toThrow(TOKEN);
-});
-
 it('takes all options of `inspect`, also `path`', async () => {
   const options: Required<InspectOptions> = {
+    onError: () => {},
+    log: () => {},
     token: TOKEN,
     hosts: ['ops.example.com'],
     path: '/cluster',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../src/core/index.js';
-import { budget } from '../budget.js';
+import { budget, isThorough } from '../budget.js';
 import { Group } from './group-simulation.js';
 
 const SEEDS = Array.from({ length: budget(1, 20) }, (_, i) => i + 1);
@@ -17,7 +17,7 @@ function settled(size: number, seed: number, options: Partial<ConstructorParamet
 }
 
 describe.each(SEEDS)('a group, seed %i', (seed) => {
-  it('loses almost nobody when 30 % of all messages are lost', () => {
+  it.runIf(isThorough)('loses almost nobody when 30 % of all messages are lost', () => {
     const group = settled(30, seed, { conditions: { loss: 0.3 } });
     group.simulation.run(50_000);
     expect(group.said('suspected').length).toBeGreaterThan(100);
@@ -93,7 +93,7 @@ describe.each(SEEDS)('a group, seed %i', (seed) => {
 });
 
 describe('a large group', () => {
-  it('costs a member as much as a small one', () => {
+  it.runIf(isThorough)('costs a member as much as a small one', () => {
     const sent = (size: number): number => {
       const group = new Group({ size });
       group.simulation.run(120_000);
@@ -104,7 +104,7 @@ describe('a large group', () => {
     expect(sent(150) / sent(15)).toBeLessThan(1.1);
   });
 
-  it('hears events while there is much news of members', () => {
+  it.runIf(isThorough)('hears events while there is much news of members', () => {
     const group = settled(100, 1);
     for (const id of group.names) group.host(id).command({ type: 'describe', metadata: { text: 'x'.repeat(400) } });
     group.simulation.run(100);

@@ -2,7 +2,7 @@ import type { Mutant } from '../mutants.js';
 
 const rules = 'test/membership/rules.test.ts';
 const faults = 'test/membership/faults.test.ts';
-const explored = 'test/membership/explored.test.ts';
+const explored = 'test/membership/explored.system.test.ts';
 
 /** Bugs that implementations of SWIM have had, or might. Each must be found by its suite. */
 export const membershipMutants: readonly Mutant[] = [
@@ -23,14 +23,14 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'one member confirms its own suspicion',
     suite: rules,
-    file: 'membership/beliefs.ts',
+    file: 'membership/member-updates.ts',
     find: '    if (suspicion.accusers.includes(accuser)) return;\n',
     replace: '',
   },
   {
     name: 'members that were forgotten come back by old news, and are never forgotten',
     suite: rules,
-    file: 'membership/beliefs.ts',
+    file: 'membership/member-updates.ts',
     find: 'if (isLiving(update.member)) this.#welcome(update, now);',
     replace: 'this.#welcome(update, now);',
   },
@@ -115,7 +115,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'a member that was suspected before it was known stays so',
     suite: rules,
-    file: 'membership/beliefs.ts',
+    file: 'membership/member-updates.ts',
     find: 'members.add(update, this.#suspicionBy(update, now));',
     replace: 'members.add(update, null);',
   },
@@ -150,7 +150,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'the limit on members lets one more in',
     suite: rules,
-    file: 'membership/beliefs.ts',
+    file: 'membership/member-updates.ts',
     find: 'members.size + 1 < options.maxMembers',
     replace: 'members.size < options.maxMembers',
   },
@@ -185,7 +185,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'a process that joins under the name of a living member is not told',
     suite: 'test/membership/node/open.test.ts',
-    file: 'membership/beliefs.ts',
+    file: 'membership/member-updates.ts',
     find: 'address !== null && address !== known.address',
     replace: 'address !== null && address === known.address',
   },
@@ -220,7 +220,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'a dead member stays alive, because a suspicion has no end',
     suite: explored,
-    file: 'membership/beliefs.ts',
+    file: 'membership/member-updates.ts',
     find: "const failed = withState(member, 'failed');",
     replace: "const failed = withState(member, 'suspect');",
   },
@@ -265,5 +265,26 @@ export const membershipMutants: readonly Mutant[] = [
     file: 'membership/own-record.ts',
     find: "      if (standing !== 'member') return;\n",
     replace: "      if (standing !== 'member') return this.say({ state: 'alive' }, now);\n",
+  },
+  {
+    name: 'health does not tell that a failed member is back',
+    suite: 'test/membership/reports.test.ts',
+    file: 'membership/endpoints.ts',
+    find: "['joined', 'recovered', ",
+    replace: "['joined', ",
+  },
+  {
+    name: 'the second leave resolves before anybody was told',
+    suite: 'test/membership/reports.test.ts',
+    file: 'membership/membership.ts',
+    find: '        this.#leaving = null;\n',
+    replace: '',
+  },
+  {
+    name: 'a query that was given up passes its answers to the next one',
+    suite: 'test/membership/reports.test.ts',
+    file: 'membership/broadcasts.ts',
+    find: '      open.isOver = true;',
+    replace: '      open.isOver = true;\n      this.#asking.splice(0, 1);',
   },
 ];

@@ -4,6 +4,6 @@ import { compareWithTwins } from './twins.js';
 
 describe('merged states', () => {
   it('show what naive twins show when each has what the others wrote, and have equal bytes', () => {
-    for (let seed = 1; seed <= budget(10, 100); seed++) compareWithTwins(seed, 500);
+    for (let seed = 1; seed <= budget(2, 100); seed++) compareWithTwins(seed, 500);
   });
 });

@@ -8,7 +8,7 @@ const forgetting = 'test/merge/forgetting.test.ts';
 const sessions = 'test/merge/sessions.test.ts';
 const catchingUp = 'test/merge/catching-up.test.ts';
 const limits = 'test/merge/limits.test.ts';
-const steps = 'test/merge/steps.test.ts';
+const steps = 'test/merge/steps.system.test.ts';
 
 /** Bugs that libraries of mergeable values have had, and those that are easy to make. */
 export const mergeMutants: readonly Mutant[] = [
@@ -319,5 +319,12 @@ export const mergeMutants: readonly Mutant[] = [
     file: 'merge/replica/catching-up.ts',
     find: 'if (this.#incoming.isPaused(from)) return',
     replace: 'if (from === "") return',
+  },
+  {
+    name: 'a restart reads only the first block of a checkpoint',
+    suite: 'test/merge/journal.test.ts',
+    file: 'merge/replica/replica.ts',
+    find: "'a checkpoint of merged values')) replay(data);",
+    replace: "'a checkpoint of merged values')) return replay(data);",
   },
 ];

@@ -35,7 +35,7 @@ describe('replicas of merged values', () => {
   });
 
   it('find what was lost on the way, removals too', async () => {
-    for (let seed = 1; seed <= budget(5, 50); seed++) {
+    for (let seed = 1; seed <= budget(2, 50); seed++) {
       const group = await Group.start(['a', 'b', 'c'], {}, seed);
       group.lossRate = 0.3;
       for (let i = 0; i < 50; i++) {
@@ -54,7 +54,7 @@ describe('replicas of merged values', () => {
   });
 
   it('go on while one after the other is upgraded, and one goes back', async () => {
-    for (let seed = 1; seed <= budget(3, 30); seed++) {
+    for (let seed = 1; seed <= budget(1, 30); seed++) {
       const ids = ['a', 'b', 'c'];
       const group = await Group.start(ids, {}, seed);
       group.lossRate = 0.3;

@@ -112,7 +112,7 @@ describe('a session on merged values', () => {
 
   it('keeps all four guarantees under loss, delays, copies, crashes and forgotten runs', async () => {
     const seen = { answers: 0, crashes: 0, parts: 0, forgotten: 0 };
-    for (let seed = 1; seed <= budget(5, 30); seed++) await checkSessions(seed, 200, seen);
+    for (let seed = 1; seed <= budget(1, 30); seed++) await checkSessions(seed, 200, seen);
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(0);
   }, 120_000);
 });

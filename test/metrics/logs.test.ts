@@ -1,6 +1,6 @@
 import { Writable } from 'node:stream';
 import { Console } from 'node:console';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   consoleLog,
   countLines,
@@ -49,7 +49,7 @@ describe('a log', () => {
     log('fatal', 'over', { error });
     log('trace', 'step');
     expect(calls).toEqual([
-      ['log', 'error', 'over', { error }],
+      ['log', 'error', 'over', { error: { name: error.name, message: error.message, stack: error.stack } }],
       ['log', 'silly', 'step', undefined],
     ]);
   });
@@ -84,4 +84,11 @@ describe('a log', () => {
     member.node.emit('snapshotFailed', error);
     expect(calls).toContainEqual(['log', 'warn', 'snapshot failed', { error }]);
   });
+});
+
+it('counts the lines of any logger', () => {
+  const logger = { warn: vi.fn(), error: vi.fn() };
+  const log = countLines(logger);
+  log('fatal', 'over', { id: 1 });
+  expect([logger.error.mock.calls, log.status().fatal]).toEqual([[['over', { id: 1 }]], 1]);
 });

@@ -34,8 +34,8 @@ export const sessionTokenMutants: readonly Mutant[] = [
     name: 'a token newer than every replica waits for ever',
     suite: 'test/session-token/replica.test.ts',
     file: 'session-token/replica.ts',
-    find: 'else if (isLate) throw',
-    replace: 'else if (isLate && this.#closed) throw',
+    find: 'waitAtMost({ clock, timeoutMs, signal }',
+    replace: 'waitAtMost({ clock, signal }',
   },
   {
     name: 'a replica waits for the shards of others',

@@ -91,3 +91,18 @@ describe('session tokens', () => {
     expect(parseToken(session.token)['s0']).toEqual(at(1, 2));
   });
 });
+
+describe('a token as text', () => {
+  it('is split and joined as a text', () => {
+    expect(splitToken('1:a=1.5;b=0.2', 'a', ['a1', 'b'])).toBe('1:a1=1.5;b=1.5');
+    expect([splitToken('1:b=0.2', 'constructor', ['c']), splitToken(undefined, 'a', ['c'])]).toEqual(['1:b=0.2', '']);
+    expect(joinTokens('1:a=0.9;b=0.2', '1:a=0.10')).toBe('1:a=0.10;b=0.2');
+    expect(formatToken(joinTokens({ a: { epoch: 0, index: 1 } }, ''))).toBe(formatToken('1:a=0.1'));
+  });
+
+  it('must be a token', () => {
+    expect(() => splitToken('a=1.5', 'a', ['b'])).toThrow('a session token is a text');
+    expect(() => joinTokens('', new Map() as never)).toThrow('it must be a session token');
+    expect(() => formatToken({ '\ud800': { epoch: 0, index: 1 } })).toThrow('a well-formed Unicode text');
+  });
+});

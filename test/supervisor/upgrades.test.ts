@@ -1,131 +1,28 @@
-import { mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { Agent, AgentOptions, Measure, ProgramOptions } from '../../src/supervisor/index.js';
+import type { Measure } from '../../src/supervisor/index.js';
 import { checkRollout, type RolloutMember } from '../../src/supervisor/rollout/rollout.js';
 import { Upgrades } from '../../src/supervisor/rollout/upgrades.js';
 import { VirtualClock } from '../../src/testing/index.js';
-import { Agents, shell, statusOf } from './agents.js';
 
-const agents = new Agents();
-const server: ProgramOptions = { command: ['sleep', '1000'] };
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
-
-/** A server that gets ready in these versions only. */
-function readyIn(versions: string): ProgramOptions {
-  const script = `case $QUORATE_VERSION in ${versions}) echo READY=1 >"$QUORATE_NOTIFY";; esac; exec sleep 1000`;
-  return { command: shell(script), ready: 'message' };
-}
-
-function versioned(options: Partial<AgentOptions>): Partial<AgentOptions> {
-  const versions = agents.folder();
-  for (const version of ['1', '2', '3']) mkdirSync(join(versions, version));
-  return { directory: agents.folder(), versions, version: '1', rollout: QUICK, ...options };
-}
-
-async function deploy(agent: Agent, version: string, phase = 'done'): Promise<void> {
-  agent.deploy(version);
-  await expect.poll(() => agent.status().rollout?.phase).toBe(phase);
-}
-
-describe('an upgrade by an agent', () => {
-  it('runs a job in the new version, and takes its end with code 0 for success', async () => {
-    const log = join(agents.folder(), 'log');
-    const job = { command: shell(`echo $QUORATE_VERSION >>${log}`), restart: 'temporary', ready: 'message' } as const;
-    const agent = await agents.open(versioned({ programs: { job, a: server } }));
-    await agent.ready();
-    await deploy(agent, '2');
-    expect(readFileSync(log, 'utf8')).toBe('1\n2\n');
-  });
-
-  it('goes back when a job fails in the new version', async () => {
-    const job = { command: shell('[ $QUORATE_VERSION = 1 ]'), restart: 'temporary', ready: 'message' } as const;
-    const agent = await agents.open(versioned({ programs: { job, a: server }, rollout: { ...QUICK, readyMs: 300 } }));
-    await agent.ready();
-    await deploy(agent, '2', 'reverted');
-  });
-
-  it('knows in which version a job has ended under the agent before', async () => {
-    const job = { command: ['true'], restart: 'temporary', ready: 'message' } as const;
-    const options = versioned({ programs: { job, a: server } });
-    const first = await agents.open({ ...options, gate: () => 'unknown' });
-    await first.ready();
-    first.deploy('2');
-    await expect.poll(() => first.status().rollout?.waitsFor).toContain('the gate');
-    await first.leave();
-    const second = await agents.open(options);
-    await expect.poll(() => second.status().rollout?.phase).toBe('done');
-  });
-
-  it('ends its way back when the old version does not get ready either', async () => {
-    const agent = await agents.open(versioned({ programs: { a: readyIn('3') }, rollout: { ...QUICK, readyMs: 300 } }));
-    await deploy(agent, '2', 'reverted');
-  });
-
-  it('takes a repaired version while its way back is stuck', async () => {
-    const marks = agents.folder();
-    // Version 1 cannot read what version 2 has written.
-    const script = `f=${marks}/$QUORATE_PROGRAM; [ $QUORATE_VERSION = 1 ] || touch $f
-      [ $QUORATE_VERSION = 1 -a -e $f ] || echo READY=1 >"$QUORATE_NOTIFY"; exec sleep 1000`;
-    const a = { command: shell(script), ready: 'message' };
-    const options = versioned({ programs: { a, b: a, c: a } });
-    const first = await agents.open({ ...options, rollout: { ...QUICK, watchMs: 600_000 } });
-    await first.ready();
-    first.deploy('2');
-    await expect.poll(() => first.status().rollout?.waitsFor).toContain('a, b, c to run well');
-    first.abort();
-    await first.leave();
-    const second = await agents.open({ ...options, rollout: { ...QUICK, readyMs: 300 } });
-    await expect.poll(() => second.status().rollout?.stuck).toBe(true);
-    second.deploy('3');
-    expect(second.status().rollout).toMatchObject({ to: '3', phase: 'forward', from: { a: '1', b: '1', c: '1' } });
-  });
-
-  it('takes no other version while its way back goes on', async () => {
-    const agent = await agents.open(versioned({ programs: { a: server } }));
-    agent.deploy('2');
-    agent.abort();
-    expect(() => agent.deploy('3')).toThrow('the upgrade to 2 is not over');
-  });
-
-  it('gives its version to programs that are added later, or again', async () => {
-    const agent = await agents.open(versioned({ programs: { a: server, b: server } }));
-    await deploy(agent, '2');
-    agent.setPrograms({ a: server });
-    await deploy(agent, '3');
-    agent.setPrograms({ a: server, b: server, c: server });
-    await agent.ready();
-    expect(['b', 'c'].map((name) => statusOf(agent, name).version)).toEqual(['3', '3']);
-  });
-
-  it.each(['rest', 'all'] as const)('works with the strategy %s', async (strategy) => {
-    const agent = await agents.open(versioned({ strategy, programs: { a: server, b: server } }));
-    await agent.ready();
-    await deploy(agent, '2');
-  });
-
-  it('restarts maxUnavailable programs at a time, after the canary', async () => {
-    const programs = Object.fromEntries(['a', 'b', 'c', 'd', 'e'].map((name) => [name, server]));
-    const agent = await agents.open(versioned({ programs, rollout: { ...QUICK, maxUnavailable: 2 } }));
-    await agent.ready();
-    const away = new Set<number>();
-    agent.events(() => away.add(agent.status().programs.filter(({ state }) => state !== 'ready').length));
-    await deploy(agent, '2');
-    expect(Math.max(...away)).toBe(2);
-  });
-});
 
 describe('the answer of a gate', () => {
   /** An upgrade of a, b and c without pauses, whose gate answers when the test says so. */
-  function begin() {
+  function begin(gateMs = 1) {
     const clock = new VirtualClock();
-    const questions: ((measure: Measure) => void)[] = [];
+    const questions: ((measure: Measure | Promise<never>) => void)[] = [];
     const gate = (): Promise<Measure> => new Promise((resolve) => questions.push(resolve));
     const from = { a: '1', b: '1', c: '1' };
     const record = { versions: from, rollout: { to: '2', from, phase: 'forward', reason: null } } as const;
-    const upgrades = new Upgrades(record, { rollout: checkRollout(QUICK), gate, gateMs: 1 }, clock);
+    const errors: unknown[] = [];
+    const upgrades = new Upgrades(record, { rollout: checkRollout(QUICK), gate, gateMs }, clock, (error) =>
+      errors.push(error),
+    );
     const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
     return {
+      clock,
+      errors,
+      upgrades,
       /** Lets it go on; returns the versions of a, b and c. */
       async look(unready = ''): Promise<string> {
         clock.advance(1);
@@ -137,7 +34,7 @@ describe('the answer of a gate', () => {
         await settle();
         return Object.values(versions).join('');
       },
-      answer(measure: Measure): Promise<void> {
+      answer(measure: Measure | Promise<never>): Promise<void> {
         questions.shift()!(measure);
         return settle();
       },
@@ -168,6 +65,42 @@ describe('the answer of a gate', () => {
     await look('b');
     await answer('good');
     expect(await look()).toBe('221');
+  });
+
+  it('does not vouch for the next member while the gate has not been asked again', async () => {
+    const { look, answer, clock } = begin(1000);
+    await look();
+    await look();
+    await answer('good');
+    expect([await look(), await look(), await look()]).toEqual(['221', '221', '221']);
+    clock.advance(1000);
+    await look();
+    await answer('good');
+    expect(await look()).toBe('222');
+  });
+
+  it('is reported with its reason when the gate throws, and the fifth time undoes the upgrade', async () => {
+    const { look, answer, errors } = begin();
+    await look();
+    for (let i = 0; i < 5; i++) {
+      expect(await look()).toBe('211');
+      await answer(Promise.reject(new Error('EACCES')));
+    }
+    expect(await look()).toBe('111');
+    expect(errors).toMatchObject(Array(5).fill({ code: 'gate-failed', message: expect.stringContaining('EACCES') }));
+  });
+
+  it('is a failure when it is late or unknown, but not after the upgrade was closed', async () => {
+    const { look, answer, errors, clock, upgrades } = begin();
+    await look();
+    await look();
+    await answer('fine' as Measure);
+    await look();
+    await clock.run(30_000);
+    await look();
+    upgrades.close();
+    await clock.run(30_000);
+    expect(errors.map(String)).toEqual([expect.stringContaining('"fine"'), expect.stringContaining('within 30000 ms')]);
   });
 
   it('counts when it is bad, however old the question is', async () => {

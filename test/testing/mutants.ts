@@ -83,7 +83,7 @@ export const testingMutants: readonly Mutant[] = [
     name: 'a conformance case waits for ever',
     suite: 'test/testing/conformance/bounds.test.ts',
     file: 'testing/conformance/case.ts',
-    find: 'await Promise.race([run(), late]);',
-    replace: 'await run();',
+    find: '{ clock: systemClock, timeoutMs }',
+    replace: '{ clock: systemClock }',
   },
 ];

@@ -1,6 +1,5 @@
 import { type JournalKeys, journalKeysOf, KEY_OPTIONS } from '../journal-keys.js';
-import { numberOf, parseOptions } from '../options.js';
-import { shown, wrong } from '../usage.js';
+import { numberOf, parseOptions, shown, wrong } from '../shell.js';
 
 /** What all commands that use a store take. */
 const STORE_OPTIONS = {

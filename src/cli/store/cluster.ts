@@ -7,9 +7,10 @@ import { openStore } from '../../coordination/node.js';
 import { parseAddress } from '../../core/index.js';
 import { fetchListener } from '../../http/node.js';
 import { readJournalKeys } from '../journal-keys.js';
+import { untilSignal } from '../shell.js';
+import { table } from '../text.js';
 import type { StoreCommand } from './arguments.js';
 import { secretOf } from './connect.js';
-import { untilSignal } from './signals.js';
 
 type StartCommand = Extract<StoreCommand, { readonly type: 'start' }>;
 
@@ -27,13 +28,16 @@ export async function runMember(call: StartCommand, print: (text: string) => voi
     ...(keys !== null && { encryption: await readJournalKeys(keys) }),
     ...(listen !== null && { listen: parseAddress('--listen', listen) }),
   });
-  const gateway = call.etcdPort === null ? null : await serveGateway(member, call.etcdPort);
-  tell({ id, state: 'started' }, `${id} listens on ${listen ?? choice.members[id]}; waiting for the others`);
-  member.node.on('leader', (leader) => tell({ id, leader }, leader === null ? 'no member leads' : `${leader} leads`));
-  if (!stopped.aborted) await once(stopped, 'abort');
-  gateway?.closeAllConnections();
-  gateway?.close();
-  await member.close();
+  try {
+    const gateway = call.etcdPort === null ? null : await serveGateway(member, call.etcdPort);
+    tell({ id, state: 'started' }, `${id} listens on ${listen ?? choice.members[id]}; waiting for the others`);
+    member.node.on('leader', (leader) => tell({ id, leader }, leader === null ? 'no member leads' : `${leader} leads`));
+    if (!stopped.aborted) await once(stopped, 'abort');
+    gateway?.closeAllConnections();
+    gateway?.close();
+  } finally {
+    await member.close();
+  }
   tell({ id, state: 'stopped' }, `${id} has stopped`);
 }
 
@@ -60,13 +64,6 @@ function statusText({ leader, members, problems, revision, keys, leases, bytes }
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
     return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, heard ${silentMs} ms ago`];
   });
-  const widths = [0, 1, 2].map((column) => Math.max(...rows.map((row) => row[column]!.length)));
-  const table = rows.map((row) =>
-    row
-      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-      .join('  ')
-      .trimEnd(),
-  );
   const sizes = `revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes`;
-  return [...table, sizes, ...problems.map((problem) => `PROBLEM ${problem}`), ''].join('\n');
+  return table(rows) + [sizes, ...problems.map((problem) => `PROBLEM ${problem}`), ''].join('\n');
 }

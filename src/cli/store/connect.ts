@@ -7,7 +7,8 @@ import { connectStore } from '../../coordination/node.js';
 import { connectPostgres } from '../../coordination/postgres.js';
 import { connectRedis } from '../../coordination/redis.js';
 import { connectZooKeeper } from '../../coordination/zookeeper.js';
-import { wrong } from '../usage.js';
+import { readText } from '../../core/index.js';
+import { wrong } from '../shell.js';
 import type { StoreChoice } from './arguments.js';
 
 type Connect = (url: string) => Promise<CoordinationStore>;
@@ -37,7 +38,13 @@ export async function connectTo(choice: StoreChoice): Promise<CoordinationStore>
   throw wrong(`--store must begin with ${known.join(', ')}, found ${choice.url.split('@').at(-1)}`);
 }
 
-/** The secret that members and clients share. */
+/**
+ * The secret that members and clients share. Its file may hold random bytes, and all members must get the same secret of
+ * them: so only a file with the byte-order mark of UTF-16 is read as a text that a person saved.
+ */
 export async function secretOf({ secretFile }: Pick<StoreChoice, 'secretFile'>): Promise<{ readonly secret?: string }> {
-  return secretFile === null ? {} : { secret: (await readFile(secretFile, 'utf8')).trim() };
+  if (secretFile === null) return {};
+  const bytes = await readFile(secretFile);
+  const isUtf16 = ['fffe', 'feff'].includes(bytes.toString('hex', 0, 2));
+  return { secret: (isUtf16 ? readText(bytes) : bytes.toString()).trim() };
 }

@@ -1,6 +1,6 @@
 import type { CoordinationStore, Entry, WatchEvent } from '../../coordination/index.js';
+import { untilSignal } from '../shell.js';
 import type { StoreCommand } from './arguments.js';
-import { untilSignal } from './signals.js';
 
 type KeyCommand = Extract<StoreCommand, { readonly type: 'get' | 'put' | 'delete' | 'list' | 'watch' }>;
 

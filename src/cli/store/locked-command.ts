@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { constants, hostname } from 'node:os';
 import { Mutex, type CoordinationStore, type Grant } from '../../coordination/index.js';
 import { isQuorateError, systemClock } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import { onAbort, waitAtMost, withAnySignal } from '../../waiting/index.js';
+import { untilSignal } from '../shell.js';
 import type { StoreCommand } from './arguments.js';
-import { untilSignal } from './signals.js';
 import { startWatchdog } from './watchdog.js';
 
 type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
@@ -65,10 +65,10 @@ async function runUnder(
     if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
     const ended = exitOf(child);
     const end = (): void => void endChild(child, ownGroup, ended, graceMs);
-    for (const signal of [grant.signal, stopped]) signal.addEventListener('abort', end, { once: true });
-    if (grant.signal.aborted || stopped.aborted) end();
-    const code = await ended;
-    for (const signal of [grant.signal, stopped]) signal.removeEventListener('abort', end);
+    const code = await withAnySignal([grant.signal, stopped], (over) => {
+      if (over.aborted) end();
+      return ended.finally(onAbort(over, end));
+    });
     return grant.signal.aborted ? EXIT.lost : code;
   } finally {
     watchdog.dismiss();
@@ -100,6 +100,6 @@ async function endChild(
     }
   };
   send('SIGTERM');
-  await Promise.race([ended, pauseInBackground(systemClock, graceMs)]);
+  await waitAtMost({ clock: systemClock, timeoutMs: graceMs }, ended);
   send('SIGKILL'); // also what it has left behind
 }

@@ -1,5 +1,5 @@
 import { helpOf } from '../help.js';
-import type { Streams } from '../streams.js';
+import type { Streams } from '../shell.js';
 import type { StoreCommand } from './arguments.js';
 import { printStatus, runMember } from './cluster.js';
 import { connectTo } from './connect.js';

@@ -1,5 +1,4 @@
-import { parseOptions } from '../options.js';
-import { shown, wrong } from '../usage.js';
+import { parseOptions, shown, wrong } from '../shell.js';
 
 /** The options of `quorate supervise` and `quorate deploy`. */
 export const SUPERVISE_OPTIONS = {

@@ -29,7 +29,12 @@ export async function openFleet(choice: FleetChoice, options: AgentOptions): Pro
   const store = await connectTo({ url, members, secretFile });
   const { rollout, gate, gateMs } = options;
   const rules = { ...(rollout && { rollout }), ...(gate && { gate }), ...(gateMs !== undefined && { gateMs }) };
-  return { fleet: new Fleet(store, name, rules), store };
+  try {
+    return { fleet: new Fleet(store, name, rules), store };
+  } catch (error) {
+    await store.close();
+    throw error;
+  }
 }
 
 /** How a fleet is, for people. */

@@ -1,12 +1,19 @@
-import { readFile } from 'node:fs/promises';
-import { QuorateError, reasonOf } from '../../core/index.js';
-import { AgentClient, openAgent, type Agent, type FleetPlan, type RolloutStatus } from '../../supervisor/index.js';
+import { execFile } from 'node:child_process';
+import { QuorateError, reasonOf, systemClock, warn as warnOnce } from '../../core/index.js';
+import {
+  AgentClient,
+  openAgent,
+  type Agent,
+  type FleetMember,
+  type FleetPlan,
+  type RolloutStatus,
+} from '../../supervisor/index.js';
+import { pause, pauseInBackground } from '../../waiting/index.js';
 import { helpOf } from '../help.js';
-import type { Streams } from '../streams.js';
+import type { Streams } from '../shell.js';
 import type { SuperviseCommand } from './arguments.js';
-import { readConfig, type Configuration } from './config.js';
-import { fleetText, openFleet } from './fleet.js';
-import { keepWatchdog, notifySystemd } from './systemd.js';
+import { readConfig, readJsonFile, type Configuration } from './config.js';
+import { fleetText, openFleet, type OpenFleet } from './fleet.js';
 import { agentText, rolloutText } from './text.js';
 
 /** How often to look how an upgrade is, in milliseconds. */
@@ -35,13 +42,14 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
     return 0;
   }
   const say = (data: object, text: string): void => out(command.json ? `${JSON.stringify(data)}\n` : `${text}\n`);
-  const config = await readConfig(command.config);
+  const warn = (text: string): void => error(`quorate: WARNING: ${text}\n`);
+  const config = await readConfig(command.config, command.type === 'supervise' ? warn : () => {});
   if (command.type === 'supervise') return supervise(command.config, config, say, error);
   if (config.fleet === null) return deploy(command, agentDeployer(config), say);
   const { fleet, store } = await openFleet(config.fleet, config.options);
   try {
     if (command.type === 'plan') {
-      await fleet.set(JSON.parse(await readFile(command.file, 'utf8')) as FleetPlan);
+      await fleet.set((await readJsonFile('FILE', command.file, warn)) as FleetPlan);
       return 0;
     }
     const look: Deployer['look'] = async () => {
@@ -74,7 +82,7 @@ async function deploy(command: DeployCommand, deployer: Deployer, say: Say): Pro
       return running ? 0 : 1;
     }
     case 'plan':
-      throw new QuorateError('no-fleet', 'the configuration names no fleet; its programs stand in it');
+      throw new QuorateError('no-fleet', 'this command needs `fleet` in the configuration file');
     case 'abort':
       await deployer.abort();
       return follow(deployer, 'reverted', say);
@@ -85,35 +93,40 @@ async function deploy(command: DeployCommand, deployer: Deployer, say: Say): Pro
 }
 
 /** Runs an agent until a signal ends it. SIGHUP reads the programs again, SIGUSR2 ends the agent without them. */
-async function supervise(path: string, config: Configuration, say: Say, warn: (text: string) => void): Promise<number> {
+async function supervise(path: string, config: Configuration, say: Say, error: Streams['error']): Promise<number> {
   const agent = await openAgent(config.options);
-  for (const text of config.ignored) warn(`quorate: WARNING: ${text}\n`);
   agent.events((event) => say({ event: event.name, message: event.message }, event.message));
-  const opened = config.fleet && (await openFleet(config.fleet, config.options));
-  const member = opened?.fleet.join(agent, config.fleet!.host);
-  const reload = (): void => void reloadPrograms(agent, path, warn);
+  const reload = (): void => void reloadPrograms(agent, path, error);
   process.on('SIGHUP', reload);
-  const endWatchdog = keepWatchdog();
-  notifySystemd('READY=1');
-  const signal = await nextSignal('SIGTERM', 'SIGINT', 'SIGUSR2');
-  notifySystemd('STOPPING=1');
-  process.off('SIGHUP', reload);
-  await member?.close();
-  await opened?.store.close();
-  await (signal === 'SIGUSR2' ? agent.leave() : agent.close());
-  endWatchdog();
-  const message = signal === 'SIGUSR2' ? 'the agent has ended, and its programs go on' : 'all programs have stopped';
+  const systemd = new AbortController();
+  let opened: OpenFleet | null = null;
+  let member: FleetMember | undefined;
+  let keepsPrograms = true; // a start that fails leaves them to the next agent
+  try {
+    opened = config.fleet && (await openFleet(config.fleet, config.options));
+    member = opened?.fleet.join(agent, config.fleet!.host);
+    void keepWatchdog(systemd.signal);
+    notifySystemd('READY=1');
+    keepsPrograms = (await nextSignal('SIGTERM', 'SIGINT', 'SIGUSR2')) === 'SIGUSR2';
+    notifySystemd('STOPPING=1');
+  } finally {
+    process.off('SIGHUP', reload);
+    await member?.close();
+    await opened?.store.close();
+    await (keepsPrograms ? agent.leave() : agent.close());
+    systemd.abort();
+  }
+  const message = keepsPrograms ? 'the agent has ended, and its programs go on' : 'all programs have stopped';
   say({ event: 'agent-ended', message }, message);
   return 0;
 }
 
-async function reloadPrograms(agent: Agent, path: string, warn: (text: string) => void): Promise<void> {
+async function reloadPrograms(agent: Agent, path: string, error: Streams['error']): Promise<void> {
   try {
-    const { options, ignored } = await readConfig(path);
+    const { options } = await readConfig(path, (text) => error(`quorate: WARNING: ${text}\n`));
     if (options.programs !== undefined) agent.setPrograms(options.programs);
-    for (const text of ignored) warn(`quorate: WARNING: ${text}\n`);
-  } catch (error) {
-    warn(`quorate: the programs stay as they are: ${reasonOf(error)}\n`);
+  } catch (cause) {
+    error(`quorate: the programs stay as they are: ${reasonOf(cause)}\n`);
   }
 }
 
@@ -121,6 +134,27 @@ function nextSignal(...names: readonly NodeJS.Signals[]): Promise<NodeJS.Signals
   return new Promise((resolve) => {
     for (const name of names) process.on(name, () => resolve(name)); // a second one must not kill the agent
   });
+}
+
+/**
+ * Tells systemd how this process is, if it was started by it. By a command, since Node.js has no datagrams on Unix
+ * sockets: the unit needs `NotifyAccess=all`.
+ */
+function notifySystemd(assignment: string): void {
+  if (process.env.NOTIFY_SOCKET === undefined) return;
+  execFile('systemd-notify', [assignment], (error) => {
+    if (error !== null) warnOnce({}, 'not-notified', `systemd was not told ${assignment}: ${reasonOf(error)}`);
+  });
+}
+
+/** Tells systemd that this process is alive, in half the time that it may take, until the signal aborts. */
+async function keepWatchdog(signal: AbortSignal): Promise<void> {
+  const everyMs = Number(process.env.WATCHDOG_USEC) / 1000 / 2;
+  while (everyMs >= 1) {
+    await pauseInBackground(systemClock, everyMs, signal);
+    if (signal.aborted) return;
+    notifySystemd('WATCHDOG=1');
+  }
 }
 
 /** Shows how an upgrade goes until it is over. Ending this does not end the upgrade. */
@@ -132,6 +166,6 @@ async function follow(deployer: Deployer, wanted: RolloutStatus['phase'], say: S
     if (text !== last) say({ running, ...rollout }, text);
     last = text;
     if (rollout.phase === 'done' || rollout.phase === 'reverted') return rollout.phase === wanted ? 0 : 1;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await pause(systemClock, LOOK_MS);
   }
 }

@@ -1,7 +1,6 @@
-import { parseOptions } from '../options.js';
+import { parseOptions, shown, wrong } from '../shell.js';
 import { memberOf } from '../store/arguments.js';
 import type { CommitDecision } from '../../transaction/commit.js';
-import { shown, wrong } from '../usage.js';
 
 export const TRANSACTION_OPTIONS = {
   database: { type: 'string' },

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { QuorateError } from '../../core/index.js';
+import { isQuorateError, loadOptional, QuorateError } from '../../core/index.js';
 import {
   mysqlDatabase,
   postgresDatabase,
@@ -7,7 +7,7 @@ import {
   type Database,
   type SqliteHandle,
 } from '../../transaction/index.js';
-import { wrong } from '../usage.js';
+import { wrong } from '../shell.js';
 
 /** A database for one command. */
 export interface OpenedDatabase {
@@ -22,17 +22,19 @@ type Open = (address: string) => Promise<OpenedDatabase>;
 /** How to open a database, by the names of the drivers; the first that is installed is used. */
 export type Drivers = Readonly<Record<string, Open>>;
 
+const USER = 'this database';
+
 /** How long a server has to accept a connection. */
 const CONNECT_MS = 10_000;
 
 const postgresDrivers: Drivers = {
   async postgres(address) {
-    const { default: postgres } = await import('postgres');
+    const postgres = await loadOptional('postgres', USER, async () => (await import('postgres')).default);
     const sql = postgres(address, { max: 1, connect_timeout: CONNECT_MS / 1000, onnotice: () => {} });
     return { database: postgresDatabase(sql), close: () => sql.end({ timeout: 1 }) };
   },
   async pg(address) {
-    const { default: pg } = await import('pg');
+    const pg = await loadOptional('pg', USER, async () => (await import('pg')).default);
     const pool = new pg.Pool({ connectionString: address, max: 1, connectionTimeoutMillis: CONNECT_MS });
     pool.on('error', () => {}); // the next statement reports it
     return { database: postgresDatabase(pool), close: () => pool.end() };
@@ -41,7 +43,7 @@ const postgresDrivers: Drivers = {
 
 const mysqlDrivers: Drivers = {
   async mysql2(address) {
-    const { createPool } = await import('mysql2/promise');
+    const { createPool } = await loadOptional('mysql2', USER, () => import('mysql2/promise'));
     const pool = createPool({ uri: address, connectionLimit: 1, connectTimeout: CONNECT_MS });
     return { database: mysqlDatabase(pool), close: () => pool.end() };
   },
@@ -51,10 +53,11 @@ type SqliteClass = new (path: string) => SqliteHandle & { exec(text: string): un
 
 function sqliteDriver(name: string, className = 'default'): Open {
   return async (address) => {
-    const loaded = (await import(name)) as Readonly<Record<string, SqliteClass>>;
+    const load = async (): Promise<SqliteClass> => ((await import(name)) as Record<string, SqliteClass>)[className]!;
+    const Sqlite = await loadOptional(name, USER, load);
     const path = address.slice('sqlite:'.length);
     if (!existsSync(path)) throw wrong(`--database names a file that is not there: ${path}`); // SQLite would make it
-    const handle = new loaded[className]!(path);
+    const handle = new Sqlite(path);
     try {
       handle.exec('PRAGMA busy_timeout = 5000');
       handle.prepare('SELECT name FROM sqlite_master').all(); // the first statement that reads the file
@@ -96,13 +99,14 @@ export async function openDatabase(address: string): Promise<OpenedDatabase> {
 
 /** Opens a database by the first driver that is installed. @throws QuorateError with code `missing-package` */
 export async function openByFirst(candidates: Drivers, address: string): Promise<OpenedDatabase> {
-  for (const open of Object.values(candidates)) {
+  for (const [name, open] of Object.entries(candidates)) {
     try {
       return await open(address);
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      if (code === 'ERR_INVALID_URL') throw wrong('--database is not a valid address');
-      if (code !== 'ERR_MODULE_NOT_FOUND' && code !== 'ERR_UNKNOWN_BUILTIN_MODULE') throw error;
+      if ((error as NodeJS.ErrnoException).code === 'ERR_INVALID_URL') throw wrong('--database is not a valid address');
+      if (!isQuorateError(error, 'missing-package')) throw error;
+      // One that is installed and does not load needs another remedy.
+      if (!name.startsWith('node:') && !error.message.endsWith(`npm install ${name}`)) throw error;
     }
   }
   const packages = Object.keys(candidates).filter((name) => !name.startsWith('node:'));

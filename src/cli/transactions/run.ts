@@ -1,9 +1,19 @@
 import { isQuorateError, QuorateError } from '../../core/index.js';
-import { TransactionOperator, type TransactionHistory, type TransactionRecord } from '../../transaction/index.js';
+import { connect } from '../../state/node.js';
+import {
+  replicatedTransactions,
+  TransactionOperator,
+  transactionState,
+  TransactionTable,
+  type TransactionHistory,
+  type TransactionRecord,
+  type TransactionStore,
+} from '../../transaction/index.js';
 import { helpOf } from '../help.js';
-import type { Streams } from '../streams.js';
-import type { ChangeCommand, TransactionCommand } from './arguments.js';
-import { openTransactions } from './connect.js';
+import type { Streams } from '../shell.js';
+import { secretOf } from '../store/connect.js';
+import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
+import { openDatabase } from './load.js';
 import { runNodeCommand } from './nodes.js';
 import { historyText, listText, meaningText, outcomeText } from './text.js';
 
@@ -88,4 +98,27 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
     'unknown-transaction',
     `there is no transaction ${id}; it may have been deleted after its end`,
   );
+}
+
+/** A store of transactions for one command. */
+interface OpenedTransactions {
+  readonly store: TransactionStore;
+  /** Ends the connections. */
+  readonly close: () => unknown;
+}
+
+/** Opens the store that a call names. @throws UsageError */
+async function openTransactions(choice: PlaceChoice): Promise<OpenedTransactions> {
+  const { database: address, table, members } = choice;
+  if (address === null) {
+    const client = await connect({ members, state: transactionState, ...(await secretOf(choice)) });
+    return { store: replicatedTransactions(client.state), close: () => client.close() };
+  }
+  const { database, close } = await openDatabase(address);
+  try {
+    return { store: new TransactionTable(database, { table }), close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
 }

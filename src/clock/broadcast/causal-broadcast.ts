@@ -2,15 +2,20 @@ import {
   checkClock,
   checkList,
   checkNodeId,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
+  QuorateError,
+  reporter,
   systemClock,
+  tell,
   type Clock,
   type NodeId,
-  type QuorateError,
+  type Report,
+  type ReportOptions,
   type Transport,
 } from '../../core/index.js';
-import { ChannelDriver, tell, tellFailure } from '../../host/index.js';
+import { ChannelDriver, tellFailure } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
 import { CausalBroadcastMachine } from './machine.js';
 import { parseMessage, type BroadcastMessage } from './messages.js';
@@ -18,7 +23,7 @@ import type { BroadcastOptions } from './options.js';
 import { initialState, type BroadcastCommand, type BroadcastOutput, type BroadcastState } from './state.js';
 
 /** Options of a {@link CausalBroadcast}. */
-export interface CausalBroadcastOptions extends BroadcastOptions {
+export interface CausalBroadcastOptions extends BroadcastOptions, ReportOptions {
   /** Carries the messages. Stays open when the broadcast is closed. */
   readonly transport: Pick<Transport, 'channel' | 'id'>;
   /** The ids of all members. This one may be among them. See {@link CausalBroadcast.setMembers}. */
@@ -29,15 +34,20 @@ export interface CausalBroadcastOptions extends BroadcastOptions {
   readonly clock?: Clock;
 }
 
+const KEYS = 'transport members channelName clock exchangeEveryMs giveUpAfterMs maxKept onError log';
+
 /** What a {@link CausalBroadcast} tells, with the arguments of its listeners. */
 export interface CausalBroadcastEvents {
   /** A value of another member, after everything that its sender had got before it sent it. */
   value: [value: unknown, sender: NodeId];
-  /** So many values of a member will not come: all members that had them are gone, or this one was cut off for too long. */
+  /**
+   * So many values of a member will not come: all members that had them are gone, or this one was cut off for too long.
+   * Without a listener, `onError` gets the code `values-lost`.
+   */
   lost: [sender: NodeId, count: number];
   /** A member was restarted. Values that it sent before, and that had not arrived, do not come. */
   resumed: [sender: NodeId];
-  /** It is all over, because something threw that must not. Where nobody listens, that surfaces as an uncaught error. */
+  /** The broadcast has stopped for good. Without a listener or `onError`, the error is uncaught. */
   error: [error: QuorateError];
 }
 
@@ -49,6 +59,7 @@ export interface CausalBroadcastEvents {
  */
 export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #driver: ChannelDriver<BroadcastMessage, BroadcastCommand, BroadcastOutput, never, BroadcastState>;
+  readonly #report: Report;
 
   /**
    * @throws InvalidOptionError
@@ -58,6 +69,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     super();
     const allowed = 'an object with transport and members';
     const { transport, members, channelName = 'causal-broadcast', clock } = checkOptions('options', options, allowed);
+    this.#report = reporter(checkOptionKeys('CausalBroadcast', options, KEYS), 'causal broadcast failed');
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const time = checkClock(clock ?? systemClock);
@@ -72,7 +84,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       store: async () => {}, // it writes nothing
       deliver: (output) => this.#deliver(output),
       ended: () => {},
-      failed: () => this.#fail(),
+      failed: () => this.#fail(options.onError),
     });
     this.#driver.command({ type: 'members', members: ids });
   }
@@ -113,15 +125,20 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     const { sender } = output;
     tell(() => {
       if (output.type === 'delivered') this.emit('value', output.value, sender);
-      else if (output.type === 'lost') this.emit('lost', sender, output.count);
-      else this.emit('resumed', sender);
+      else if (output.type === 'resumed') this.emit('resumed', sender);
+      else if (!this.emit('lost', sender, output.count)) this.#report(lostError(sender, output.count));
     });
   }
 
-  #fail(): void {
+  #fail(onError: ReportOptions['onError']): void {
     const { failed } = this.#driver;
-    tellFailure(failed, () => this.emit('error', failed as QuorateError));
+    tellFailure(failed, () => this.emit('error', failed as QuorateError), onError);
   }
+}
+
+function lostError(sender: NodeId, count: number): QuorateError {
+  const remedy = 'listen to the event lost to fetch them elsewhere, or raise giveUpAfterMs and maxKept';
+  return new QuorateError('values-lost', `${count} values of ${sender} will not arrive; ${remedy}`);
 }
 
 function checkMembers(members: Iterable<NodeId>): readonly NodeId[] {

@@ -6,6 +6,8 @@ export interface Emits {
   on(event: string, listener: (...values: never[]) => void): unknown;
   off(event: string, listener: (...values: never[]) => void): unknown;
   listenerCount(event: string): number;
+  /** Reports an error to which the program does not listen. Nodes without it throw such errors. */
+  unheard?(error: unknown): void;
 }
 
 /** For each event of a node the words for people; `null` for what is not worth telling. */
@@ -29,8 +31,8 @@ export function eventsOf(node: Emits, words: Words): NonNullable<Part['events']>
 }
 
 /**
- * As {@link eventsOf}, for an event that must not be lost: a node whose errors nobody hears throws them, and goes on doing so when only the
- * inspection listens.
+ * As {@link eventsOf}, for an event that must not be lost: when only the inspection listens, the node goes on
+ * as if nobody did.
  */
 export function failuresOf(
   node: Emits,
@@ -40,7 +42,9 @@ export function failuresOf(
   return (listener) => {
     const hear = (error: unknown): void => {
       listener(say(reasonOf(error)));
-      if (node.listenerCount(event) === 1) throw error;
+      if (node.listenerCount(event) > 1) return;
+      if (node.unheard === undefined) throw error;
+      node.unheard(error);
     };
     node.on(event, hear);
     return () => node.off(event, hear);

@@ -3,15 +3,16 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import {
   checkNumber,
-  checkOptionNames,
+  checkOptionKeys,
+  checkOptions,
   formatAddress,
   InvalidOptionError,
+  pickOptions,
   QuorateError,
   reasonOf,
-  type OptionNames,
 } from '../../core/index.js';
 import { inspect, type Inspection } from '../inspect.js';
-import type { InspectOptions } from '../options.js';
+import { INSPECT_KEYS, type InspectOptions } from '../options.js';
 import type { Parts } from '../parts.js';
 import { inspectionListener } from './listener.js';
 import { disksPart, processPart } from './parts.js';
@@ -37,17 +38,7 @@ export interface OpenInspection extends AsyncDisposable {
 }
 
 /** With `path`, which is of no use here: a program may have one object of options for `inspect`, too. */
-const names: OptionNames<OpenInspectionOptions & InspectOptions> = {
-  port: true,
-  host: true,
-  token: true,
-  hosts: true,
-  path: true,
-  metrics: true,
-  onCommand: true,
-  transport: true,
-  clock: true,
-};
+const KEYS = `port host ${INSPECT_KEYS}` as const;
 
 /** Requests have a token at most; what is longer does not come from our page. */
 const MAX_HEADER_BYTES = 8 * 1024;
@@ -60,16 +51,16 @@ const MAX_CONNECTIONS = 128;
  * members have their journals on. To have it on a server of yours, see {@link inspectionListener}.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unknown-option`, `address-in-use` or `address-unavailable`
+ * @throws QuorateError with code `unknown-option` for a misspelt `token`, `address-in-use` or `address-unavailable`
  */
 export async function openInspection(parts: Parts, options: OpenInspectionOptions = {}): Promise<OpenInspection> {
-  checkOptionNames('openInspection', options, names);
+  checkOptionKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
   if (token === undefined && !/^(localhost|127\.|::1$)/.test(host)) {
     throw new InvalidOptionError('token', token, `set when other machines reach the inspection, as at ${host}`);
   }
-  const inspection = inspect({ ...parts, ...ownParts(parts) }, options);
+  const inspection = inspect({ ...parts, ...ownParts(parts) }, pickOptions(options, INSPECT_KEYS));
   try {
     const server = await listen(inspection, host, port);
     const { port: found } = server.address() as AddressInfo;

@@ -23,19 +23,13 @@ export function processPart(): Part {
 
 /** The disks on which parts have their journals: how large they are, and how much is free for this process. */
 export function disksPart(parts: Parts): Part {
-  return {
-    kind: 'disks',
-    async status() {
-      const opened = await Promise.allSettled(Object.values(parts).map(openedSoFar));
-      const directories = opened.flatMap((part) => (part.status === 'fulfilled' ? directoryOf(part.value) : []));
-      return Promise.all(directories.map(diskOf));
-    },
-  };
-}
-
-/** A part, or nothing while it is being opened. */
-function openedSoFar(part: Parts[string]): unknown {
-  return Promise.race([part, Promise.resolve(null)]);
+  const opened: unknown[] = Object.values(parts);
+  // The inspection reports a part that cannot be opened.
+  for (const [i, given] of opened.entries()) {
+    const keep = (part: unknown): unknown => (opened[i] = part);
+    Promise.resolve(given).then(keep, () => keep(null));
+  }
+  return { kind: 'disks', status: () => Promise.all(opened.flatMap(directoryOf).map(diskOf)) };
 }
 
 function directoryOf(part: unknown): string[] {

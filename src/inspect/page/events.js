@@ -1,5 +1,5 @@
 /** @typedef {import('../events.js').InspectedEvent} InspectedEvent */
-/** @typedef {import('../peer-events.js').MemberEvent} MemberEvent */
+/** @typedef {import('../events.js').MemberEvent} MemberEvent */
 
 /** How many events the page has. */
 export const KEPT = 100;

@@ -50,6 +50,11 @@ export class Distances {
     this.#membership.off('answered', this.#answered);
   }
 
+  /** Closes it: for `using`. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   readonly #answered = ({ peer, roundTripMs, coordinate }: PingAnswered): void => {
     if (coordinate === null || !this.#position.measured(peer, roundTripMs, coordinate)) return;
     this.#known.set(peer, { name: peer, coordinate });

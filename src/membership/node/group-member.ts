@@ -1,7 +1,7 @@
-import { checkNumber, checkOptions, ClosedError, QuorateError } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions, QuorateError } from '../../core/index.js';
 import { stopOnSignals } from '../../waiting/shutdown.js';
 import type { GossipTransport, Secret } from '../../transport/gossip.js';
-import { checkSignal, withAnySignal } from '../../waiting/index.js';
+import { checkSignal } from '../../waiting/index.js';
 import type { QueryOptions } from '../broadcasts.js';
 import { Membership, type MembershipOptions } from '../membership.js';
 import { followKeys, noKeys, rotateKey, type KeyRotation } from './rotate-key.js';
@@ -22,7 +22,6 @@ export class GroupMember extends Membership {
   readonly #seeds: Seeds;
   readonly #addresses: readonly string[];
   readonly #ignoreSignals: () => void;
-  readonly #closed = new AbortController();
   #stopping: Promise<void> | null = null;
 
   /** @internal */
@@ -36,7 +35,9 @@ export class GroupMember extends Membership {
     this.#addresses = seeds;
     if (options.transport.keyring !== null) followKeys(this, options.transport.keyring);
     this.#seeds = new Seeds(this, options.transport, seeds);
-    this.#ignoreSignals = stopsOnSignals ? stopOnSignals(() => this.stop()) : () => {};
+    this.#ignoreSignals = stopsOnSignals
+      ? stopOnSignals(() => this.stop(), pickOptions(options, 'onError log'))
+      : () => {};
   }
 
   /**
@@ -47,15 +48,10 @@ export class GroupMember extends Membership {
    * the name of this one; ClosedError; the reason of the signal
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
-    const given = checkSignal(checkOptions('options', options).signal);
+    checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs');
+    const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, max: 0x7fff_ffff });
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(noSeed(this.#addresses, timeoutMs)), timeoutMs);
-    try {
-      await withAnySignal([late.signal, this.#closed.signal, given], (signal) => this.#seeds.ready(signal));
-    } finally {
-      clearTimeout(timer);
-    }
+    if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeed(this.#addresses, timeoutMs);
   }
 
   /**
@@ -82,8 +78,6 @@ export class GroupMember extends Membership {
   /** Closes it and its transport without a word: others will find that this member has failed. Closing twice is harmless. */
   override async close(): Promise<void> {
     this.#ignoreSignals();
-    this.#seeds.close();
-    this.#closed.abort(new ClosedError('this member'));
     await super.close();
     await this.transport.close();
   }

@@ -1,11 +1,18 @@
-import { checkNodeId, checkOptions, parseAddress } from '../../core/index.js';
-import type { NodeId } from '../../core/index.js';
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import {
+  checkNodeId,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  parseAddress,
+  pickOptions,
+} from '../../core/index.js';
+import type { HostPort, NodeId } from '../../core/index.js';
 import { localGpid } from '../../id/node.js';
 import { openGossipTransport, type GossipTransportOptions } from '../../transport/gossip.js';
-import type { MembershipOptions } from '../membership.js';
+import { MEMBERSHIP_KEYS, type MembershipOptions } from '../membership.js';
 import { GroupMember } from './group-member.js';
-import { checkMembershipNames } from './option-names.js';
-import { ownIp } from './own-address.js';
 import { checkSeeds } from './seeds.js';
 
 /** Options of {@link openMembership}: those of `Membership` and of `openGossipTransport`. */
@@ -32,11 +39,15 @@ export interface OpenMembershipOptions
   readonly stopOnSignals?: boolean;
 }
 
+const TRANSPORT_KEYS = `listen secret maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs maxDatagramBytes
+  maxLearnedPeers receiveBufferBytes resolveEveryMs heardWithinMs onLookupFailed`;
+const KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KEYS}` as const;
+
 /**
  * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves as soon as it
  * listens; `ready()` waits for the group.
  *
- * @throws InvalidOptionError
+ * @throws InvalidOptionError; QuorateError with code `unknown-option` for a misspelt `secret`
  * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this machine cannot
  */
 export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {
@@ -44,18 +55,37 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
     name,
     cluster = 'quorate',
     stopOnSignals = false,
-    ...others
   } = checkOptions('options', options, 'an object with a name');
-  checkMembershipNames(options);
+  const seed: unknown = checkOptionKeys('openMembership', options, KEYS).seed;
+  if (typeof seed === 'string' || Array.isArray(seed))
+    throw new InvalidOptionError('seed', seed, 'a number; for addresses of members use seeds');
   checkNodeId('name', name);
   const seeds = checkSeeds(options.seeds ?? []);
-  const transport = await openGossipTransport({ ...others, id: name, cluster });
+  const transport = await openGossipTransport({
+    ...pickOptions(options, `${TRANSPORT_KEYS} onError log`),
+    id: name,
+    cluster,
+  });
   try {
     const { host, port } = parseAddress('address', transport.address);
     const gpid = localGpid({ ip: ownIp({ host, port }), port });
-    return new GroupMember({ ...others, transport, gpid }, seeds, stopOnSignals);
+    return new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
   } catch (error) {
     await transport.close();
     throw error;
   }
+}
+
+/** Addresses that stand for all of the machine. */
+const ALL = ['0.0.0.0', '::'];
+
+/**
+ * The IP address at which others know this machine: the one that a transport listens on; if that is all of them, the first one that is
+ * not only for this machine itself.
+ */
+function ownIp({ host }: HostPort): string {
+  if (isIP(host) > 0 && !ALL.includes(host)) return host;
+  const all = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
+  const others = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80'));
+  return (others.find(({ family }) => family === 'IPv4') ?? others[0])?.address ?? '127.0.0.1';
 }

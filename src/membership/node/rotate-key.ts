@@ -1,6 +1,15 @@
-import { checkOptions, isBytes, isQuorateError, QuorateError, type NodeId } from '../../core/index.js';
+import {
+  checkOptionKeys,
+  checkOptions,
+  isBytes,
+  isQuorateError,
+  pickOptions,
+  QuorateError,
+  type NodeId,
+} from '../../core/index.js';
 import type { Keyring, Secret } from '../../transport/gossip.js';
-import type { QueryOptions } from '../broadcasts.js';
+import { checkSignal } from '../../waiting/index.js';
+import { QUERY_KEYS, type QueryOptions } from '../broadcasts.js';
 import type { Membership } from '../membership.js';
 
 /** The queries by which members change their keys. */
@@ -47,7 +56,8 @@ export async function rotateKey(
   secret: Secret,
   options: QueryOptions = {},
 ): Promise<KeyRotation> {
-  checkOptions('options', options);
+  checkOptionKeys('rotateKey', checkOptions('options', options), QUERY_KEYS);
+  checkSignal(options.signal);
   const id = keyring.add(secret);
   const steps: readonly (readonly [string, unknown])[] = [
     [ADD, isBytes(secret) ? new Uint8Array(secret) : secret],
@@ -55,7 +65,7 @@ export async function rotateKey(
     [REMOVE, id],
   ];
   for (const [name, value] of steps) {
-    const { answers, missing } = await membership.query(name, value, options);
+    const { answers, missing } = await membership.query(name, value, pickOptions(options, QUERY_KEYS));
     const refused = Array.from(answers).flatMap(([member, answer]) => (answer === true ? [] : [member]));
     if (missing.length + refused.length > 0) return { id, isDone: false, missing: [...missing, ...refused].sort() };
   }

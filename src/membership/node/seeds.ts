@@ -1,17 +1,25 @@
 import { checkList, isQuorateError, parseAddress, systemClock, systemRandom } from '../../core/index.js';
 import type { Clock, NodeId, QuorateError } from '../../core/index.js';
 import type { GossipTransport } from '../../transport/gossip.js';
-import { pauseInBackground, withAnySignal } from '../../waiting/index.js';
+import {
+  backOffMs,
+  deferred,
+  waitAtMost,
+  WakeablePause,
+  withAnySignal,
+  withLimit,
+  type Deferred,
+} from '../../waiting/index.js';
 import { isLiving } from '../member.js';
 import type { Membership } from '../membership.js';
 
 /**
- * How long all members of a group together rest, on average, before they look whether another process is at the address of a seed that is
- * gone. It doubles with each look: up to the second one for a member that is alone, up to the third for others.
+ * How long all members of a group together rest before they look whether another process is at the address of a seed
+ * that is gone: at first, at most for a member that is alone, and at most for others.
  */
-const FIRST_REST_MS = 250;
-const LONGEST_REST_ALONE_MS = 1000;
-const LONGEST_REST_MS = 10_000;
+const FIRST_REST_MS = 500;
+const LONGEST_REST_ALONE_MS = 2000;
+const LONGEST_REST_MS = 20_000;
 
 /** How long one that looks so waits for an answer, and one that could not join waits before it tries again. */
 const LOOK_MS = 1000;
@@ -40,9 +48,8 @@ export class Seeds {
   readonly #membership: Membership;
   readonly #transport: Pick<GossipTransport, 'id' | 'identify'>;
   readonly #platform: Platform;
-  readonly #stop = new AbortController();
   readonly #findings = new Map<string, Finding>();
-  #waiting: (() => void)[] = [];
+  readonly #waiting = new Set<Deferred<true>>();
 
   constructor(
     membership: Membership,
@@ -58,41 +65,50 @@ export class Seeds {
   }
 
   /**
-   * Resolves when a seed has answered, or all of them are this process.
+   * Resolves with whether a seed has answered in time, or all of them are this process.
    *
-   * @throws QuorateError with code `same-id`; the reason of the signal
+   * @throws QuorateError with code `same-id`; ClosedError; the reason of the signal
    */
-  async ready(signal: AbortSignal): Promise<void> {
-    for (;;) {
-      signal.throwIfAborted();
-      const findings = [...this.#findings.values()];
-      if (findings.includes('a member') || findings.every((finding) => finding === 'this process')) return;
-      const error = findings.find((finding) => typeof finding === 'object');
-      if (error !== undefined) throw error;
-      await new Promise<void>((resolve) => {
-        this.#waiting.push(resolve);
-        signal.addEventListener('abort', () => resolve(), { once: true });
-      });
+  async ready(timeoutMs: number, given?: AbortSignal): Promise<boolean> {
+    const { ended } = this.#membership;
+    ended.throwIfAborted();
+    const answer = deferred<true>();
+    this.#waiting.add(answer);
+    this.#answer();
+    try {
+      const limit = { clock: this.#platform.clock, timeoutMs };
+      return (
+        (await withAnySignal([ended, given], (signal) => waitAtMost({ ...limit, signal }, answer.promise))) ?? false
+      );
+    } finally {
+      this.#waiting.delete(answer);
     }
   }
 
-  close(): void {
-    this.#stop.abort();
+  #answer(): void {
+    const findings = [...this.#findings.values()];
+    const isReady = findings.includes('a member') || findings.every((finding) => finding === 'this process');
+    const error = findings.find((finding) => typeof finding === 'object');
+    for (const { resolve, reject } of this.#waiting) {
+      if (isReady) resolve(true);
+      else if (error !== undefined) reject(error);
+    }
   }
 
   async #follow(address: string): Promise<void> {
-    const { signal } = this.#stop;
+    const signal = this.#membership.ended;
     let name: NodeId | null = null;
     while (!signal.aborted && name === null) {
       name = await this.#join(address);
-      if (name === null) await pauseInBackground(this.#platform.clock, LOOK_MS, signal);
+      if (name === null)
+        await this.#rest(backOffMs({ backoffMs: LOOK_MS, maxBackoffMs: LOOK_MS }, 1, this.#platform.random));
     }
     if (name !== null && name !== this.#transport.id) await this.#keep(address, name);
   }
 
   /** Joins the address again whenever the member that was there is gone. */
   async #keep(address: string, first: NodeId): Promise<void> {
-    const { signal } = this.#stop;
+    const signal = this.#membership.ended;
     let name = first;
     let looks = 0;
     while (!signal.aborted && name !== this.#transport.id) {
@@ -101,7 +117,7 @@ export class Seeds {
         await this.#rest(LONGEST_REST_MS, () => !this.#isThere(name));
         continue;
       }
-      await this.#rest(this.#restMs(looks++), () => this.#membership.living === 1);
+      await this.#rest(this.#restMs(++looks), () => this.#membership.living === 1);
       if (!signal.aborted && !this.#isThere(name)) name = (await this.#join(address)) ?? name;
     }
   }
@@ -109,16 +125,16 @@ export class Seeds {
   /** The larger the group, the longer, so that a seed that is back is not asked by all at once. */
   #restMs(looks: number): number {
     const { living } = this.#membership;
-    const meanMs = Math.min(FIRST_REST_MS * 2 ** looks, living === 1 ? LONGEST_REST_ALONE_MS : LONGEST_REST_MS);
-    return meanMs * living * 2 * this.#platform.random();
+    const maxBackoffMs = living === 1 ? LONGEST_REST_ALONE_MS : LONGEST_REST_MS;
+    return living * backOffMs({ backoffMs: FIRST_REST_MS, maxBackoffMs }, looks, this.#platform.random);
   }
 
   /** Waits for so long, or until a member goes and the rest is over by that. */
-  async #rest(ms: number, isOver: () => boolean): Promise<void> {
-    const over = new AbortController();
-    const look = (): void => void (isOver() && over.abort());
+  async #rest(ms: number, isOver = (): boolean => false): Promise<void> {
+    const rest = new WakeablePause(this.#platform.clock);
+    const look = (): void => void (isOver() && rest.wake());
     this.#membership.on('failed', look).on('left', look);
-    await withAnySignal([this.#stop.signal, over.signal], (any) => pauseInBackground(this.#platform.clock, ms, any));
+    await rest.wait(ms, this.#membership.ended);
     this.#membership.off('failed', look).off('left', look);
   }
 
@@ -129,14 +145,11 @@ export class Seeds {
 
   /** Who was joined at the address; `null` when nobody answers. One that has joined nobody yet goes on asking. */
   async #join(address: string): Promise<NodeId | null> {
-    const { signal } = this.#stop;
-    const isFirst = this.#findings.get(address) === 'nothing';
-    const patience = new AbortController();
-    const cancel = isFirst ? undefined : this.#platform.clock.after(LOOK_MS, () => patience.abort());
+    const signal = this.#membership.ended;
+    const timeoutMs = this.#findings.get(address) === 'nothing' ? Infinity : LOOK_MS;
+    const limit = { clock: this.#platform.clock, timeoutMs, signal, what: address, letsProcessEnd: true };
     try {
-      const name = await withAnySignal([signal, patience.signal], (any) =>
-        this.#transport.identify(address, { signal: any }),
-      );
+      const name = await withLimit(limit, (limited) => this.#transport.identify(address, { signal: limited }));
       if (this.#membership.hasLeft) return null; // to join would bring it back
       if (name === this.#transport.id) this.#found(address, 'this process');
       else {
@@ -145,15 +158,17 @@ export class Seeds {
       }
       return name;
     } catch (error) {
+      // Any other error means that it was closed, or that the seed is away and is tried again.
       if (isQuorateError(error, 'same-id')) this.#found(address, error);
-      return null; // it was closed, or a seed went away: the group tries those again that were joined once
-    } finally {
-      cancel?.();
+      return null;
     }
   }
 
   #found(address: string, finding: Finding): void {
+    const isNew = typeof finding === 'object' && typeof this.#findings.get(address) !== 'object';
+    const isHeard = this.#waiting.size > 0 || this.#membership.listenerCount('conflict') > 0;
+    if (isNew && !isHeard) this.#membership.unheard(finding);
     this.#findings.set(address, finding);
-    for (const look of this.#waiting.splice(0)) look();
+    this.#answer();
   }
 }

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
 import { MessageReader, MessageWriter, MIN_MESSAGE_BYTES, type Range } from './message.js';
 import type { RangeHash, RangeSum } from './page.js';
 import type { RangeSet } from './range-set.js';
@@ -67,6 +67,7 @@ class Comparison {
 
   constructor(set: RangeSet, round: number, options: ComparisonOptions) {
     const { maxBytes = 60_000, maxKeys = 1000 } = checkOptions('options', options);
+    checkOptionKeys('a comparison', options, 'maxBytes maxKeys');
     this.#set = set;
     this.#writer = new MessageWriter(round, checkNumber('maxBytes', maxBytes, { min: MIN_MESSAGE_BYTES }));
     this.#maxKeys = checkNumber('maxKeys', maxKeys, { min: 1 });

@@ -3,13 +3,17 @@ import {
   checkFunction,
   checkNodeId,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   checkRecord,
+  reporter,
   systemRandom,
   type Channel,
   type Clock,
   type Journal,
   type NodeId,
+  type Report,
+  type ReportOptions,
   type Transport,
 } from '../../core/index.js';
 import { checkGroup, maxPayloadBytes, type Member, type NodeOptions } from '../../host/index.js';
@@ -20,7 +24,7 @@ import type { MergeShape } from '../state.js';
 export type MergePeers = Readonly<Record<NodeId, string | null>>;
 
 /** Options of {@link openMergeReplica}. */
-export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<NodeOptions, 'transport'> {
+export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<NodeOptions, 'transport'>, ReportOptions {
   /** The values, by name: a program with more of them can be added while the others run. */
   readonly shape: Shape;
   /** The replicas. This one may be among them. */
@@ -62,16 +66,21 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> {
   readonly compareEveryMs: number;
   readonly maxMessageBytes: number;
   readonly maxIncomingBytes: number;
+  readonly report: Report;
+  readonly onError: ReportOptions['onError'];
 }
 
 /** Little enough that other messages of a connection do not wait for long. */
 const MAX_MESSAGE_BYTES = 1024 * 1024;
+
+const KEYS = 'transport shape members journal group clock random compareEveryMs maxIncomingBytes onError log';
 
 /** @throws InvalidOptionError */
 export function resolveMergeOptions<Shape extends MergeShape>(
   options: MergeReplicaOptions<Shape>,
 ): ResolvedMergeOptions<Shape> {
   const { transport, journal, members } = checkOptions('options', options, 'an object with a transport and members');
+  checkOptionKeys('openMergeReplica', options, KEYS);
   checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
   if (journal !== undefined) checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
   const group = checkGroup(options.group ?? 'merge');
@@ -88,6 +97,8 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     compareEveryMs: checkNumber('compareEveryMs', options.compareEveryMs ?? 2000, { min: 1, integer: false }),
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
     maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
+    report: reporter(options, 'a replica of merged values has a problem'),
+    onError: options.onError,
   };
 }
 

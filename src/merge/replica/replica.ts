@@ -1,7 +1,8 @@
 import { QuorateError, seedRandom, tell, type JournalRecord, type NodeId } from '../../core/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
 import { ChannelDriver, MemberAddresses, tellFailure, type NodeStatus } from '../../host/index.js';
-import { blocksIn, recordChunks, RecordCheckpoints, replayGroup, warnings } from '../../host/internal.js';
+import { blocksIn, recordChunks, RecordCheckpoints, replayGroup } from '../../host/internal.js';
+import { deferred, whileHeld, type Deferred } from '../../waiting/index.js';
 import { encodeDelta } from '../delta-codec.js';
 import { isEmpty } from '../events.js';
 import { MergeState, type MergedData, type MergeShape } from '../state.js';
@@ -28,9 +29,12 @@ import { replayInto } from './records.js';
 export interface MergeReplicaEvents {
   /** Others changed values. */
   change: [];
-  /** The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that transfer. Without a listener, Node.js prints it as a warning. */
+  /**
+   * The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that
+   * transfer. Without a listener, `onError` gets the error.
+   */
   problem: [error: QuorateError];
-  /** The journal failed, and the replica has stopped: open a new one. Without a listener the error is uncaught. */
+  /** The journal failed, and the replica has stopped: open a new one. Without a listener or `onError`, it is uncaught. */
   failed: [error: unknown];
 }
 
@@ -67,10 +71,9 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
   readonly #forgotten: ForgottenRuns;
-  readonly #warn: (message: string) => void;
   readonly #listeners = new Set<() => void>();
   #peers: readonly NodeId[] = [];
-  #flushes: { readonly resolve: () => void; readonly reject: (reason: Error) => void }[] = [];
+  #flushes: Deferred[] = [];
   #malformed = 0;
   #droppedTransfers = 0;
 
@@ -81,7 +84,6 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     this.data = data;
     this.#options = options;
     this.#store = store;
-    this.#warn = warnings(options.clock);
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
     const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
@@ -89,7 +91,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     store.remover = replica.actor;
     store.listen({ ...machine.indexed, written: () => this.#written() });
     this.#driver = new ChannelDriver({
-      ...options,
+      clock: options.clock,
+      channel: options.channel,
       machine,
       parse: parseMergeMessage,
       store: this.#journal(),
@@ -98,7 +101,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
         for (const { reject } of this.#flushes) reject(reason);
         this.#flushes = [];
       },
-      failed: (error) => tellFailure(error, () => this.emit('failed', error)),
+      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
     this.#addresses = new MemberAddresses(transport);
     this.#setPeers(options);
@@ -166,12 +169,12 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
    *
    * @throws ClosedError once it is closed, and the error of a journal that fails
    */
-  flush(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#driver.requireOpen();
-      this.#flushes.push({ resolve, reject });
-      this.#driver.command({ type: 'flush' });
-    });
+  async flush(): Promise<void> {
+    this.#driver.requireOpen();
+    const flushed = deferred();
+    this.#flushes.push(flushed);
+    this.#driver.command({ type: 'flush' });
+    await whileHeld(this.#options.clock, flushed.promise);
   }
 
   /** Closes it when all that was changed here is durable and on its way. Transport and journal stay open. Harmless twice. */
@@ -194,7 +197,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #report(problem: QuorateError): void {
     tell(() => {
-      if (!this.emit('problem', problem)) this.#warn(problem.message);
+      if (!this.emit('problem', problem)) this.#options.report(problem);
     });
   }
 
@@ -225,10 +228,10 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   /** Makes changes durable, if there is a journal. */
   #journal(): (writes: readonly Uint8Array[]) => Promise<void> {
-    const { journal, group } = this.#options;
+    const { journal, group, report } = this.#options;
     if (journal === null) return async () => {};
     const chunks = (): AsyncGenerator<Uint8Array> => recordChunks(piecesOf(this.#store));
-    const checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_BYTES, chunks });
+    const checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_BYTES, chunks, report });
     return (writes) => {
       const records = writes.map((data): JournalRecord => ({ group, index: 0, data }));
       const stored = journal.append(records);

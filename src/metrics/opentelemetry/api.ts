@@ -1,4 +1,4 @@
-import { checkOptions } from '../../core/index.js';
+import { checkOptions, warn, type LogOptions } from '../../core/index.js';
 
 /** Attributes of OpenTelemetry. */
 export type Attributes = Readonly<Record<string, string | number>>;
@@ -34,12 +34,12 @@ export interface UsedSpan {
   end(): void;
 }
 
-/** Options of what works with OpenTelemetry. */
-export interface OpenTelemetryOptions {
+/** Options of what works with OpenTelemetry. `log` gets the reason if nothing will be recorded. */
+export interface OpenTelemetryOptions extends LogOptions {
   /**
-   * Told why nothing will be recorded: no SDK is registered, or another copy of `@opentelemetry/api` has it.
+   * Gets the reason if nothing will be recorded: no SDK is registered, or another copy of `@opentelemetry/api` has it.
    *
-   * @defaultValue a warning of the process
+   * @deprecated use `log`
    */
   readonly onWarning?: (message: string) => void;
 }
@@ -59,7 +59,10 @@ export function checkOpenTelemetry(
   signal: 'metrics' | 'trace',
   options: OpenTelemetryOptions = {},
 ): UsedApi {
-  const { onWarning = emitWarning } = checkOptions('options', options);
+  const { onWarning = (message: string): void => warn(options, 'no-telemetry', message) } = checkOptions(
+    'options',
+    options,
+  );
   const api = checkOptions('api', given, "the package: import * as api from '@opentelemetry/api'") as UsedApi;
   const shared = (globalThis as Record<symbol, unknown>)[SHARED] as Readonly<Record<string, unknown>> | undefined;
   const registered = shared?.[signal];
@@ -81,9 +84,4 @@ export function subscribe(name: string, listener: (message: never) => void): () 
   const channel = process?.getBuiltinModule?.('node:diagnostics_channel').channel(name);
   channel?.subscribe(listener as () => void);
   return () => channel?.unsubscribe(listener as () => void);
-}
-
-function emitWarning(message: string): void {
-  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
-  process?.emitWarning?.(message, { type: 'QuorateWarning' });
 }

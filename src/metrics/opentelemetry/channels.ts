@@ -1,4 +1,4 @@
-import { isQuorateError } from '../../core/index.js';
+import { checkOptionKeys, isQuorateError } from '../../core/index.js';
 import type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../../host/index.js';
 import type { TracedCall } from '../../state/index.js';
 import type { TracedMessage } from '../../transaction/index.js';
@@ -51,6 +51,7 @@ const RPC = 'rpc';
  * @throws InvalidOptionError
  */
 export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptions): () => void {
+  checkOptionKeys('channelSpans', options, 'log onWarning');
   const spans = new Spans(checkOpenTelemetry(api, 'trace', options) as TracingApi);
   const on = <Work extends TracedWork>(name: string, begin: (work: Work) => Around | undefined): (() => void) =>
     subscribe(`tracing:quorate:${name}:start`, (work: Work) => {

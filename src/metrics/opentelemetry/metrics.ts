@@ -1,3 +1,4 @@
+import { checkOptionKeys } from '../../core/index.js';
 import type { MetricFamily, MetricSample } from '../family.js';
 import { limitText } from '../format.js';
 import type { Metrics } from '../metrics.js';
@@ -23,6 +24,7 @@ interface Meter {
  * @throws InvalidOptionError
  */
 export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?: OpenTelemetryOptions): void {
+  checkOptionKeys('exportMetrics', options, 'log onWarning');
   const meter = checkOpenTelemetry(api, 'metrics', options).metrics.getMeter('quorate') as Meter;
   const instruments = new Map<string, Instrument>();
   const add = (name: string, { type, help: description }: MetricFamily): void => {

@@ -1,4 +1,4 @@
-import { checkClock, reasonOf, type Clock } from '../../core/index.js';
+import { checkClock, checkOptionKeys, reasonOf, type Clock } from '../../core/index.js';
 import type { Call, CommonMiddleware } from '../../rpc/index.js';
 import { whenEnded, type Ended } from '../../rpc/middleware/when-ended.js';
 import {
@@ -33,7 +33,7 @@ interface Meter {
  * @throws InvalidOptionError
  */
 export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): CommonMiddleware {
-  const { side } = options;
+  const { side } = checkOptionKeys('callSpans', options, 'side clock log onWarning');
   const clock = checkClock(options.clock);
   const { context, metrics, propagation, trace } = checkOpenTelemetry(api, 'trace', options);
   const tracer = trace.getTracer('quorate');

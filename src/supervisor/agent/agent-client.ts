@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { InvalidOptionError, QuorateError, systemClock, TimeoutError } from '../../core/index.js';
+import { checkOptionKeys, InvalidOptionError, QuorateError, systemClock, TimeoutError } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
-import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
+import { checkSignal, pause } from '../../waiting/index.js';
 import { isAlive } from '../run/processes.js';
 import { checkDirectory } from './options.js';
 import { Mailbox, readJson } from './state-files.js';
@@ -50,30 +50,23 @@ export class AgentClient {
     return this.#ask({ type: 'abort' }, options);
   }
 
-  async #ask(request: object, { signal: given }: CallOptions = {}): Promise<void> {
-    const signal = checkSignal(given);
+  async #ask(request: object, options: CallOptions | undefined): Promise<void> {
+    const signal = checkSignal(checkOptionKeys('AgentClient', options, 'signal')?.signal);
     if (!this.status().running)
       throw new QuorateError('no-agent', `no agent uses ${this.#directory} now; start one, then ask again`);
-    const release = holdProcess(systemClock); // nothing else may be open until the answer comes
-    try {
-      await this.#answer(request, signal);
-    } finally {
-      release();
-    }
-  }
-
-  async #answer(request: object, signal: AbortSignal | undefined): Promise<void> {
     const mailbox = new Mailbox(this.#directory);
     const id = randomBytes(8).toString('hex');
     const answered = mailbox.ask(id, request);
-    for (const until = systemClock.now() + DEADLINE_MS; ; await pauseInBackground(systemClock, LOOK_MS, signal)) {
-      const answer = answered() as { readonly ok: boolean; readonly code: string; readonly message: string } | null;
-      if (answer?.ok === true) return;
-      if (answer !== null) throw new QuorateError(answer.code, answer.message);
-      if (systemClock.now() < until && signal?.aborted !== true) continue;
-      const outcome = mailbox.withdraw(id) ? 'failed' : 'unknown';
-      signal?.throwIfAborted();
-      throw new TimeoutError('the agent', DEADLINE_MS, { outcome });
+    try {
+      for (const until = systemClock.now() + DEADLINE_MS; ; await pause(systemClock, LOOK_MS, signal)) {
+        const answer = answered() as { readonly ok: boolean; readonly code: string; readonly message: string } | null;
+        if (answer?.ok === true) return;
+        if (answer !== null) throw new QuorateError(answer.code, answer.message);
+        if (systemClock.now() >= until)
+          throw new TimeoutError('the agent', DEADLINE_MS, { outcome: mailbox.withdraw(id) ? 'failed' : 'unknown' });
+      }
+    } finally {
+      mailbox.withdraw(id);
     }
   }
 }

@@ -1,8 +1,9 @@
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import {
-  ClosedError,
+  checkOptionKeys,
   checkOptions,
+  ClosedError,
   InvalidOptionError,
   isQuorateError,
   QuorateError,
@@ -15,7 +16,7 @@ import {
 import type { CallOptions } from '../../host/index.js';
 import type { PartCommand } from '../../inspect/index.js';
 import { lockDirectory } from '../../storage/file/lock.js';
-import { checkSignal, holdProcess, pauseInBackground } from '../../waiting/index.js';
+import { checkSignal, holdProcess, pause } from '../../waiting/index.js';
 import { Supervision, type Exit } from '../restarts/supervision.js';
 import type { RolloutMember } from '../rollout/rollout.js';
 import { processIdOf } from '../run/processes.js';
@@ -115,6 +116,8 @@ export class Agent implements AsyncDisposable {
   #cancel: Cancel = () => {};
   #isLeaving = false;
   #problem: string | null = null;
+  /** The problem that was reported last, while it lasts. */
+  #reported: string | null = null;
   #published = '';
   #lastStates: ReadonlyMap<string, string> = new Map();
   #closing: Promise<void> | null = null;
@@ -125,7 +128,13 @@ export class Agent implements AsyncDisposable {
     this.#settings = settings;
     this.#unlock = unlock;
     this.#supervision = new Supervision(settings.rules);
-    this.#versions = new Versions(directory, settings, this.#clock, (name) => this.#restart(name));
+    this.#versions = new Versions(
+      directory,
+      settings,
+      this.#clock,
+      (name) => this.#restart(name),
+      (error) => this.#fail('problem', error),
+    );
     this.#mailbox = new Mailbox(directory);
     this.#wanted = settings.programs;
     this.#release = holdProcess(this.#clock);
@@ -176,16 +185,19 @@ export class Agent implements AsyncDisposable {
   #look(): void {
     this.#cancel();
     if (this.#isLeaving) return;
-    const problems = [
-      problemOf(() => this.#mailbox.answer((request) => this.#handle(request))),
-      problemOf(() => this.#lookAtPrograms()),
-      problemOf(() => this.#upgrade()),
-      problemOf(() => this.#act()),
-    ].filter((problem) => problem !== null);
-    const [problem = null] = problems;
-    if (problem !== null && problem !== this.#problem) this.#tell('problem', problem);
-    this.#problem = problem;
-    problemOf(() => this.#publish()); // the disk is full: the programs go on, and others see an old status
+    const [problem] = [
+      ...errorsOf(() => this.#mailbox.answer((request) => this.#handle(request))),
+      ...errorsOf(() => this.#lookAtPrograms()),
+      ...errorsOf(() => this.#upgrade()),
+      ...errorsOf(() => this.#act()),
+    ];
+    this.#problem = problem === undefined ? null : reasonOf(problem);
+    // On a full disk the programs go on, and others see an old status.
+    const [unpublished] = errorsOf(() => this.#publish());
+    const error = problem ?? unpublished;
+    const reason = error === undefined ? null : reasonOf(error);
+    if (reason !== null && reason !== this.#reported) this.#fail('problem', error);
+    this.#reported = reason;
     const now = this.#clock.now();
     this.#cancel = this.#clock.after(Math.min(LOOK_MS, this.#supervision.wakeAfter(now) - now), () => this.#look());
   }
@@ -241,6 +253,7 @@ export class Agent implements AsyncDisposable {
       this.#tell('program-started', `${name} starts${version === null ? '' : ` with version ${version}`}`);
       void this.#follow(name);
     } catch (error) {
+      this.#report(error);
       this.#exited(name, { code: null, signal: null, error: reasonOf(error) });
     }
   }
@@ -292,10 +305,20 @@ export class Agent implements AsyncDisposable {
     for (const [name, state] of states) {
       if (this.#lastStates.get(name) === state) continue;
       if (state === 'ready') this.#tell('program-ready', `${name} is ready`);
-      if (state === 'failed') this.#tell('program-failed', `${name} ended too often, and is given up`);
+      if (state === 'failed')
+        this.#fail('program-failed', new QuorateError('program-failed', `${name} ended too often, and is given up`));
       if (name === ' rollout') this.#tell('rollout-changed', rolloutText(rollout!));
     }
     this.#lastStates = states;
+  }
+
+  #fail(event: string, error: unknown): void {
+    this.#report(error);
+    this.#tell(event, reasonOf(error));
+  }
+
+  #report(error: unknown): void {
+    if (this.#settings.alwaysReports || this.#listeners.size === 0) this.#settings.report(error);
   }
 
   #tell(name: string, message: string): void {
@@ -332,17 +355,16 @@ export class Agent implements AsyncDisposable {
    *
    * @throws QuorateError with code `program-failed` when one is given up; ClosedError; the reason of the signal
    */
-  async ready({ signal: given }: CallOptions = {}): Promise<void> {
-    const signal = checkSignal(given);
+  async ready(options?: CallOptions): Promise<void> {
+    const signal = checkSignal(checkOptionKeys('ready', options, 'signal')?.signal);
     for (;;) {
       if (this.#closing !== null || this.#isLeaving) throw new ClosedError('the agent');
-      signal?.throwIfAborted();
       const { programs } = this.status();
       const failed = programs.find(({ state }) => state === 'failed');
       if (failed !== undefined)
         throw new QuorateError('program-failed', `${failed.name} ended too often; its output is in ${this.#directory}`);
       if (programs.every(({ state }) => state === 'ready' || state === 'exited')) return;
-      await pauseInBackground(this.#clock, LOOK_MS / 4, signal);
+      await pause(this.#clock, LOOK_MS / 4, signal);
     }
   }
 
@@ -402,7 +424,7 @@ export class Agent implements AsyncDisposable {
     if (this.#isLeaving) return;
     this.#setWanted([]);
     this.#look();
-    while (this.#supervision.names.length > 0) await pauseInBackground(this.#clock, LOOK_MS / 4);
+    while (this.#supervision.names.length > 0) await pause(this.#clock, LOOK_MS / 4);
     rmSync(join(this.#directory, SESSION_FILE), { force: true });
     await this.leave();
   }
@@ -424,12 +446,12 @@ export class Agent implements AsyncDisposable {
 }
 
 /** Does something that may fail, such as a write to a full disk, and must not keep the agent from the rest. */
-function problemOf(action: () => void): string | null {
+function errorsOf(action: () => void): unknown[] {
   try {
     action();
-    return null;
+    return [];
   } catch (error) {
-    return reasonOf(error);
+    return [error];
   }
 }
 

@@ -3,9 +3,13 @@ import {
   checkFunction,
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   checkRecord,
   InvalidOptionError,
+  reporter,
+  type Report,
+  type ReportOptions,
 } from '../../core/index.js';
 import { growingWaits, type GrowingWaitsOptions } from '../restarts/growing-waits.js';
 import { checkIntensity, type IntensityOptions } from '../restarts/intensity.js';
@@ -35,7 +39,7 @@ export interface ProgramOptions {
 }
 
 /** Options of {@link openAgent}. */
-export interface AgentOptions {
+export interface AgentOptions extends ReportOptions {
   /** Where the agent keeps its state and the output of programs. One agent at a time can use it. */
   readonly directory: string;
   /** The programs, by name. @defaultValue those that a fleet gave the agent last */
@@ -64,6 +68,12 @@ export interface AgentOptions {
   readonly keepRuns?: number;
 }
 
+/** The keys of {@link AgentOptions} that a configuration file can have. */
+export const AGENT_KEYS = `directory programs strategy waits resetMs giveUp versions version rollout gate gateMs
+  outputBytes keepRuns`;
+/** The keys of {@link ProgramOptions}. */
+export const PROGRAM_KEYS = 'command cwd env restart ready stopMs';
+
 /** A {@link ProgramOptions} that is checked and whole. */
 export interface Program extends Required<Omit<ProgramOptions, 'cwd'>> {
   readonly name: string;
@@ -78,6 +88,9 @@ export interface AgentSettings extends UpgradeRules {
   readonly version: string | null;
   readonly outputBytes: number;
   readonly keepRuns: number;
+  readonly report: Report;
+  /** Whether `onError` or `log` was given: they get failures also while somebody listens to the events. */
+  readonly alwaysReports: boolean;
 }
 
 const NAME = /^[a-z\d][\w.-]{0,63}$/i;
@@ -87,6 +100,7 @@ const NAME = /^[a-z\d][\w.-]{0,63}$/i;
  * @throws InvalidOptionError
  */
 export function checkAgent(options: AgentOptions, given: Readonly<Record<string, ProgramOptions>>): AgentSettings {
+  checkOptionKeys('openAgent', options, `${AGENT_KEYS} onError log`);
   const { strategy = 'one', waits, resetMs = 600_000, giveUp, versions, version } = options;
   const { gate, gateMs = 5000, outputBytes = 10_000_000, keepRuns = 10 } = options;
   if (!['one', 'all', 'rest'].includes(strategy))
@@ -112,6 +126,8 @@ export function checkAgent(options: AgentOptions, given: Readonly<Record<string,
     gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
     outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
+    report: reporter(options, 'the agent has a problem'),
+    alwaysReports: (options.onError ?? options.log) !== undefined,
   };
 }
 
@@ -137,6 +153,7 @@ export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>
 
 function checkProgram(name: string, option: string, program: ProgramOptions): Program {
   const { command, cwd, env = {}, restart = 'permanent', ready = 'started', stopMs = 10_000 } = program;
+  checkOptionKeys(option, program, PROGRAM_KEYS);
   const words = checkList(`${option}.command`, command, 'words');
   if (words.length === 0 || !words.every((word) => typeof word === 'string' && !word.includes('\0')) || words[0] === '')
     throw new InvalidOptionError(

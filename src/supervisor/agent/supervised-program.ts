@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { reasonOf, type Clock } from '../../core/index.js';
+import { isQuorateError, reasonOf, type Clock } from '../../core/index.js';
+import { withLimit } from '../../waiting/index.js';
 import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.js';
 import type { Exit } from '../restarts/supervision.js';
 import { limitOutput, RunFolders } from '../run/run-folders.js';
@@ -157,7 +158,7 @@ export class SupervisedProgram {
 
   async #ask(url: string, run: Run): Promise<void> {
     this.#askAt = Infinity;
-    this.#answer = { run, problem: await problemAt(url) };
+    this.#answer = { run, problem: await problemAt(url, this.#clock) };
     this.#askAt = this.#clock.now() + ASK_MS;
   }
 
@@ -171,14 +172,15 @@ export class SupervisedProgram {
 }
 
 /** Why an address does not count as ready; `null` when it does. Never tells the address, which may have a password. */
-async function problemAt(url: string): Promise<string | null> {
+async function problemAt(url: string, clock: Clock): Promise<string | null> {
+  const limit = { clock, timeoutMs: ANSWER_MS, what: 'the program', letsProcessEnd: true };
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(ANSWER_MS), redirect: 'manual' });
+    const response = await withLimit(limit, (signal) => fetch(url, { signal, redirect: 'manual' }));
     await response.body?.cancel();
     return response.ok ? null : `answers with ${response.status}, not with 200 to 299`;
   } catch (error) {
-    const { name, cause } = error as Error & { readonly cause?: NodeJS.ErrnoException };
-    if (name === 'TimeoutError') return `does not answer within ${ANSWER_MS} ms`;
+    const { cause } = error as Error & { readonly cause?: NodeJS.ErrnoException };
+    if (isQuorateError(error, 'timeout')) return `does not answer within ${ANSWER_MS} ms`;
     if (cause === undefined) return 'must not have a user or a password';
     return `does not answer: ${cause.code ?? cause.message}`;
   }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError, type Clock } from '../../core/index.js';
+import { QuorateError, type Clock, type Report } from '../../core/index.js';
 import type { RolloutMember } from '../rollout/rollout.js';
 import { Upgrades, withAbort, withRollout, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
 import { checkVersion, type AgentSettings } from './options.js';
@@ -12,6 +12,7 @@ export class Versions {
   readonly #settings: AgentSettings;
   readonly #clock: Clock;
   readonly #onChange: (program: string) => void;
+  readonly #report: Report;
   /** What is on disk. */
   #record: VersionRecord;
   #upgrades: Upgrades;
@@ -22,14 +23,22 @@ export class Versions {
    * Goes on with what another agent has begun.
    *
    * @param onChange - called when a program should run another version, after that is on disk
+   * @param report - gets the failures of the gate
    */
-  constructor(directory: string, settings: AgentSettings, clock: Clock, onChange: (program: string) => void) {
+  constructor(
+    directory: string,
+    settings: AgentSettings,
+    clock: Clock,
+    onChange: (program: string) => void,
+    report: Report,
+  ) {
+    this.#report = report;
     this.#path = join(directory, 'versions.json');
     this.#settings = settings;
     this.#clock = clock;
     this.#onChange = onChange;
     this.#record = (readJson(this.#path) as VersionRecord | null) ?? { versions: {}, rollout: null };
-    this.#upgrades = new Upgrades(this.#record, settings, clock);
+    this.#upgrades = new Upgrades(this.#record, settings, clock, report);
   }
 
   /** The version that a program should run; `null` when programs have none. */
@@ -72,7 +81,7 @@ export class Versions {
     if (record === this.#record) return;
     this.#save(record);
     this.#upgrades.close();
-    this.#upgrades = new Upgrades(record, this.#settings, this.#clock);
+    this.#upgrades = new Upgrades(record, this.#settings, this.#clock, this.#report);
   }
 
   /** Goes on with the upgrade, by how the programs are. */

@@ -1,7 +1,7 @@
-import { ClosedError, isQuorateError, reasonOf } from '../../core/index.js';
+import { ClosedError, isQuorateError, reasonOf, type Report } from '../../core/index.js';
 import { Election, type CoordinationStore, type Entry } from '../../coordination/index.js';
 import type { PartCommand } from '../../inspect/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import { backOffMs, pauseInBackground, waitAtMost } from '../../waiting/index.js';
 import type { Agent } from '../agent/agent.js';
 import { hasFinished } from '../agent/status.js';
 import { Upgrades, type UpgradeRules } from '../rollout/upgrades.js';
@@ -26,14 +26,15 @@ interface Joined {
   readonly name: string;
   readonly rules: UpgradeRules;
   readonly ttlMs: number;
+  readonly report: Report;
 }
 
 /** How often an agent looks whether it has something new to tell, in milliseconds. */
 const LOOK_MS = 200;
 /** How long the store may take to end sessions when it is closed, in milliseconds. */
 const CLOSE_MS = 2000;
-/** How long it waits after the store did not answer, in milliseconds. */
-const RETRY_MS = 1000;
+/** How long it waits before it begins again, as after the store did not answer. */
+const BACK_OFF = { backoffMs: 250, maxBackoffMs: 2000 };
 
 /** An agent as a member of a fleet: follows the plan, tells how its programs are, and is the controller if the others have chosen it. */
 export class FleetMember implements AsyncDisposable {
@@ -72,18 +73,21 @@ export class FleetMember implements AsyncDisposable {
     return this.#view && { ...statusOf(this.#view), problem: this.#problem };
   }
 
-  /** Does something again and again until it is closed. What fails is tried again after a pause. */
+  /** Does something again and again until it is closed, with a pause after each end. */
   async #repeat(action: () => Promise<void>): Promise<void> {
     const { signal } = this.#closed;
-    while (!signal.aborted) {
+    const { clock } = this.#joined.store;
+    for (let ends = 1; !signal.aborted; ends++) {
+      const began = clock.now();
       try {
         await action();
-        this.#problem = null;
       } catch (error) {
         if (signal.aborted) return;
         this.#problem = reasonOf(error);
-        await pauseInBackground(this.#joined.store.clock, RETRY_MS, signal);
+        this.#joined.report(error);
       }
+      if (clock.now() - began > BACK_OFF.maxBackoffMs) ends = 1;
+      await pauseInBackground(clock, backOffMs(BACK_OFF, ends), signal);
     }
   }
 
@@ -98,6 +102,7 @@ export class FleetMember implements AsyncDisposable {
         else this.#entries.delete(event.key);
         this.#view = viewOf(prefix, this.#entries.values());
         this.#apply(this.#view);
+        this.#problem = null;
       }
     });
   }
@@ -171,9 +176,7 @@ export class FleetMember implements AsyncDisposable {
    */
   async close(): Promise<void> {
     this.#closed.abort(new ClosedError('the membership in the fleet'));
-    const over = new AbortController();
-    const ended = this.#work.finally(() => over.abort());
-    await Promise.race([ended, pauseInBackground(this.#joined.store.clock, CLOSE_MS, over.signal)]);
+    await waitAtMost({ clock: this.#joined.store.clock, timeoutMs: CLOSE_MS }, this.#work);
   }
 
   /** Closes it: for `await using`. */
@@ -194,10 +197,10 @@ class Controller {
   }
 
   async next(view: FleetView, signal: AbortSignal): Promise<NonNullable<HostRecord['controls']>> {
-    const { rules, store } = this.#joined;
+    const { rules, store, report } = this.#joined;
     if (view.revision > this.#revision) {
       this.#upgrades?.close(); // an operator has changed the record, or another controller
-      this.#upgrades = new Upgrades(view.record, rules, store.clock);
+      this.#upgrades = new Upgrades(view.record, rules, store.clock, report);
       this.#revision = view.revision;
     }
     const upgrades = this.#upgrades!;

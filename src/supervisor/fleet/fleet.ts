@@ -1,6 +1,18 @@
-import { checkNumber, checkOptions, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  checkRecord,
+  InvalidOptionError,
+  isQuorateError,
+  QuorateError,
+  reporter,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import type { CoordinationStore } from '../../coordination/index.js';
 import type { CallOptions } from '../../host/index.js';
+import { checkSignal, retryTemporary } from '../../waiting/index.js';
 import type { Agent } from '../agent/agent.js';
 import { checkPrograms, checkVersion } from '../agent/options.js';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
@@ -9,7 +21,7 @@ import { FleetMember } from './fleet-member.js';
 import { membersOf, statusOf, viewOf, type FleetPlan, type FleetStatus, type FleetView } from './view.js';
 
 /** Options of a {@link Fleet}. Give all agents of a fleet the same. */
-export interface FleetOptions {
+export interface FleetOptions extends ReportOptions {
   /** How careful upgrades are. */
   readonly rollout?: RolloutOptions;
   /** Asked during upgrades whether the new version is good. @defaultValue none: it is good when its programs are ready */
@@ -32,10 +44,13 @@ export class Fleet {
   readonly #name: string;
   readonly #rules: UpgradeRules;
   readonly #ttlMs: number;
+  readonly #report: Report;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: FleetOptions = {}) {
     const { rollout, gate = null, gateMs = 5000, ttlMs = 15_000 } = checkOptions('options', options);
+    checkOptionKeys('Fleet', options, 'rollout gate gateMs ttlMs onError log');
+    this.#report = reporter(options, 'a member of the fleet has a problem');
     this.#store = store;
     this.#name = checkName('name', name);
     this.#prefix = `fleets/${name}/`;
@@ -46,13 +61,15 @@ export class Fleet {
   /** Says what should run where. Agents follow at once: see {@link Fleet.deploy} for another version. @throws InvalidOptionError */
   async set(plan: FleetPlan, options?: CallOptions): Promise<void> {
     const { programs, version } = checkOptions('plan', plan, 'an object with programs');
-    checkPrograms(programs);
-    for (const [program, { hosts }] of Object.entries(programs)) {
+    checkOptionKeys('a plan', plan, 'programs version');
+    for (const [program, given] of checkRecord('programs', programs, 'an object with a program for each name')) {
+      const { hosts, ...own } = checkOptions(`programs.${program}`, given, 'an object with a command');
+      checkPrograms({ [program]: own });
       if (!Array.isArray(hosts)) throw new InvalidOptionError(`programs.${program}.hosts`, hosts, 'a list of hosts');
       for (const host of hosts as readonly string[]) checkName(`programs.${program}.hosts`, host);
     }
     if (version !== undefined) checkVersion(version);
-    await this.#store.put(`${this.#prefix}plan`, JSON.stringify({ programs, version }), options);
+    await this.#store.put(`${this.#prefix}plan`, JSON.stringify({ programs, version }), checkCall(options));
   }
 
   /**
@@ -86,26 +103,24 @@ export class Fleet {
 
   /** The controller may write at the same time: then its record is changed. */
   async #change(change: (view: FleetView) => VersionRecord, options: CallOptions | undefined): Promise<void> {
-    for (;;) {
-      const { entries } = await this.#store.list(this.#prefix, options);
-      const view = viewOf(this.#prefix, entries);
+    const call = checkCall(options);
+    const attempt = async (): Promise<void> => {
+      const view = await this.#view(call);
       const record = change(view);
       if (record === view.record) return;
-      try {
-        await this.#store.put(`${this.#prefix}versions`, JSON.stringify(record), {
-          ...options,
-          ifRevision: view.revision,
-        });
-        return;
-      } catch (error) {
-        if (!isQuorateError(error, 'conflict')) throw error;
-      }
-    }
+      await this.#store.put(`${this.#prefix}versions`, JSON.stringify(record), { ...call, ifRevision: view.revision });
+    };
+    const retries = { ...call, clock: this.#store.clock, backoffMs: 10, maxBackoffMs: 1000 };
+    await retryTemporary(retries, attempt, (error) => isQuorateError(error, 'conflict'));
+  }
+
+  async #view(call: CallOptions): Promise<FleetView> {
+    return viewOf(this.#prefix, (await this.#store.list(this.#prefix, call)).entries);
   }
 
   /** How the fleet is, by what its agents have told last. */
   async status(options?: CallOptions): Promise<FleetStatus> {
-    return statusOf(viewOf(this.#prefix, (await this.#store.list(this.#prefix, options)).entries));
+    return statusOf(await this.#view(checkCall(options)));
   }
 
   /**
@@ -122,8 +137,13 @@ export class Fleet {
       name: this.#name,
       rules: this.#rules,
       ttlMs: this.#ttlMs,
+      report: this.#report,
     });
   }
+}
+
+function checkCall(options: CallOptions | undefined): CallOptions {
+  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal')?.signal) };
 }
 
 function checkName(option: string, name: string): string {

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
 
 /**
  * How long to wait before a program is started again. `{ firstMs: 10_000, maxMs: 300_000 }` is what Kubernetes does, and
@@ -15,6 +15,9 @@ export interface GrowingWaitsOptions {
   readonly maxMs?: number;
 }
 
+/** The keys of the option `waits`. */
+export const WAITS_KEYS = 'atOnce firstMs factor maxMs';
+
 /**
  * How long to wait before a program is started again, by how often it has ended in a row: 1 for the first time. Costs O(waits) up to the
  * longest one.
@@ -23,6 +26,7 @@ export interface GrowingWaitsOptions {
  */
 export function growingWaits(options: GrowingWaitsOptions = {}): (ends: number) => number {
   const { atOnce = 1, firstMs = 1000, factor = 2, maxMs = 60_000 } = checkOptions('waits', options);
+  checkOptionKeys('waits', options, WAITS_KEYS);
   checkNumber('waits.atOnce', atOnce, { min: 0 });
   checkNumber('waits.firstMs', firstMs, { min: 1, max: 86_400_000 });
   checkNumber('waits.factor', factor, { min: 1, max: 100, integer: false });

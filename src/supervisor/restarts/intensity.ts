@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
 
 /** When a program that ends again and again is given up. */
 export interface IntensityOptions {
@@ -7,6 +7,9 @@ export interface IntensityOptions {
   /** That time, in milliseconds. */
   readonly withinMs: number;
 }
+
+/** The keys of the option `giveUp`. */
+export const GIVE_UP_KEYS = 'restarts withinMs';
 
 /**
  * Counts restarts as supervisors of Erlang do: more than `restarts` within `withinMs` are too many, and a restart exactly `withinMs` ago still
@@ -40,6 +43,7 @@ export class Intensity {
 export function checkIntensity(options: IntensityOptions | undefined): IntensityOptions | undefined {
   if (options === undefined) return undefined;
   const { restarts, withinMs } = checkOptions('giveUp', options, 'an object with restarts and withinMs');
+  checkOptionKeys('giveUp', options, GIVE_UP_KEYS);
   return {
     restarts: checkNumber('giveUp.restarts', restarts, { min: 0, max: 1000 }),
     withinMs: checkNumber('giveUp.withinMs', withinMs, { min: 1 }),

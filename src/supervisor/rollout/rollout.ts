@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import { majoritySize } from '../../quorum/index.js';
 import { judge, TOO_MANY_ERRORS, type Measure } from './judge.js';
 
@@ -20,6 +20,9 @@ export interface RolloutOptions {
    */
   readonly maxUnavailable?: number | `${number}%`;
 }
+
+/** The keys of the option `rollout`. */
+export const ROLLOUT_KEYS = 'canaryMs settleMs watchMs readyMs maxUnavailable';
 
 /** What is stored of an upgrade, so that another process can go on with it. */
 export interface RolloutRecord {
@@ -280,6 +283,7 @@ export function checkRollout(options: RolloutOptions = {}): Required<RolloutOpti
     readyMs = 60_000,
     maxUnavailable = 1,
   } = checkOptions('rollout', options);
+  checkOptionKeys('rollout', options, ROLLOUT_KEYS);
   const given = { canaryMs, settleMs, watchMs, readyMs };
   for (const [name, ms] of Object.entries(given)) checkNumber(`rollout.${name}`, ms, { min: 0 });
   const isRight =

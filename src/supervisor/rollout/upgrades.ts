@@ -1,5 +1,5 @@
-import { QuorateError, type Clock } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import { describeValue, QuorateError, reasonOf, type Clock, type Report } from '../../core/index.js';
+import { withLimit } from '../../waiting/index.js';
 import type { Measure } from './judge.js';
 import { Rollout, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
 
@@ -75,10 +75,13 @@ export class Upgrades {
   readonly #clock: Clock;
   readonly #closed = new AbortController();
   readonly #rollout: Rollout | null;
+  readonly #report: Report;
   #record: VersionRecord;
   #askAt = 0;
 
-  constructor(record: VersionRecord, rules: UpgradeRules, clock: Clock) {
+  /** @param report - gets the failures of the gate */
+  constructor(record: VersionRecord, rules: UpgradeRules, clock: Clock, report: Report) {
+    this.#report = report;
     this.#record = record;
     this.#rules = rules;
     this.#clock = clock;
@@ -127,17 +130,27 @@ export class Upgrades {
     if (gate === null || phase !== 'forward' || !isNew || this.#clock.now() < this.#askAt) return;
     this.#askAt = Infinity;
     const askedOf = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
+    void this.#measure(gate, to).then((measure) => {
+      // `good` says nothing of members that got ready after the question.
+      rollout.measured(measure === 'good' && askedOf !== this.#record ? 'unknown' : measure);
+      this.#askAt = this.#clock.now() + gateMs;
+    });
+  }
+
+  async #measure(gate: Gate, version: string): Promise<Measure> {
+    const { signal } = this.#closed;
     const over = new AbortController();
-    const late = pauseInBackground(this.#clock, GATE_DEADLINE_MS, this.#closed.signal).then(() => 'error' as const);
-    const answer = Promise.resolve().then(() => gate(to, over.signal));
-    void Promise.race([answer, late])
-      .catch(() => 'error' as const)
-      .then((measure) => {
-        over.abort();
-        // `good` says nothing of members that got ready after the question.
-        if (measure === 'good' && askedOf !== this.#record) rollout.measured('unknown');
-        else rollout.measured(['good', 'bad', 'unknown'].includes(measure) ? measure : 'error');
-        this.#askAt = this.#clock.now() + gateMs;
-      });
+    const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessEnd: true };
+    try {
+      const measure = await withLimit(limit, () => gate(version, over.signal));
+      if (['good', 'bad', 'unknown'].includes(measure)) return measure;
+      throw new Error(`it answered ${describeValue(measure)}`);
+    } catch (cause) {
+      const message = `the gate failed for version ${version}: ${reasonOf(cause)}`;
+      if (!signal.aborted) this.#report(new QuorateError('gate-failed', message, { cause }));
+      return 'error';
+    } finally {
+      over.abort();
+    }
   }
 }

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { reasonOf, type Clock } from '../../core/index.js';
-import { pauseInBackground } from '../../waiting/index.js';
+import { doubled, pause, pauseInBackground } from '../../waiting/index.js';
 import type { Exit } from '../restarts/supervision.js';
 import { claimOf, launch, NOT_CLAIMED, startedAs, type Launch } from './launch.js';
 import { isAlive, remainsOf, signalAll, type ProcessId } from './processes.js';
@@ -45,7 +45,7 @@ export class Run {
   /** Takes over what an agent before has started. `ended`: nothing is left of it. `none`: it was never started, and never will be. */
   static async adopt(directory: string, clock: Clock, stopMs: number): Promise<Run | 'ended' | 'none'> {
     let id = claimOf(directory);
-    for (; id === 'undecided'; id = claimOf(directory)) await pauseInBackground(clock, FIRST_LOOK_MS);
+    for (; id === 'undecided'; id = claimOf(directory)) await pause(clock, FIRST_LOOK_MS);
     if (id === null) return 'none';
     const run = new Run(directory, clock, stopMs);
     run.#id = id;
@@ -94,14 +94,14 @@ export class Run {
 
   async #endAll(): Promise<void> {
     let wasAsked = false;
-    for (let lookMs = FIRST_LOOK_MS; ; lookMs = Math.min(2 * lookMs, LOOK_MS)) {
+    for (let looks = 0; ; looks++) {
       const mustKill = this.#clock.now() >= this.#killAt;
       const isWaiting: boolean = wasAsked && !mustKill && this.id !== null && isAlive(this.id);
       const remains: ReturnType<typeof remainsOf> = isWaiting ? [] : this.#remains();
       if (remains.length === 0 && !isWaiting && !this.#isStarting) return;
       if (mustKill || !wasAsked) signalAll(remains, mustKill ? 'SIGKILL' : 'SIGTERM');
       wasAsked ||= remains.length > 0;
-      await pauseInBackground(this.#clock, lookMs);
+      await pauseInBackground(this.#clock, doubled(FIRST_LOOK_MS, looks, LOOK_MS));
     }
   }
 

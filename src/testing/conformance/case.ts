@@ -1,5 +1,5 @@
 import { isQuorateError, QuorateError, systemClock } from '../../core/index.js';
-import { holdProcess } from '../../waiting/index.js';
+import { waitAtMost } from '../../waiting/index.js';
 import { findDifference, show } from '../compare.js';
 
 /**
@@ -30,18 +30,9 @@ export class ConformanceError extends QuorateError {
  * alive meanwhile.
  */
 export async function bounded(timeoutMs: number, run: () => Promise<void>): Promise<void> {
-  const release = holdProcess(systemClock);
-  let cancel = (): void => undefined;
-  const late = new Promise<never>((_, reject) => {
-    const error = new ConformanceError(`expected the case to end within ${timeoutMs} ms; a call never settled`);
-    cancel = systemClock.after(timeoutMs, () => reject(error));
-  });
-  try {
-    await Promise.race([run(), late]);
-  } finally {
-    cancel();
-    release();
-  }
+  const ended = run().then(() => true);
+  if (await waitAtMost({ clock: systemClock, timeoutMs }, ended)) return;
+  throw new ConformanceError(`expected the case to end within ${timeoutMs} ms; a call never settled`);
 }
 
 /** Refuses unless the condition holds. @param expected - what should be, as a sentence */

@@ -1,4 +1,5 @@
 import type { Channel, Clock, NodeId } from '../../core/index.js';
+import { onDeadline } from '../../waiting/index.js';
 import { show } from '../compare.js';
 import { ConformanceError } from './case.js';
 
@@ -54,7 +55,7 @@ export class Watch {
   until(expected: string, condition: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const { clock, timeoutMs } = this.#patience;
-      const cancel = clock.after(timeoutMs, () => {
+      const cancel = onDeadline(clock, timeoutMs, () => {
         this.#waiters.delete(look);
         reject(new ConformanceError(`expected ${expected} within ${timeoutMs} ms; saw ${this.#seen()}`));
       });

@@ -1,4 +1,12 @@
-import { checkNumber, checkOptions, nextRandom, nextUint32, seedRandom, type RandomState } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  nextRandom,
+  nextUint32,
+  seedRandom,
+  type RandomState,
+} from '../../core/index.js';
 import { regularTrace, type HeartbeatTrace } from './trace.js';
 
 /** Options of {@link exponentialTrace}. */
@@ -32,6 +40,7 @@ export function exponentialTrace(options: ExponentialTraceOptions): HeartbeatTra
     loss = 0.01,
     meanDelayMs = 20,
   } = checkOptions('options', options, 'an object with a seed');
+  checkOptionKeys('exponentialTrace', options, 'seed heartbeats intervalMs loss meanDelayMs');
   const heartbeats = checkNumber('heartbeats', options.heartbeats, { min: 2, max: 2 ** 28 });
   checkNumber('intervalMs', intervalMs, { min: 0.001, integer: false });
   checkNumber('loss', loss, { min: 0, max: 1, integer: false });

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { FailureDetector } from '../../detector/index.js';
 import { BATCHES, ratioOf, sum, type Estimate } from './estimate.js';
 import { arrivalOrder, type HeartbeatTrace } from './trace.js';
@@ -63,6 +63,7 @@ export function measureDetector(
   trace: HeartbeatTrace,
   options: MeasureDetectorOptions = {},
 ): MeasuredDetector {
+  checkOptionKeys('measureDetector', options, 'warmUpHeartbeats');
   const { sentAt, arrivedAt } = checkOptions('trace', trace, 'a trace, such as exponentialTrace makes');
   const { length } = sentAt;
   if (arrivedAt.length !== length) {

@@ -1,4 +1,12 @@
-import { checkNumber, checkOptions, nextRandom, nextUint32, seedRandom, type RandomState } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  nextRandom,
+  nextUint32,
+  seedRandom,
+  type RandomState,
+} from '../../core/index.js';
 import { regularTrace, type HeartbeatTrace } from './trace.js';
 
 /** Options of {@link wideAreaTrace}. */
@@ -38,6 +46,7 @@ const SPELL = 40;
  * @throws InvalidOptionError
  */
 export function wideAreaTrace(options: WideAreaTraceOptions): HeartbeatTrace {
+  checkOptionKeys('wideAreaTrace', options, 'seed heartbeats bursts');
   const heartbeats = checkNumber('heartbeats', checkOptions('options', options, 'an object with a seed').heartbeats, {
     min: 2,
     max: 2 ** 28,

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { ExploreOptions, ExploreProgress, StopReason } from './result.js';
 
 /** How often progress is told, in ticks; sooner when they take long. */
@@ -29,6 +29,7 @@ export class Budget {
 
   /** @throws InvalidOptionError naming the option, the value and what is allowed */
   constructor(options: ExploreOptions) {
+    checkOptionKeys('the explorer', options, 'order maxStates maxDepth maxMs now freeze memory onProgress');
     this.maxStates = checkNumber('maxStates', checkOptions('options', options).maxStates ?? 10_000_000, {
       min: 1,
       max: 2 ** 31,

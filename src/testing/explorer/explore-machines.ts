@@ -1,4 +1,4 @@
-import { checkNodeId, checkNumber, InvalidOptionError } from '../../core/index.js';
+import { checkNodeId, checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
 import { Budget } from './budget.js';
 import { MAX_COUNTS } from './counters.js';
 import { search } from './explore.js';
@@ -45,6 +45,7 @@ function checkModel<Message, Command, Output, Write, State, History>(
   checkNumber('peerNotices', model.peerNotices ?? 0, { min: 0, max: MAX_COUNTS.notices });
   if (draws.length === 0) throw new InvalidOptionError('draws', draws, 'at least one number');
   for (const draw of draws) checkNumber('draws', draw, { min: 0, max: 1 - 2 ** -32, integer: false });
+  checkOptionKeys('network', network, 'ordered lossy duplicating maxInFlight');
   const { maxInFlight = Infinity, lossy, duplicating } = network ?? {};
   if (typeof lossy === 'number') checkNumber('network.lossy', lossy, { min: 0, max: MAX_COUNTS.losses });
   if (typeof duplicating === 'number') {

@@ -1,5 +1,5 @@
 import { checkBoolean, checkList, checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
-import { checkFunction } from '../check-function.js';
+import { checkSynchronous } from '../simulation/settings.js';
 import { breadthFirst, type Counts, type Visit } from './breadth-first.js';
 import { Budget } from './budget.js';
 import { depthFirst } from './depth-first.js';
@@ -34,16 +34,16 @@ function checkModel<State, Action>(model: Model<State, Action>): void {
   }>('model', model, 'a model');
   if (checkList('initial', initial as State[], 'states').length === 0)
     throw new InvalidOptionError('initial', [], 'at least one state');
-  checkFunction('next', next);
+  checkSynchronous('next', next);
   if (symmetry === undefined) return;
   const { size, permute } = checkOptions('symmetry', symmetry as Partial<Record<string, unknown>>);
   checkNumber('symmetry.size', size, { min: 0 });
-  checkFunction('symmetry.permute', permute);
+  checkSynchronous('symmetry.permute', permute);
 }
 
 /** A function without `return` must not look like a property that holds. */
 function checked<State>({ kind, name, holds }: Property<State>): Property<State> {
-  checkFunction(`holds of ${name}`, holds);
+  checkSynchronous(`holds of ${name}`, holds);
   const answer = (state: State): boolean => checkBoolean(`what holds of ${name} returned`, holds(state));
   return { kind, name, holds: answer };
 }

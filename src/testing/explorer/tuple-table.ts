@@ -1,7 +1,7 @@
 const EMPTY = 0xffff_ffff;
 
 /** Mixes the words of a tuple into 32 bits: the inner loop of MurmurHash3 by Appleby, with its finalizer. */
-export function hashWords(words: Uint32Array, from: number, length: number, seed: number): number {
+export function hashWords(words: Uint32Array | Int32Array, from: number, length: number, seed: number): number {
   let hash = seed;
   for (let i = from; i < from + length; i++) {
     let word = Math.imul(words[i]!, 0xcc9e_2d51);

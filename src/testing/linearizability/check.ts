@@ -1,4 +1,4 @@
-import { checkList, checkNumber, checkOptions, InvalidOptionError } from '../../core/index.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { History, HistoryOperation } from './history.js';
 import type { SequentialModel } from './model.js';
 import { explain } from './explain.js';
@@ -82,6 +82,7 @@ export function checkLinearizability<State, Input, Output>(
   if (typeof (model as Partial<typeof model> | undefined)?.step !== 'function')
     throw new InvalidOptionError('model', model, 'a model, such as registerModel()');
   const { maxSteps = 500_000 + 10 * history.length, maxMemoryBytes = 256 * MIB } = checkOptions('options', options);
+  checkOptionKeys('checkLinearizability', options, 'maxSteps maxMemoryBytes');
   checkNumber('maxSteps', maxSteps, { min: 1 });
   checkNumber('maxMemoryBytes', maxMemoryBytes, { min: 1 });
   const result = new Check(history, model, maxSteps, maxMemoryBytes).run(partitionsOf(history, model));

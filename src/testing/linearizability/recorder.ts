@@ -1,4 +1,11 @@
-import { checkNumber, checkOptions, isQuorateError, OverloadedError, type Clock } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  isQuorateError,
+  OverloadedError,
+  type Clock,
+} from '../../core/index.js';
 import type { History, HistoryOperation } from './history.js';
 
 /** Options of a {@link HistoryRecorder}. */
@@ -43,6 +50,7 @@ export class HistoryRecorder<Input, Output> {
 
   /** @throws `InvalidOptionError` */
   constructor(options: HistoryRecorderOptions = {}) {
+    checkOptionKeys('HistoryRecorder', options, 'clock maxOperations');
     this.#clock = checkOptions('options', options).clock ?? null;
     this.#maxOperations = checkNumber('maxOperations', options.maxOperations ?? 1_000_000, { min: 1 });
     if (this.#clock !== null) this.#last = -Infinity;

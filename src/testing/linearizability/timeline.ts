@@ -1,4 +1,4 @@
-import { checkList, checkNumber, checkOptions } from '../../core/index.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
 import type { LinearizabilityResult } from './check.js';
 import type { History } from './history.js';
 import { describeOperation, escaped, shortened, type Describe } from './labels.js';
@@ -41,6 +41,7 @@ export function renderTimeline<Input, Output>(
   options: TimelineOptions<Input, Output> = {},
 ): string {
   checkList('history', history, 'operations');
+  checkOptionKeys('renderTimeline', options, 'title describe maxOperations');
   const maxOperations = checkNumber('maxOperations', checkOptions('options', options).maxOperations ?? 40, { min: 1 });
   const describe = options.describe ?? describeOperation;
   const title = options.title ?? titleOf(result);

@@ -1,3 +1,5 @@
+import { hashWords } from '../explorer/tuple-table.js';
+
 const FIRST_WORDS = 256;
 const FIRST_SLOTS = 64;
 
@@ -19,7 +21,7 @@ export class Visited {
   /** Adds the first `length` numbers; returns whether they were not there yet. Constant time for each number. */
   add(configuration: Int32Array, length: number): boolean {
     const mask = this.#slots.length - 1;
-    let slot = hashOf(configuration, length) & mask;
+    let slot = hashWords(configuration, 0, length, 0) & mask;
     for (; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
       if (this.#isAt(this.#slots[slot]!, configuration, length)) return false;
     }
@@ -50,25 +52,12 @@ export class Visited {
     const mask = slots.length - 1;
     for (let place = 1; place < this.#used; place += this.#words[place]! + 1) {
       const length = this.#words[place]!;
-      let slot = hashOf(this.#words.subarray(place + 1), length) & mask;
+      let slot = hashWords(this.#words, place + 1, length, 0) & mask;
       while (slots[slot] !== 0) slot = (slot + 1) & mask;
       slots[slot] = place;
     }
     this.#slots = slots;
   }
-}
-
-/** Murmur's mixing of one word after the other, and its finish. */
-function hashOf(words: Int32Array, length: number): number {
-  let hash = length;
-  for (let i = 0; i < length; i++) {
-    const word = Math.imul(words[i]!, 0xcc9e_2d51);
-    hash ^= Math.imul((word << 15) | (word >>> 17), 0x1b87_3593);
-    hash = (Math.imul((hash << 13) | (hash >>> 19), 5) + 0xe654_6b64) | 0;
-  }
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2_ae35);
-  return hash ^ (hash >>> 16);
 }
 
 function enlarged(words: Int32Array, length: number): Int32Array<ArrayBuffer> {

@@ -1,4 +1,4 @@
-import { checkClock, checkNumber, trySend } from '../../core/index.js';
+import { checkClock, checkNumber, checkOptionKeys, trySend } from '../../core/index.js';
 import type {
   Channel,
   ChannelOptions,
@@ -47,6 +47,7 @@ export class RecordingTransport implements Transport {
 
   /** @throws InvalidOptionError */
   constructor(transport: Transport, options: RecordingOptions = {}) {
+    checkOptionKeys('RecordingTransport', options, 'clock maxEvents maxCharacters');
     this.id = transport.id;
     this.#inner = transport;
     this.#clock = checkClock(options.clock);

@@ -1,5 +1,6 @@
-import { checkClock, checkNumber, InvalidOptionError } from '../../core/index.js';
+import { checkClock, checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
 import type { Clock, NodeId, Transport } from '../../core/index.js';
+import { checkSignal, pause, watchLimit } from '../../waiting/index.js';
 import { Expectations } from './expectations.js';
 import type { RecordedEvent, Recording } from './recording.js';
 import type { ReplayRules } from './rules.js';
@@ -62,8 +63,10 @@ export interface ReplayResult {
  * @throws InvalidOptionError, the reason of the signal, and whatever `open` throws
  */
 export async function replayRecording(recording: Recording, options: ReplayOptions): Promise<ReplayResult> {
+  checkOptionKeys('replayRecording', options, 'open clock pace timeoutMs signal normalise stream covers plays codec');
   const { pace = 'time', timeoutMs = 5000 } = options;
   if (!PACES.has(pace)) throw new InvalidOptionError('pace', pace, "'time', 'answers' or 'both'");
+  checkSignal(options.signal);
   checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
   const replay = new Replay(recording, { ...options, pace, timeoutMs, clock: checkClock(options.clock) });
   try {
@@ -195,27 +198,26 @@ class Replay {
   }
 
   /** Resolves with false once the condition holds, with true when that takes too long. */
-  #until(condition: () => boolean, timeoutMs = this.#options.timeoutMs): Promise<boolean> {
-    const { clock, signal } = this.#options;
+  #until(condition: () => boolean): Promise<boolean> {
     return new Promise((resolve, reject) => {
       const end = (settle: () => void): void => {
-        cancel();
-        signal?.removeEventListener('abort', abort);
+        unwatch();
         this.#waiters.delete(look);
         settle();
       };
-      const abort = (): void => end(() => reject(signal!.reason));
       const look = (): void => (condition() ? end(() => resolve(false)) : undefined);
-      const cancel = clock.after(timeoutMs, () => end(() => resolve(true)));
+      const unwatch = watchLimit(
+        this.#options,
+        () => end(() => resolve(true)),
+        (reason) => end(() => reject(reason)),
+      );
       this.#waiters.add(look);
-      signal?.addEventListener('abort', abort, { once: true });
-      if (signal?.aborted === true) abort();
-      else look();
+      look();
     });
   }
 
-  async #pause(ms: number): Promise<void> {
-    await this.#until(() => false, ms);
+  #pause(ms: number): Promise<void> {
+    return pause(this.#options.clock, ms, this.#options.signal);
   }
 
   #changed(): void {

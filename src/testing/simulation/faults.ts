@@ -1,6 +1,7 @@
 import {
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   nextRandom,
   seedRandom,
@@ -123,6 +124,7 @@ const MAX_STEP_CRASHES = 1000;
  * @throws InvalidOptionError
  */
 export function nemesis(options: NemesisOptions): readonly TimedFault[] {
+  checkOptionKeys('nemesis', options, 'seed nodes durationMs weights');
   return new Nemesis(checkOptions('options', options, 'an object with a seed and nodes')).draw();
 }
 

@@ -1,8 +1,8 @@
 import { checkBoolean, InvalidOptionError, type Machine, type NodeId } from '../../core/index.js';
-import { checkFunction } from '../check-function.js';
 import type { ClusterModel, ClusterState } from '../cluster-model.js';
 import type { SimulatedDisk } from './disk.js';
 import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.js';
+import { checkSynchronous } from './settings.js';
 
 /**
  * What clients ask of simulated nodes, and what must hold. Each may be left out.
@@ -79,7 +79,7 @@ export function protocolOf<Message, Command, Output, Write, State, Checkpoint>(
 ): SimulatedProtocol<Message, Command, Output, Write, State, null, Checkpoint> {
   const functions = scenario as Partial<Record<'deliver' | 'check' | 'healed', unknown>>;
   for (const name of ['deliver', 'check', 'healed'] as const)
-    if (functions[name] !== undefined) checkFunction(name, functions[name]);
+    if (functions[name] !== undefined) checkSynchronous(name, functions[name]);
   const always = Object.entries(model.always ?? {});
   return {
     start: (id, disk) => ({ machine: scenario.start?.(id, disk) ?? start(model, id, disk), application: null }),

@@ -1,4 +1,11 @@
-import { checkNumber, checkOptions, InvalidOptionError, type NumberRange } from '../../core/index.js';
+import {
+  checkFunction,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  type NumberRange,
+} from '../../core/index.js';
 
 /** The least and the most of something that is drawn uniformly. */
 export type Range = readonly [least: number, most: number];
@@ -15,7 +22,7 @@ export function settingsOver<Settings extends { readonly [Name in keyof Settings
   given: Partial<Settings> = {},
   limits: (name: string) => NumberRange,
 ): Settings {
-  checkOptions(option, given);
+  checkOptionKeys(option, checkOptions(option, given), Object.keys(defaults).join(' ') as never);
   const settings = { ...defaults };
   for (const name in defaults) {
     const value = given[name] ?? defaults[name];
@@ -36,4 +43,16 @@ function checkRange(name: string, value: unknown): void {
 export function checkDelay(name: string, ms: number): number {
   if (typeof ms === 'number' && !Number.isNaN(ms)) return ms;
   throw new InvalidOptionError(name, ms, 'a number of milliseconds');
+}
+
+/**
+ * What an async function does after its first `await` comes too late, and what it throws is not heard: a search or a simulation
+ * would end as if all were well.
+ *
+ * @throws InvalidOptionError for what is not a function, or an async one
+ */
+export function checkSynchronous(name: string, value: unknown): void {
+  checkFunction(name, value as () => unknown);
+  if (Object.prototype.toString.call(value) === '[object AsyncFunction]')
+    throw new InvalidOptionError(name, value, 'a function that is not async');
 }

@@ -1,4 +1,4 @@
-import { checkFunction } from '../check-function.js';
+import { checkSynchronous } from './settings.js';
 
 /**
  * Finds a small part of a list that still fails, so that a person sees what a failure needs: takes away halves, quarters
@@ -11,7 +11,7 @@ import { checkFunction } from '../check-function.js';
  * @throws InvalidOptionError for an async `fails`, whose promise would count as a failure
  */
 export function shrink<T>(items: readonly T[], fails: (items: readonly T[]) => boolean, budget = 500): readonly T[] {
-  checkFunction('fails', fails);
+  checkSynchronous('fails', fails);
   let left = items;
   let tries = budget;
   for (let size = left.length >> 1; size >= 1;) {

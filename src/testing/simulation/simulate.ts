@@ -1,6 +1,7 @@
 import {
   checkList,
   checkNumber,
+  checkOptionKeys,
   checkOptions,
   InvalidOptionError,
   nextRandom,
@@ -137,6 +138,10 @@ export function simulate<Message, Command, Output, Write, State>(
   return total;
 }
 
+/** Those of {@link SimulateOptions}, and the data of a model, which may be one for `exploreMachines`. */
+const KEYS = `nodes seed seeds durationMs settleMs commandEveryMs conditions weights faults
+  always sometimes eventually properties network storage crashes peerNotices maxCommands draws monotonic history symmetry`;
+
 type Settings = Required<Omit<SimulateOptions, 'faults'>>;
 
 interface Failure {
@@ -156,7 +161,13 @@ interface Run {
 }
 
 function settingsOf(options: SimulateOptions): Settings {
-  checkOptions('options', options, 'an object with nodes');
+  // A model may bring functions of its own, as when a module is spread into it.
+  const data = Object.entries(checkOptions('options', options, 'an object with nodes'));
+  checkOptionKeys(
+    'simulate',
+    Object.fromEntries(data.filter(([, value]) => typeof value !== 'function')),
+    KEYS as never,
+  );
   const positive = { min: 0, integer: false };
   const nodes = checkList('nodes', options.nodes, 'node ids');
   if (nodes.length === 0) throw new InvalidOptionError('nodes', nodes, 'a list of at least one node id');

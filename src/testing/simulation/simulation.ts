@@ -2,6 +2,7 @@ import {
   checkBoolean,
   checkList,
   checkNumber,
+  checkOptionKeys,
   EventQueue,
   nextRandom,
   seedRandom,
@@ -110,6 +111,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     options: SimulationOptions,
     protocol: SimulatedProtocol<Message, Command, Output, Write, State, Application, Checkpoint>,
   ) {
+    checkOptionKeys('Simulation', options, 'seed nodes conditions faults peerNotices onEvent onSend');
     const { seed, nodes, conditions, faults = [], onEvent, onSend } = options;
     this.#conditions = conditionsOver(conditions);
     this.#random = seedRandom(checkNumber('seed', seed, { min: 0 }), 1);

@@ -49,8 +49,8 @@ function exploreAll(nodes: readonly NodeId[], maxInFlight: number, faults: numbe
 
 describe('all states of a causal broadcast', () => {
   it.each([
-    [['a', 'b'], 4, 1],
-    [['a', 'b', 'c'], 3, budget(0, 1)],
+    [['a', 'b'], budget(2, 4), 1],
+    [['a', 'b', 'c'], budget(2, 3), budget(0, 1)],
   ] as const)('of %j hold what it promises', (nodes, maxInFlight, faults) => {
     const result = exploreAll(nodes, maxInFlight, faults);
     expect(result.violation?.path && formatPath(result.violation.path)).toBeUndefined();

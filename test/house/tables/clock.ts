@@ -1,4 +1,25 @@
+import { CausalBroadcast } from '../../../src/clock/broadcast/index.js';
+import { HybridClock, LamportClock } from '../../../src/clock/index.js';
+import type { ReportOptions } from '../../../src/core/index.js';
+import { VirtualClock } from '../../../src/testing/virtual-clock.js';
+import { MemoryNetwork } from '../../../src/transport/memory.js';
 import type { Tables } from '../table.js';
+
+const MACHINE = { make: 'a machine is given the options of its host, which has checked them' };
+
+/** A member is cut off while another one sends more values than it keeps. */
+async function loseValues(options: ReportOptions): Promise<void> {
+  const [clock, network] = [new VirtualClock(), new MemoryNetwork()];
+  const common = { members: ['a', 'b'], clock, maxKept: 1 };
+  const a = new CausalBroadcast({ ...common, transport: network.transport('a') });
+  new CausalBroadcast({ ...common, transport: network.transport('b'), ...options });
+  await clock.run(1000);
+  network.disconnect('a', 'b');
+  for (const value of [1, 2, 3]) a.send(value);
+  await clock.run(1000);
+  network.connect('a', 'b');
+  await clock.run(30_000);
+}
 
 export default {
   'quorate/clock': {
@@ -6,10 +27,20 @@ export default {
       decodeHybridTimestamp decodeVector dottedValues dottedVector emptyContext encodeContext encodeHybridTimestamp
       encodeVector hasDot incrementVector isCausalContext isDottedVersions isHybridTimestamp isVersionVector
       mergeContext mergeDotted mergeVectors newestCount pruneVector writeDotted`,
-    rows: {},
+    rows: {
+      HybridClock: { make: (more) => new HybridClock(more) },
+      LamportClock: { make: (more) => new LamportClock({ id: 'a', ...more }) },
+    },
   },
   'quorate/clock/broadcast': {
     plain: `initialState parseMessage`,
-    rows: {},
+    rows: {
+      CausalBroadcast: {
+        make: (more) => new CausalBroadcast({ transport: new MemoryNetwork().transport('a'), members: [], ...more }),
+        fails: loseValues,
+      },
+      CausalBroadcastMachine: MACHINE,
+      create: MACHINE,
+    },
   },
 } satisfies Tables;

@@ -1,12 +1,28 @@
+import { inspect } from '../../../src/inspect/index.js';
+import { openInspection } from '../../../src/inspect/node.js';
 import type { Tables } from '../table.js';
+
+const unopened = () => ({ member: Promise.reject(new Error('the disk is full')) });
 
 export default {
   'quorate/inspect': {
     plain: `balancerPart coordinationPart`,
-    rows: {},
+    rows: {
+      inspect: {
+        make: (more) => inspect({}, more),
+        protects: ['token'],
+        fails: (options, { keep }) => keep(inspect(unopened(), options)),
+      },
+    },
   },
   'quorate/inspect/node': {
     plain: `disksPart inspectionListener processPart`,
-    rows: {},
+    rows: {
+      openInspection: {
+        make: (more) => openInspection({}, more),
+        protects: ['token'],
+        fails: async (options, { keep }) => keep(await openInspection(unopened(), options)),
+      },
+    },
   },
 } satisfies Tables;

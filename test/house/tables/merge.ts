@@ -1,16 +1,47 @@
+import type { ReportOptions } from '../../../src/core/index.js';
+import { counter, MergeState } from '../../../src/merge/index.js';
+import { answerComparison, beginComparison, RangeSet } from '../../../src/merge/ranges/index.js';
+import { openMergeReplica } from '../../../src/merge/replica/index.js';
+import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { Group } from '../../merge/group.js';
 import type { Tables } from '../table.js';
+
+const shape = { visits: counter() };
+
+/** A new replica has no room for the values of the other one. */
+async function dropTransfer(options: ReportOptions): Promise<void> {
+  const group = new Group();
+  group.maxMessageBytes = 20_000;
+  const { data } = await group.open('a', ['a', 'b']);
+  for (let i = 0; i < 100; i++) data.tags.add(String(i).padEnd(1000));
+  await group.clock.run(100);
+  await group.open('b', ['a', 'b'], { maxIncomingBytes: 1000, ...options });
+  await group.clock.run(3000);
+}
 
 export default {
   'quorate/merge/replica': {
     plain: ``,
-    rows: {},
+    rows: {
+      MergeReplica: { make: 'made by openMergeReplica' },
+      openMergeReplica: {
+        make: (more) =>
+          openMergeReplica({ transport: new MemoryNetwork().transport('a'), members: {}, shape, ...more }),
+        fails: dropTransfer,
+      },
+    },
   },
   'quorate/merge/ranges': {
     plain: `RangeSet`,
-    rows: {},
+    rows: {
+      answerComparison: { make: (more) => answerComparison(new RangeSet(), beginComparison(new RangeSet()), more) },
+      beginComparison: { make: (more) => beginComparison(new RangeSet(), more) },
+    },
   },
   'quorate/merge': {
     plain: `counter document growingCounter map multiRegister register set`,
-    rows: {},
+    rows: {
+      MergeState: { make: (more) => new MergeState(shape, { id: 'a', ...more }) },
+    },
   },
 } satisfies Tables;

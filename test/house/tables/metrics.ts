@@ -1,10 +1,26 @@
+import { callSpans, channelSpans, collector, exportMetrics, Metrics } from '../../../src/metrics/index.js';
+import { FakeOpenTelemetry } from '../../metrics/fake-opentelemetry.js';
 import type { Tables } from '../table.js';
+
+const { api } = new FakeOpenTelemetry();
 
 export default {
   'quorate/metrics': {
     plain: `breakerMetrics cacheMetrics collector commitMetrics consoleLog countLines counter gauge histogram
       limitMetrics logEvents logMetrics membershipMetrics pinoLog raftMetrics renderMetrics rpcMetrics
       serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog`,
-    rows: {},
+    rows: {
+      Metrics: {
+        make: (more) => new Metrics(more),
+        fails(options) {
+          const metrics = new Metrics(options);
+          metrics.add(collector((): unknown => JSON.parse('{'), []));
+          metrics.collect();
+        },
+      },
+      channelSpans: { make: (more) => channelSpans(api, more)() },
+      exportMetrics: { make: (more) => exportMetrics(new Metrics(), api, more) },
+      callSpans: { make: (more) => callSpans(api, { side: 'client', ...more }) },
+    },
   },
 } satisfies Tables;

@@ -1,8 +1,51 @@
-import type { Tables } from '../table.js';
+import { memoryStore } from '../../../src/coordination/index.js';
+import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/supervisor/index.js';
+import type { Scene, Tables } from '../table.js';
+
+/** No process starts for it. */
+const programs = { missing: { command: ['./not-there'] } };
+const BY_STORE = 'waits only in calls of its store, which get its signal';
+
+const open = (more: object, { folder }: Scene): Promise<Agent> => openAgent({ directory: folder(), ...more });
 
 export default {
   'quorate/supervisor': {
     plain: `notifySupervisor`,
-    rows: {},
+    rows: {
+      openAgent: {
+        make: open,
+        fails: async (options, scene) => scene.keep(await open({ programs, ...options }, scene)),
+        waits: {
+          ready: {
+            async prepare(scene) {
+              const agent = scene.keep(await open({ programs, onError: () => {} }, scene));
+              return { call: (options) => agent.ready(options) };
+            },
+          },
+        },
+      },
+      AgentClient: {
+        waits: {
+          abort: 'as deploy',
+          deploy: {
+            async prepare({ folder }) {
+              const directory = folder();
+              await using agent = await openAgent({ directory });
+              agent.setPrograms({}); // it has written its status, and will not answer
+              return { call: (options) => new AgentClient(directory).deploy('2', options) };
+            },
+          },
+        },
+      },
+      Fleet: {
+        make: (more, { keep }) => new Fleet(keep(memoryStore()), 'shop', more),
+        async fails(options, scene) {
+          const store = memoryStore();
+          await store.close();
+          scene.keep(new Fleet(store, 'shop', options).join(scene.keep(await open({}, scene)), 'a'));
+        },
+        waits: { set: BY_STORE, deploy: BY_STORE, abort: BY_STORE, status: BY_STORE },
+      },
+    },
   },
 } satisfies Tables;

@@ -1,4 +1,29 @@
+import { NOTHING } from '../../../src/core/index.js';
+import { FixedTimeout } from '../../../src/detector/index.js';
+import {
+  checkLinearizability,
+  explore,
+  exploreMachines,
+  exponentialTrace,
+  HistoryRecorder,
+  measureDetector,
+  nemesis,
+  RecordingTransport,
+  registerModel,
+  renderTimeline,
+  replayRecording,
+  simulate,
+  Simulation,
+  wideAreaTrace,
+} from '../../../src/testing/index.js';
+import { MemoryNetwork } from '../../../src/transport/memory.js';
 import type { Tables } from '../table.js';
+
+const nodes = ['a'];
+const machine = { step() {}, take: () => NOTHING, state: () => ({}), wakeAt: Infinity };
+const model = { nodes, initialState: () => ({}), create: () => machine };
+const protocol = { start: () => ({ machine, application: null }), deliver() {}, check() {} };
+const trace = { seed: 1, heartbeats: 2000 };
 
 export default {
   'quorate/testing': {
@@ -6,6 +31,36 @@ export default {
       casRegisterModel clockCases defaultConditions defaultWeights defineModel eventually formatEvent
       formatPath formatRecording journalCases keyValueModel lockModel machineCases parseKeyValueHistory
       parseRecording queueModel raftReplayRules registerModel shrink sometimes storeCases transportCases`,
-    rows: {},
+    rows: {
+      checkLinearizability: { make: (more) => checkLinearizability([], registerModel(0), more) },
+      explore: { make: (more) => explore({ initial: [0], next() {} }, more) },
+      exploreMachines: { make: (more) => exploreMachines(model, more) },
+      exponentialTrace: { make: (more) => exponentialTrace({ ...trace, ...more }) },
+      HistoryRecorder: { make: (more) => new HistoryRecorder(more) },
+      InvariantViolation: { make: 'an error, whose options are those of Error' },
+      measureDetector: {
+        make: (more) => measureDetector(new FixedTimeout({ timeoutMs: 2000 }), exponentialTrace(trace), more),
+      },
+      nemesis: { make: (more) => nemesis({ seed: 1, nodes, durationMs: 1, ...more }) },
+      RecordingTransport: { make: (more) => new RecordingTransport(new MemoryNetwork().transport('a'), more) },
+      renderTimeline: { make: (more) => renderTimeline([], checkLinearizability([], registerModel(0)), more) },
+      replayRecording: {
+        waits: {
+          call: {
+            prepare({ clock }) {
+              const network = new MemoryNetwork();
+              const events = [{ type: 'peer', at: 60_000, channel: 'c', peer: 'b', up: true }] as const;
+              const open = (id: string) => network.transport(id);
+              return {
+                call: (options) => replayRecording({ node: 'a', events, cut: false }, { open, clock, ...options }),
+              };
+            },
+          },
+        },
+      },
+      simulate: { make: (more) => simulate({ ...model, seeds: 1, durationMs: 1, ...more }) },
+      Simulation: { make: (more) => new Simulation({ seed: 1, nodes, ...more }, protocol) },
+      wideAreaTrace: { make: (more) => wideAreaTrace({ ...trace, bursts: false, ...more }) },
+    },
   },
 } satisfies Tables;

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/core/index.js';
 import { distance, isCoordinate } from '../../../src/membership/coordinates/coordinate.js';
 import { NetworkPosition } from '../../../src/membership/coordinates/position.js';
+import { isThorough } from '../../budget.js';
 
 /** Round trips between so many processes: some regions, each process with a line of its own, and noise on each measurement. */
 function syntheticNetwork(size: number, seed: number) {
@@ -52,7 +53,7 @@ describe('positions on a map of delays', () => {
     },
   );
 
-  it('stay where they are together, and as good', () => {
+  it.runIf(isThorough)('stay where they are together, and as good', () => {
     const before = settle(40, 300, 4);
     const { median, all } = settle(40, 5000, 4, before.all);
     expect(median).toBeLessThan(0.15);
@@ -77,7 +78,7 @@ describe('positions on a map of delays', () => {
     expect(position.coordinate).toEqual(before);
   });
 
-  it('can be told to others, whatever one of them claims within the limits', () => {
+  it.runIf(isThorough)('can be told to others, whatever one of them claims within the limits', () => {
     const random = seededRandom(5);
     const position = new NetworkPosition(random);
     const any = (most: number): number => (random() < 0.3 ? most : (random() - 0.5) * 2 * most);

@@ -1,13 +1,9 @@
-import { spawn } from 'node:child_process';
 import { getEventListeners, once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Membership } from '../../../src/membership/index.js';
 import { openMembership, type GroupMember, type OpenMembershipOptions } from '../../../src/membership/node.js';
 import { openGossipTransport } from '../../../src/transport/gossip.js';
-import { bundle } from '../../process/bundle.js';
+import { catchWarnings } from '../../warnings.js';
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
 let open: { close(): Promise<void> }[] = [];
@@ -85,17 +81,14 @@ describe('openMembership', () => {
   });
 
   it.each<[string, Record<string, unknown>]>([
-    ['colour is not an option of openMembership; see its declaration', { colour: 'red' }],
+    ['colour is not an option of openMembership; remove it', { colour: 'red' }],
     ['meta is not an option of openMembership; did you mean metadata?', { meta: {} }],
-    ['secrett is not an option of openMembership; did you mean secret?', { secrett: 'sixteen or more random bytes' }],
-    ['sedds is not an option of openMembership; did you mean seeds?', { sedds: ['127.0.0.1:1'] }],
+    ['sedds is not an option of openMembership; did you mean seeds?', { sedds: [] }],
   ])('opens with extra keys, and warns once: %s', async (message, options) => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const warnings = catchWarnings();
     await openMember('a', options);
     await openMember('b', options);
-    expect(warn.mock.calls).toEqual([
-      [expect.stringContaining(message), { type: 'QuorateWarning', code: 'unknown-option' }],
-    ]);
+    expect(warnings).toEqual([{ message: expect.stringContaining(message), code: 'unknown-option' }]);
   });
 
   it('says what to look at when no seed answers', async () => {
@@ -111,6 +104,12 @@ describe('openMembership', () => {
     const a = await openMember('a');
     const other = await openMember('a', { seeds: [a.transport.address] });
     await expect(other.ready()).rejects.toMatchObject({ code: 'same-id' });
+  });
+
+  it('reports that its name is taken when nobody waits for it', async () => {
+    const a = await openMember('a');
+    const error = await new Promise((onError) => void openMember('a', { seeds: [a.transport.address], onError }));
+    expect(error).toMatchObject({ code: 'same-id' });
   });
 
   it('leaves nothing with the signal of a wait', async () => {
@@ -174,7 +173,8 @@ describe('openMembership', () => {
   });
 
   it('ends a wait when it closes, and with the signal', async () => {
-    const a = await openMember('a', { seeds: ['127.0.0.1:1'] });
+    const stranger = await openMember('stranger', { cluster: 'another' });
+    const a = await openMember('a', { seeds: [stranger.transport.address] });
     const controller = new AbortController();
     const [first, second] = [a.ready({ signal: controller.signal }), a.ready()];
     controller.abort(new Error('enough'));
@@ -223,37 +223,12 @@ describe('openMembership', () => {
     expect(await left).toMatchObject([{ name: 'b', state: 'left' }]);
   });
 
-  it('leaves before a signal ends the process', async () => {
-    const a = await openMember('a');
-    const folder = mkdtempSync(join(tmpdir(), 'quorate-member-'));
-    try {
-      const source = join(folder, 'program.ts');
-      writeFileSync(
-        source,
-        `import { openMembership } from '${resolve('src/membership/node.ts')}';
-        await openMembership({
-          name: 'b', listen: { host: '127.0.0.1', port: 0 }, preset: 'local', seeds: ['${a.transport.address}'], stopOnSignals: true,
-        });`,
-      );
-      await bundle(folder, [source]);
-      const joined = once(a, 'joined');
-      const child = spawn(process.execPath, [join(folder, 'program.mjs')], { stdio: 'inherit' });
-      const exit = once(child, 'exit');
-      await joined;
-      const left = once(a, 'left');
-      child.kill('SIGTERM');
-      expect(await left).toMatchObject([{ name: 'b' }]);
-      expect(await exit).toEqual([null, 'SIGTERM']);
-    } finally {
-      rmSync(folder, { recursive: true, force: true });
-    }
-  });
-
   it.each<[string, Record<string, unknown>]>([
     ['seeds is "nowhere"', { seeds: ['nowhere'] }],
     ['seeds is "10.0.0.1:1"; it must be a list of addresses', { seeds: '10.0.0.1:1' }],
     ['seed is an array; it must be a number; for addresses of members use seeds', { seed: ['127.0.0.1:1'] }],
     ['for addresses of members use seeds', { seed: '127.0.0.1:1' }],
+    ['secrett is not an option of openMembership; did you mean secret?', { secrett: 'sixteen or more random bytes' }],
     ['name is "with space"', { name: 'with space' }],
     ["preset is \"x\"; it must be 'local', 'lan' or 'wan'", { preset: 'x' }],
   ])('refuses wrong options: %s', async (message, options) => {

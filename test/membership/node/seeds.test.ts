@@ -42,8 +42,8 @@ class Scene extends VirtualTime {
       clock: this.clock,
       random: () => 0.999,
     });
-    onTestFinished(() => seeds.close());
-    await this.settled(seeds.ready(new AbortController().signal));
+    onTestFinished(() => membership.close());
+    await this.settled(seeds.ready(10_000));
     return membership;
   }
 }

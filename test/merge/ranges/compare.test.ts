@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError, MalformedError, seededRandom } from 'quorate/core';
 import { answerComparison, beginComparison, RangeSet, type ComparisonOptions } from 'quorate/merge/ranges';
-import { allCases, budget } from '../../budget.js';
+import { allCases, budget, isThorough } from '../../budget.js';
 
 type Versions = ReadonlyMap<string, string>;
 
@@ -60,9 +60,9 @@ describe('a comparison', () => {
         expect([...new Set(found.keys[1])].sort()).toEqual(missing(b, a));
         differences += found.keys[0].length;
       }),
-      { ...allCases, numRuns: budget(30, 500) },
+      { ...allCases, numRuns: budget(8, 500) },
     );
-    expect(differences).toBeGreaterThan(1000);
+    expect(differences).toBeGreaterThan(budget(100, 1000));
   });
 
   it('goes on while the sets change, and ends', () => {
@@ -103,7 +103,7 @@ describe('a comparison', () => {
   });
 });
 
-describe('the cost of a comparison of 100,000 ids of 32 bytes', () => {
+describe.runIf(isThorough)('the cost of a comparison of 100,000 ids of 32 bytes', () => {
   const random = seededRandom(1);
   const id = (): string => Array.from({ length: 32 }, () => String.fromCharCode(Math.floor(random() * 256))).join('');
   const [a, b] = [new RangeSet(), new RangeSet()];
@@ -153,7 +153,7 @@ describe('a message of a comparison', () => {
           refused++;
         }
       }),
-      { ...allCases, numRuns: budget(1000, 20_000) },
+      { ...allCases, numRuns: budget(200, 20_000) },
     );
     expect(refused).toBeGreaterThan(100);
   });

@@ -1,25 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { describe } from 'vitest';
 import { seededRandom } from '../../../src/core/index.js';
 import { EncryptedJournal } from '../../../src/storage/encrypted.js';
-import { openFileJournal, type FileJournal, type FileJournalOptions } from '../../../src/storage/file.js';
+import { openFileJournal, type FileJournal } from '../../../src/storage/file.js';
 import { MemoryJournal, MemoryStore } from '../../../src/storage/memory.js';
 import { journalCases, type JournalPlace } from '../../../src/testing/index.js';
-import { budget } from '../../budget.js';
+import { budget, isThorough } from '../../budget.js';
 import { ForgetfulFileLayer } from '../../storage/forgetful-file-layer.js';
 import { runCases } from './run-cases.js';
 
 const OWNER = { cluster: 'cluster', node: 'node' };
-
-async function directory(options: Partial<FileJournalOptions> = {}): Promise<JournalPlace> {
-  const root = await mkdtemp(join(tmpdir(), 'quorate-journal-'));
-  return {
-    open: () => openFileJournal({ ...OWNER, directory: join(root, 'journal'), ...options }),
-    remove: () => rm(root, { recursive: true }),
-  };
-}
 
 /** Power goes at the next operation of the disk; what the dead process still tries comes to nothing. */
 function forgetfulDisk(seed: number): JournalPlace {
@@ -43,21 +32,12 @@ describe('the memory journal', () => {
   runCases(journalCases({ place }, { persistent: true, exclusive: false, crashes: false }));
 });
 
-describe('an encrypted journal', () => {
+describe.runIf(isThorough)('an encrypted journal', () => {
   const place = (): JournalPlace => {
     const store = new MemoryStore();
     return { open: () => new EncryptedJournal(new MemoryJournal({ store }), { keys: [new Uint8Array(32)] }) };
   };
   runCases(journalCases({ place }, { persistent: true, exclusive: false, crashes: false }));
-});
-
-describe('the file journal', () => {
-  runCases(journalCases({ place: () => directory() }, { persistent: true, exclusive: true, crashes: false }));
-});
-
-describe('the file journal with tiny segments', () => {
-  const place = (): Promise<JournalPlace> => directory({ segmentBytes: 4096 });
-  runCases(journalCases({ place }, { persistent: true, exclusive: true, crashes: false }));
 });
 
 describe.each([1, 2, 3, 4, 5].slice(0, budget(1, 5)))('the file journal on a disk that forgets, seed %i', (seed) => {

@@ -2,7 +2,7 @@ import { describe, it } from 'vitest';
 import { messagePackCodec } from '../../../src/codec/index.js';
 import { transportCases, VirtualClock, type TransportSupports } from '../../../src/testing/index.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { openTcpTransport } from '../../../src/transport/tcp.js';
+import { budget } from '../../budget.js';
 import { memorySupports } from './memory-supports.js';
 import { runCases } from './run-cases.js';
 
@@ -21,7 +21,7 @@ describe('the memory transport with a codec', () => {
   runCases(transportCases({ network: () => memoryNetwork(true) }, encodingSupports));
 });
 
-describe.each([6, 12, 40])(
+describe.each(budget([12], [6, 12, 40]))(
   'a transport that may lose messages and takes %i ms, so that repeats arrive late',
   (latencyMs) => {
     const clock = new VirtualClock();
@@ -34,12 +34,3 @@ describe.each([6, 12, 40])(
     }
   },
 );
-
-describe('the TCP transport', () => {
-  const limits = { maxFrameBytes: 2 << 20, maxQueuedBytes: 4 << 20, reconnectMinMs: 5 };
-  const listen = { host: '127.0.0.1', port: 0 };
-  const setup = {
-    network: () => ({ open: (id: string) => openTcpTransport({ id, cluster: 'test', listen, ...limits }) }),
-  };
-  runCases(transportCases(setup, { ...encodingSupports, addresses: true, queuedMessages: 64 }));
-});

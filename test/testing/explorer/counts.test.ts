@@ -24,14 +24,15 @@ const paxosCommitCounts: readonly [managers: number, acceptors: number, ballots:
   [2, 3, 1, [545, 4413, 12]],
   [2, 1, 2, [1425, 9961, 16]],
 ];
-for (const [managers, acceptors, ballots, expected] of paxosCommitCounts) {
+for (const [managers, acceptors, ballots, expected] of paxosCommitCounts.slice(0, budget(1, 3))) {
   const name = `Paxos Commit, ${managers} resource managers, acceptors: ${acceptors}, ballots: ${ballots}`;
   published(name, paxosCommit({ managers, acceptors, ballots }), expected);
 }
 published('two-phase commit with a backup, 3 resource managers', backupManager(3), [1245, 5841, 15]);
 if (isThorough) published('atomic commitment, 3 participants', atomicCommitment(3), [54_944, 218_352, 21]);
-published('atomic commitment that does not block, 2 participants', atomicCommitment(2, 'first'), [4284, 23_988, 19]);
-published('Paxos, 3 acceptors, 2 values, ballots 0 and 1', paxos({ ballots: 2 }), [3921, 23_563, 17]);
+if (isThorough)
+  published('atomic commitment that does not block, 2 participants', atomicCommitment(2, 'first'), [4284, 23_988, 19]);
+if (isThorough) published('Paxos, 3 acceptors, 2 values, ballots 0 and 1', paxos({ ballots: 2 }), [3921, 23_563, 17]);
 
 function published<State>(name: string, model: Model<State>, expected: Counts): void {
   describe(name, () => suite(model, expected));

@@ -11,6 +11,7 @@ import {
   type MachineModel,
   type MachinesState,
 } from '../../../src/testing/index.js';
+import { isThorough } from '../../budget.js';
 import { ActorMachine, type Actor, type ActorState } from '../../models/actor.js';
 import { paxosMachines } from '../../models/paxos-machines.js';
 import { pingPong } from '../../models/ping-pong.js';
@@ -395,7 +396,7 @@ describe('mistakes', () => {
   });
 });
 
-describe('a protocol whose nodes only ever move on', () => {
+describe.runIf(isThorough)('a protocol whose nodes only ever move on', () => {
   /** What can become of three nodes, whatever is still under way. */
   function reached(monotonic: boolean): { readonly states: ReadonlySet<string>; readonly distinct: number } {
     const model = paxosMachines({ ballots: 1, crashes: 1, network: { lossy: 1, duplicating: 1 } });

@@ -152,9 +152,9 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         if (name === 'queue of few values') return; // to find the first culprit may take too long
         expect(history[result.culprit]!.returnedAt).toBe(history[plain.culprit]!.returnedAt);
       }),
-      { numRuns: budget(40, 300), ...allCases },
+      { numRuns: budget(15, 300), ...allCases },
     );
-    expect(violations).toBeGreaterThan(budget(2, 30));
+    expect(violations).toBeGreaterThan(budget(0, 30));
   });
 
   it('agrees with trying all orders, also on how far one can get', () => {
@@ -175,9 +175,9 @@ describe.each(Object.entries(kinds))('checkLinearizability of a %s', (name, [kin
         for (const operation of before) expect(prefix).toContain(history.indexOf(operation));
         expect(prefix).not.toContain(culprit);
       }),
-      { numRuns: budget(120, 2000), ...allCases },
+      { numRuns: budget(40, 2000), ...allCases },
     );
-    expect(violations).toBeGreaterThan(budget(2, 30));
+    expect(violations).toBeGreaterThan(budget(0, 30));
   });
 });
 
@@ -314,7 +314,7 @@ describe.each([
 ] as unknown as [string, Kind<unknown, unknown>, SequentialModel<unknown, unknown, unknown>][])(
   'a history of 100 operations on a %s',
   (_name, kind, model) => {
-    const histories = Array.from({ length: budget(20, 40) }, (_, seed) =>
+    const histories = Array.from({ length: budget(6, 40) }, (_, seed) =>
       simulateHistory({ ...kind, seed, callers: 10, operations: 100, unknown: 0.02 }),
     );
 

@@ -1,5 +1,0 @@
-/** Where a command writes. */
-export interface Streams {
-  readonly out: (text: string) => void;
-  readonly error: (text: string) => void;
-}
