@@ -1,12 +1,16 @@
-import { checkNumber, checkOptionKeys, InvalidOptionError, reporter, type Report } from '../core/index.js';
-import { checkSignal } from '../waiting/index.js';
-import { Entry } from './entry.js';
-import type { EvictionPolicy } from './eviction-policy.js';
-import type { Load } from './load.js';
-import { Loads } from './loads.js';
-import type { CacheOptions, CacheStatus, FetchOptions, SetOptions } from './options.js';
-import { checkTtl, resolveOptions, type Settings } from './settings.js';
-import { TurnTime } from './turn-time.js';
+import { checkNumber, checkOptionKeys, InvalidOptionError, reporter, type Clock, type Report } from '../core/index.js';
+import { checkSignal, soon } from '../waiting/index.js';
+import { Entry, type EvictionPolicy } from './entry.js';
+import { Loads, type Load } from './loads.js';
+import {
+  checkTtl,
+  resolveOptions,
+  type CacheOptions,
+  type CacheStatus,
+  type FetchOptions,
+  type SetOptions,
+  type Settings,
+} from './options.js';
 
 /**
  * Keeps values in memory, within limits of number, size and age. `fetch` loads what is missing, once for all callers who ask for it at the same
@@ -156,7 +160,7 @@ export class Cache<Key, Value> {
     let load: Load<Key, Value> | undefined;
     try {
       load = this.#join(key, previous);
-      await load.result;
+      await load.result.promise;
     } catch (error) {
       this.#reportOnce(error, key, load);
     }
@@ -237,4 +241,30 @@ export class Cache<Key, Value> {
  */
 export function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
   return -loadMs * eagerness * Math.log(random()) >= leftMs;
+}
+
+/**
+ * The time, read once in each turn of the event loop, where the clock says when that is over: to ask the platform takes as long as all the
+ * rest of a hit.
+ */
+class TurnTime {
+  readonly #clock: Clock;
+  #now = 0;
+  #isKnown = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  now(): number {
+    return this.#isKnown ? this.#now : this.#read();
+  }
+
+  #read(): number {
+    this.#now = this.#clock.now();
+    // A clock that a test moves by hand cannot say when its turn ends.
+    this.#isKnown = 'soon' in this.#clock;
+    if (this.#isKnown) soon(this.#clock, () => (this.#isKnown = false));
+    return this.#now;
+  }
 }

@@ -1,8 +1,41 @@
-import { describeValue, OverloadedError, TimeoutError } from '../core/index.js';
-import type { Cancel, Clock } from '../core/index.js';
-import { Deadlines, watchLimit } from '../waiting/index.js';
-import { Load } from './load.js';
-import type { Loader } from './options.js';
+import { describeValue, OverloadedError, TimeoutError, type Cancel, type Clock } from '../core/index.js';
+import { Deadlines, deferred, watchLimit } from '../waiting/index.js';
+import type { LoadContext, Loader } from './options.js';
+
+/** One load of a key, for all who wait for it, and the context that the loader sees. */
+export class Load<Key, Value> implements LoadContext {
+  readonly key: Key;
+  readonly previous: Value | undefined;
+  /** When it began. */
+  readonly began: number;
+  readonly result = deferred<Value | undefined>();
+  /** How many wait for it. */
+  waiters = 0;
+  /** Whether its failure was reported. */
+  isReported = false;
+  #controller: AbortController | null = null;
+  #aborted: { readonly reason: unknown } | null = null;
+
+  constructor(key: Key, previous: Value | undefined, began: number) {
+    this.key = key;
+    this.previous = previous;
+    this.began = began;
+  }
+
+  /** Made when a loader first asks for it: many never do. */
+  get signal(): AbortSignal {
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      if (this.#aborted !== null) this.#controller.abort(this.#aborted.reason);
+    }
+    return this.#controller.signal;
+  }
+
+  abort(reason: unknown): void {
+    this.#aborted = { reason };
+    this.#controller?.abort(reason);
+  }
+}
 
 /** What {@link Loads} works with. */
 export interface LoadsOptions<Key, Value> {
@@ -69,7 +102,7 @@ export class Loads<Key, Value> {
         if (--load.waiters === 0 && this.#end(load)) load.abort(reason);
       };
       let unwatch: Cancel = () => {};
-      load.result.then(resolve, reject).finally(() => unwatch());
+      load.result.promise.then(resolve, reject).finally(() => unwatch());
       if (signal?.aborted === true)
         leave(signal.reason); // by the loader itself
       else unwatch = watchLimit({ clock: this.#options.clock, signal }, () => {}, leave);
@@ -106,7 +139,7 @@ export class Loads<Key, Value> {
       if (!this.#underWay.has(load)) return;
       if (this.#current.get(key) === load) store(key, value, clock.now() - began);
       this.#end(load);
-      load.resolve(value);
+      load.result.resolve(value);
     } catch (error) {
       this.#fail(load, error);
     }
@@ -115,7 +148,7 @@ export class Loads<Key, Value> {
   #fail(load: Load<Key, Value>, error: unknown): void {
     if (!this.#end(load)) return;
     this.failed++;
-    load.reject(error);
+    load.result.reject(error);
   }
 
   /** Whether it was still under way. */

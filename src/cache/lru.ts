@@ -1,6 +1,5 @@
 import { EntryList } from './entry-list.js';
-import type { Entry } from './entry.js';
-import type { EvictionPolicy } from './eviction-policy.js';
+import type { Entry, EvictionPolicy } from './entry.js';
 
 /**
  * Gives up the entry that was least recently used. For keys that are read again soon or never. Otherwise {@link Sieve} has more hits.

@@ -1,6 +1,5 @@
 import { EntryList } from './entry-list.js';
-import type { Entry } from './entry.js';
-import type { EvictionPolicy } from './eviction-policy.js';
+import type { Entry, EvictionPolicy } from './entry.js';
 import { FrequencySketch } from './frequency-sketch.js';
 import { hashText, mix } from './hash-key.js';
 

@@ -8,18 +8,19 @@ import {
   ClosedError,
   InvalidOptionError,
   isQuorateError,
+  reasonOf,
   reporter,
   type Clock,
-  type LogOptions,
   type Report,
+  type ReportOptions,
   type SchemaOutput,
   type StandardSchema,
 } from '../core/index.js';
 import { Listeners } from '../core/listeners.js';
 import { checkSignal, unlessAborted, waitAtMost } from '../waiting/index.js';
 import { build, type Built } from './build.js';
-import { ConfigError } from './config-error.js';
-import { isSameReading, readSources, type Reading } from './read-sources.js';
+import { ConfigError, type ConfigProblem } from './config-error.js';
+import type { NamedLayer } from './layers.js';
 import { Rounds } from './rounds.js';
 import type { ConfigSource } from './source.js';
 import { isSame } from './tree.js';
@@ -27,14 +28,12 @@ import { isSame } from './tree.js';
 /** A day: platforms have no timers beyond 24. */
 const LONGEST_MS = 86_400_000;
 
-/** Options of {@link openConfig}. */
-export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> extends LogOptions {
+/** Options of {@link openConfig}. It reports changed settings that are refused, and sources whose changes can be missed. */
+export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> extends ReportOptions {
   /** What the settings must be: a schema of zod, valibot, arktype or another library that follows Standard Schema. */
   readonly schema: Schema;
   /** Where the settings come from. Later sources win. */
   readonly sources: Iterable<ConfigSource>;
-  /** Called when changed settings are refused, and when changes can be missed. @defaultValue `log` gets it */
-  readonly onError?: (error: unknown) => void;
   /**
    * How long sources must say the same before a change is taken, so that no file is read while it is half written; in milliseconds.
    *
@@ -217,4 +216,37 @@ export async function openConfig<Schema extends StandardSchema<unknown, unknown>
   const config = new Config(options as ConfigOptions<StandardSchema<unknown, SchemaOutput<Schema>>>);
   await config.start(options.signal);
   return config;
+}
+
+/** All that the sources said at one time. */
+interface Reading {
+  readonly layers: readonly NamedLayer[];
+  /** What kept sources from being read. */
+  readonly problems: readonly ConfigProblem[];
+}
+
+/** Reads all sources at the same time. When the signal aborts, those that have not answered count as failed. */
+async function readSources(sources: readonly ConfigSource[], signal: AbortSignal): Promise<Reading> {
+  const layers: NamedLayer[] = [];
+  const problems: (readonly ConfigProblem[])[] = [];
+  const read = async (source: ConfigSource, at: number): Promise<void> => {
+    const { name } = source;
+    try {
+      layers[at] = { ...(await unlessAborted(Promise.resolve(source.read({ signal })), signal)), name };
+    } catch (error) {
+      const problem = { setting: '', message: reasonOf(error), place: name };
+      problems[at] = error instanceof ConfigError ? error.problems : [problem];
+    }
+  };
+  await Promise.all(sources.map(read));
+  return { layers: layers.flat(), problems: problems.flat() };
+}
+
+/** Whether sources said the same twice: then there is nothing to decide, and no file was read while it was half written. */
+function isSameReading(one: Reading, other: Reading | null): boolean {
+  const essence = ({ layers, problems }: Reading): unknown => [
+    problems,
+    layers.map(({ values, variables = {} }) => [values, variables]),
+  ];
+  return other !== null && isSame(essence(one), essence(other));
 }

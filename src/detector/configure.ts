@@ -1,10 +1,15 @@
-import { checkOptionKeys, checkOptions } from '../core/index.js';
+import { checkOptionKeys, checkOptions, QuorateError } from '../core/index.js';
 import { checkDuration } from './durations.js';
-import { comesWithin, knownLink, unsynchronisedLink } from './link.js';
-import type { Link, LinkBehaviour, UnsynchronisedLink } from './link.js';
+import {
+  comesWithin,
+  knownLink,
+  unsynchronisedLink,
+  type Link,
+  type LinkBehaviour,
+  type UnsynchronisedLink,
+} from './link.js';
 import { longestInterval, longestRecurrenceMs, shiftFor } from './longest-interval.js';
 import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from './quality-of-service.js';
-import { UnattainableQualityError } from './unattainable-quality.js';
 
 /** How many intervals the time for detection may have. */
 const MOST_INTERVALS = 1_000_000;
@@ -143,4 +148,31 @@ function chooseInterval(wanted: MistakeRequirements, { link, requirement, detect
   const found = longestInterval(search, recurrenceMs);
   if (found !== undefined) return found;
   throw new UnattainableQualityError('mistakeRecurrenceMs', recurrenceMs, longestRecurrenceMs(search));
+}
+
+/** A requirement by which `configureNfdS` or `configureNfdE` may fail. */
+export type QualityRequirement =
+  'detectionTimeMs' | 'detectionBeyondDelayMs' | 'mistakeRecurrenceMs' | 'mistakeDurationMs';
+
+/** No detector meets the requirements over this link. Code `unattainable-quality`. The message names both values. */
+export class UnattainableQualityError extends QuorateError {
+  static override get name(): string {
+    return 'UnattainableQualityError';
+  }
+
+  /** The requirement that cannot be met. */
+  readonly requirement: QualityRequirement;
+  /**
+   * The best that it may ask for while the others and the shortest interval stay as they are, to 0.1 %; null when it is not
+   * known. With that another one may turn out to be unattainable.
+   */
+  readonly best: number | null;
+
+  constructor(requirement: QualityRequirement, wanted: number, best: number | null) {
+    const bound = requirement === 'mistakeRecurrenceMs' ? 'at most' : 'at least';
+    const remedy = best === null ? 'no message arrives so soon' : `over this link it must be ${bound} ${best}`;
+    super('unattainable-quality', `${requirement} is ${wanted}; ${remedy}`);
+    this.requirement = requirement;
+    this.best = best;
+  }
 }

@@ -9,13 +9,14 @@ export { ChenNfdE } from './chen-nfd-e.js';
 export type { ChenNfdEOptions } from './chen-nfd-e.js';
 export { ChenNfdS } from './chen-nfd-s.js';
 export type { ChenNfdSOptions } from './chen-nfd-s.js';
-export { configureNfdE, configureNfdS } from './configure.js';
+export { configureNfdE, configureNfdS, UnattainableQualityError } from './configure.js';
 export type {
   MistakeRequirements,
   NfdEConfiguration,
   NfdERequirements,
   NfdSConfiguration,
   NfdSRequirements,
+  QualityRequirement,
 } from './configure.js';
 export { empiricalDelay, exponentialDelay } from './delay-distribution.js';
 export type { DelayDistribution, DelayMoments } from './delay-distribution.js';
@@ -44,5 +45,3 @@ export type {
 } from './quality-of-service.js';
 export { TwoWindow } from './two-window.js';
 export type { TwoWindowOptions } from './two-window.js';
-export { UnattainableQualityError } from './unattainable-quality.js';
-export type { QualityRequirement } from './unattainable-quality.js';

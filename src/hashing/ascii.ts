@@ -1,5 +1,4 @@
-import { mix32 } from './mix.js';
-import { scrambled, withWord } from './murmur-steps.js';
+import { mix32, scrambled, withWord } from './mix.js';
 
 /**
  * `hashKey32(head + tail, seed) | 0` for ASCII. It neither joins nor encodes the texts, which

@@ -1,6 +1,5 @@
 import { bytesOf } from './key.js';
-import { mix32 } from './mix.js';
-import { scrambled, withWord, wordAt } from './murmur-steps.js';
+import { mix32, scrambled, withWord, wordAt } from './mix.js';
 
 const ZERO = 0x30;
 const NINE = 0x39;

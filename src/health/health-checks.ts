@@ -19,7 +19,38 @@ import {
 import { Listeners } from '../core/listeners.js';
 import { onFairTimeout } from './fair-timeout.js';
 import type { HealthSource } from './health-source.js';
-import { countResult, type Thresholds, type ThresholdState } from './thresholds.js';
+
+/** The health of a server, as plain data. */
+export interface ThresholdState {
+  /** Whether it is healthy. */
+  healthy: boolean;
+  /** Checks that passed in a row. */
+  successes: number;
+  /** Checks that failed in a row. */
+  failures: number;
+}
+
+/** How many equal results in a row change the state. */
+export interface Thresholds {
+  /** Passed checks that make a server healthy. */
+  readonly healthyThreshold: number;
+  /** Failed checks that make it unhealthy. */
+  readonly unhealthyThreshold: number;
+}
+
+/**
+ * Counts a result, as `rise` and `fall` of HAProxy: one success forgets all failures before it, and one failure all
+ * successes. Returns whether the health has changed.
+ */
+export function countResult(state: ThresholdState, success: boolean, thresholds: Thresholds): boolean {
+  state.successes = success ? state.successes + 1 : 0;
+  state.failures = success ? 0 : state.failures + 1;
+  const changes = state.healthy
+    ? state.failures >= thresholds.unhealthyThreshold
+    : state.successes >= thresholds.healthyThreshold;
+  if (changes) state.healthy = success;
+  return changes;
+}
 
 /**
  * Checks a server: resolves when it is healthy, rejects or throws when not. The signal aborts after `timeoutMs`, or when
@@ -296,7 +327,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       end();
       controller.abort(new ClosedError(what));
     };
-    call(() => this.#check(checked.node, { signal: controller.signal })).then(
+    new Promise((resolve) => resolve(this.#check(checked.node, { signal: controller.signal }))).then(
       () => end({ error: null }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );
@@ -334,9 +365,4 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     if (healthy ? failures > 0 : successes > 0) return this.#fastIntervalMs;
     return healthy ? this.#intervalMs : this.#downIntervalMs;
   }
-}
-
-/** What a function returns or throws, as a promise. */
-async function call(check: () => unknown): Promise<void> {
-  await check();
 }

@@ -1,3 +1,5 @@
+import { InvalidOptionError } from '../core/index.js';
+
 /**
  * Says which servers are healthy, and when that changes: health checks, heartbeats, or your program. A `HealthGate` follows
  * one.
@@ -18,4 +20,37 @@ export interface HealthSource {
    * @returns a function that ends this; it may be called twice
    */
   onRecovery?(listener: (node: string) => void): () => void;
+}
+
+/**
+ * A server is healthy when all these sources say so: `allOf(checks, heartbeatHealth(heartbeats))`. One source that is wrong
+ * takes servers out.
+ *
+ * Listeners may be called without a change.
+ *
+ * @throws InvalidOptionError for anything but sources, such as a list of them
+ */
+export function allOf(...sources: readonly HealthSource[]): HealthSource {
+  for (const source of sources as readonly (Partial<HealthSource> | null | undefined)[])
+    if (typeof source?.isHealthy !== 'function' || typeof source.subscribe !== 'function')
+      throw new InvalidOptionError('source', source, 'a HealthSource; pass each as an argument of its own');
+  const isHealthy = (node: string): boolean => sources.every((source) => source.isHealthy(node));
+  return {
+    isHealthy,
+    subscribe(listener) {
+      const unsubscribe = sources.map((source) => source.subscribe((node) => listener(node, isHealthy(node))));
+      return () => {
+        for (const stop of unsubscribe) stop();
+      };
+    },
+    onRecovery(listener) {
+      const hear = (node: string): void => {
+        if (isHealthy(node)) listener(node);
+      };
+      const unsubscribe = sources.map((source) => source.onRecovery?.(hear));
+      return () => {
+        for (const stop of unsubscribe) stop?.();
+      };
+    },
+  };
 }

@@ -6,10 +6,9 @@
 export { dnsEndpoints, DnsError } from './node/dns-endpoints.js';
 export type { DnsEndpoints, DnsEndpointsOptions } from './node/dns-endpoints.js';
 export type { AddressRecord, DnsResolver } from './node/dns-records.js';
-export { HealthCheckError } from './node/health-check-error.js';
+export { HealthCheckError } from './node/checks.js';
 export type { HostPort } from '../core/index.js';
 export { httpCheck } from './node/http-check.js';
-export type { HttpCheckOptions } from './node/http-check.js';
-export type { HttpExpectation } from './node/http-expectation.js';
+export type { HttpCheckOptions, HttpExpectation } from './node/http-check.js';
 export { tcpCheck } from './node/tcp-check.js';
 export type { TcpCheckOptions } from './node/tcp-check.js';

@@ -223,27 +223,20 @@ class Restart {
   readonly #pollMs: number;
 
   constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
-    const {
-      noticeMs = 5000,
-      idleDeadlineMs = 30_000,
-      healthyDeadlineMs = 60_000,
-      stepDeadlineMs = 60_000,
-    } = checkOptions('options', options);
-    const { settleMs = 0, pollMs = 100 } = options;
     this.#nodes = nodes;
     this.#actions = actions;
-    this.#options = options;
+    this.#options = checkOptions('options', options);
     this.#clock = checkClock(options.clock);
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', (node, call) => ({
       node,
       call,
     }));
-    this.#noticeMs = checkNumber('noticeMs', noticeMs, { min: 0 });
-    this.#idleDeadlineMs = checkNumber('idleDeadlineMs', idleDeadlineMs, { min: 0 });
-    this.#healthyDeadlineMs = checkNumber('healthyDeadlineMs', healthyDeadlineMs, { min: 1 });
-    this.#stepDeadlineMs = checkNumber('stepDeadlineMs', stepDeadlineMs, { min: 1 });
-    this.#settleMs = checkNumber('settleMs', settleMs, { min: 0 });
-    this.#pollMs = checkNumber('pollMs', pollMs, { min: 1 });
+    this.#noticeMs = checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 });
+    this.#idleDeadlineMs = checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 });
+    this.#healthyDeadlineMs = checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 });
+    this.#stepDeadlineMs = checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 });
+    this.#settleMs = checkNumber('settleMs', options.settleMs ?? 0, { min: 0 });
+    this.#pollMs = checkNumber('pollMs', options.pollMs ?? 100, { min: 1 });
   }
 
   get canGoBack(): boolean {

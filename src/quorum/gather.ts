@@ -1,4 +1,5 @@
 import { checkOptionKeys, type Clock, type NodeId } from '../core/index.js';
+import { deferred } from '../waiting/index.js';
 import { Gathering } from './gathering.js';
 import type { QuorumSystem } from './system.js';
 
@@ -82,13 +83,13 @@ export interface Gathered<Answer> {
  * @throws the reason of the signal
  * @throws InvalidOptionError
  */
-export function gather<Answer>(
+export async function gather<Answer>(
   request: MemberRequest<Answer>,
   system: QuorumSystem,
   options: GatherOptions<Answer> = {},
 ): Promise<Gathered<Answer>> {
-  return new Promise((resolve, reject) => {
-    checkOptionKeys('gather', options, `${QUORUM_KEYS} accepts first mayAsk stopRest`);
-    new Gathering(request, system, options, { resolve, reject });
-  });
+  checkOptionKeys('gather', options, `${QUORUM_KEYS} accepts first mayAsk stopRest`);
+  const decision = deferred<Gathered<Answer>>();
+  new Gathering(request, system, options, decision);
+  return await decision.promise;
 }

@@ -1,10 +1,21 @@
-import { checkClock, checkList, checkNumber, checkOptions, InvalidOptionError, isQuorateError } from '../core/index.js';
-import { TimeoutError, type Cancel, type Clock, type NodeId } from '../core/index.js';
-import { checkSignal, holdProcess, onAbort, onDeadline } from '../waiting/index.js';
+import {
+  checkClock,
+  checkList,
+  checkNumber,
+  checkOptions,
+  InvalidOptionError,
+  isQuorateError,
+  QuorateError,
+  reasonOf,
+  TimeoutError,
+  type Cancel,
+  type Clock,
+  type NodeId,
+} from '../core/index.js';
+import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
 import type { Gathered, GatherOptions, MemberRequest } from './gather.js';
-import { QuorumNotReachedError } from './not-reached.js';
 import { hasReached } from './reached.js';
-import { checkSystem, type QuorumSystem } from './system.js';
+import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 
 /** How long to wait unless the caller says otherwise, in milliseconds. */
 export const DEFAULT_TIMEOUT_MS = 5000;
@@ -16,18 +27,12 @@ const PENDING = 0;
 const NOT_ASKED = -1;
 const NOT_YES = -2;
 
-/** Who waits for the decision. */
-interface Caller<Answer> {
-  resolve(gathered: Gathered<Answer>): void;
-  reject(reason: unknown): void;
-}
-
 /** One call of `gather`: whom it has asked, and what they have said. */
 export class Gathering<Answer> {
   readonly #request: MemberRequest<Answer>;
   readonly #system: QuorumSystem;
   readonly #options: GatherOptions<Answer>;
-  readonly #caller: Caller<Answer>;
+  readonly #caller: Deferred<Gathered<Answer>>;
   readonly #yes = new Map<NodeId, Answer>();
   readonly #no = new Map<NodeId, unknown>();
   readonly #unknown = new Map<NodeId, unknown>();
@@ -35,8 +40,7 @@ export class Gathering<Answer> {
   /** Of each member, by its place in the system. */
   readonly #states: number[];
   readonly #stopping = new AbortController();
-  #settle!: (gathered: Gathered<Answer>) => void;
-  readonly #settled = new Promise<Gathered<Answer>>((resolve) => (this.#settle = resolve));
+  readonly #settled = deferred<Gathered<Answer>>();
   readonly #releaseProcess: Cancel;
   readonly #cancelTimers: Cancel;
   readonly #unwatch: Cancel | undefined;
@@ -47,7 +51,7 @@ export class Gathering<Answer> {
     request: MemberRequest<Answer>,
     system: QuorumSystem,
     options: GatherOptions<Answer>,
-    caller: Caller<Answer>,
+    caller: Deferred<Gathered<Answer>>,
   ) {
     const { members } = checkSystem('system', system);
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
@@ -103,7 +107,7 @@ export class Gathering<Answer> {
     if (this.#pending.size > 0) return;
     this.#cancelTimers();
     this.#unwatch?.();
-    this.#settle(this.#gathered());
+    this.#settled.resolve(this.#gathered());
   }
 
   /** @param toError - what the caller is told, once those who have not answered count as unknown */
@@ -122,7 +126,7 @@ export class Gathering<Answer> {
       no: new Map(this.#no),
       unknown: new Map(this.#unknown),
       pending: [...this.#pending],
-      settled: this.#settled,
+      settled: this.#settled.promise,
     };
   }
 
@@ -200,4 +204,40 @@ function needed(system: QuorumSystem, states: readonly number[]): number[] {
   };
   leaveOut(0, open.length);
   return open.filter((place) => asked[place] === NOT_ASKED);
+}
+
+/** How many errors of members the message has. */
+const MOST_REASONS = 3;
+
+/**
+ * No quorum said yes. Code `quorum-not-reached`. Has the answers so far. The outcome is `failed` only if all members
+ * refused; otherwise the request has happened at some of them, or may still happen.
+ */
+export class QuorumNotReachedError extends QuorateError implements Gathered<unknown> {
+  static override get name(): string {
+    return 'QuorumNotReachedError';
+  }
+
+  declare readonly yes: ReadonlyMap<NodeId, unknown>;
+  declare readonly no: ReadonlyMap<NodeId, unknown>;
+  declare readonly unknown: ReadonlyMap<NodeId, unknown>;
+  declare readonly pending: readonly NodeId[];
+  declare readonly settled: Promise<Gathered<unknown>>;
+
+  /** @param cause - the TimeoutError, when the time was up */
+  constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
+    const { yes, no, unknown, pending } = gathered;
+    const said = `${yes.size} did, ${no.size} refused or could not be reached, ${unknown.size} may have, ${pending.length} still open`;
+    const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MOST_REASONS);
+    const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
+    super('quorum-not-reached', `${formatNeed(system)} must agree: ${said}${reasons.join('')}`, { cause, outcome });
+    Object.assign(this, gathered);
+  }
+}
+
+/** Who must agree: `2 of 3 members (a, b, c)`, or the expression of a system that does not only count. */
+function formatNeed(system: QuorumSystem): string {
+  const { members, threshold, parts, weights } = system;
+  const counts = parts.every((part, i) => typeof part === 'string' && weights[i] === 1);
+  return counts ? `${threshold} of ${members.length} members (${members.join(', ')})` : formatSystem(system);
 }

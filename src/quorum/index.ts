@@ -16,7 +16,7 @@ export { committedIndex, isQuorum, tally } from './decide.js';
 export type { VoteResult } from './decide.js';
 export { gather } from './gather.js';
 export type { Gathered, GatherOptions, MemberRequest, QuorumOptions, QuorumRequestOptions } from './gather.js';
-export { QuorumNotReachedError } from './not-reached.js';
+export { QuorumNotReachedError } from './gathering.js';
 export { readRepair } from './read-repair.js';
 export type { ReadRepaired, ReadRepairOptions } from './read-repair.js';
 export { sloppyQuorum } from './sloppy.js';

@@ -1,5 +1,5 @@
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, systemNow } from '../core/index.js';
-import { PARTS, placeOf } from './window-parts.js';
+import { TimeWindow } from './breaker/outcome-window.js';
 
 /** Options of {@link RetryBudget}. */
 export interface RetryBudgetOptions {
@@ -22,11 +22,9 @@ export interface RetryBudgetOptions {
 export class RetryBudget {
   readonly #ratio: number;
   readonly #reserve: number;
-  readonly #partMs: number;
   readonly #now: () => number;
-  /** Balances of the parts of the window: what requests paid in, less retries. */
-  readonly #parts = new Float64Array(PARTS);
-  #part = 0;
+  /** Requests and retries; the retries are its failures. */
+  readonly #window: TimeWindow;
 
   /** @throws InvalidOptionError */
   constructor(options: RetryBudgetOptions = {}) {
@@ -37,33 +35,26 @@ export class RetryBudget {
     checkNumber('minPerSecond', minPerSecond, { min: 0, integer: false });
     checkNumber('windowMs', windowMs, { min: 1, integer: false });
     this.#reserve = (minPerSecond * windowMs) / 1000;
-    this.#partMs = windowMs / PARTS;
+    this.#window = new TimeWindow(windowMs);
     this.#now = checkFunction('now', now);
-    this.#part = Math.floor(now() / this.#partMs);
   }
 
   /** How many retries may be made now. */
   get balance(): number {
-    this.#forget();
-    return Math.floor(this.#reserve + this.#parts.reduce((a, b) => a + b, 0) + 1e-9);
+    this.#window.forget(this.#now());
+    const { calls, failures: retries } = this.#window;
+    return Math.floor(this.#reserve + this.#ratio * (calls - retries) - retries + 1e-9);
   }
 
   /** Counts a request, which allows retries. Not for the retries themselves. */
   deposit(): void {
-    this.#forget();
-    this.#parts[placeOf(this.#part)]! += this.#ratio;
+    this.#window.add(false, this.#now());
   }
 
   /** Whether a retry may be made; if so it is counted. */
   withdraw(): boolean {
     if (this.balance < 1) return false;
-    this.#parts[placeOf(this.#part)]! -= 1;
+    this.#window.add(true, this.#now());
     return true;
-  }
-
-  #forget(): void {
-    const part = Math.floor(this.#now() / this.#partMs);
-    for (let gone = Math.min(part - this.#part, PARTS); gone > 0; gone--) this.#parts[placeOf(part - gone + 1)] = 0;
-    this.#part = Math.max(part, this.#part);
   }
 }

@@ -1,26 +1,16 @@
-import { causesOf, isFinal, isQuorateError, MalformedError, meaningOf } from '../core/index.js';
+import { isQuorateError, meaningOf } from '../core/index.js';
 
 /** What an error says of what was called: that it failed, or nothing. */
 export type Verdict = 'failed' | 'ignored';
 
 /** Whether each server would say the same, because the call is wrong: the kind `wrong-call` of `meaningOf`. */
 export function isSameEverywhere(error: unknown): boolean {
-  return meaningOf(error).kind === 'wrong-call' && !isBadAnswer(error);
+  return meaningOf(error).kind === 'wrong-call';
 }
 
 /** Whether the error says nothing about the server: the call is wrong, or this process has reached a limit of its own. */
 export function isOwnFault(error: unknown): boolean {
-  return meaningOf(error).fault === 'caller' && !isBadAnswer(error);
-}
-
-/** Whether another attempt may end differently. */
-export function isWorthRepeating(error: unknown): boolean {
-  return !isFinal(error) || isBadAnswer(error);
-}
-
-/** This process could not read what the server sent. A server that cannot read a call answers with a `RequestError`. */
-function isBadAnswer(error: unknown): boolean {
-  return causesOf(error).find((cause) => isQuorateError(cause)) instanceof MalformedError;
+  return meaningOf(error).fault === 'caller';
 }
 
 /** Whether the caller gave up since the time was up, as `AbortSignal.timeout` does. */

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Cache, Lru } from 'quorate/cache';
+import { VirtualClock } from 'quorate/testing';
 import { setUp } from './set-up.js';
+import { processHolds } from '../../src/waiting/process-hold.js';
 
 describe('types', () => {
   it('infers values from a loader that takes the signal', async () => {
@@ -319,4 +321,72 @@ it('refuses a size that is none, and tells who waits for the value', async () =>
   loads[0]!.resolve('A');
   await expect(fetched).rejects.toThrow('sizeOf(value) is NaN');
   expect(cache.status()).toMatchObject({ loading: 0, entries: 0 });
+});
+
+describe('a load that fails', () => {
+  it('is reported once if callers get the old value, and not if they get the error', async () => {
+    const reported: unknown[] = [];
+    const onError = (error: unknown, key: string): unknown => reported.push(`${key} ${String(error)}`);
+    const { cache, clock, loads, fill } = setUp({
+      ttlMs: 10,
+      staleWhileRevalidateMs: 10,
+      staleIfErrorMs: 100,
+      onError,
+    });
+    await fill('a', 'old');
+    for (const message of ['first', 'second', 'too old']) {
+      const all = [15, message === 'too old' ? 100 : 10, 0].map(
+        (ms) => (clock.advance(ms), cache.fetch('a').catch(String)),
+      );
+      loads.pop()!.reject(new Error(message));
+      expect(await all[2]).toBe(message === 'too old' ? 'Error: too old' : 'old');
+    }
+    expect(reported).toEqual(['a Error: first', 'a Error: second']);
+  });
+
+  it('is reported if a refresh finds too many loads under way', async () => {
+    const reported: unknown[] = [];
+    const { cache, fill } = setUp({
+      ttlMs: 0,
+      staleWhileRevalidateMs: 10,
+      maxLoads: 1,
+      onError: (error) => reported.push(error),
+    });
+    await fill('a', 'old');
+    void cache.fetch('b');
+    expect([await cache.fetch('a'), reported]).toMatchObject(['old', [{ code: 'overloaded' }]]);
+  });
+
+  it('after its time was up does not end the next load, and finds its signal aborted', async () => {
+    const clock = new VirtualClock();
+    const loads: { context: { signal: AbortSignal }; resolve(value: string): void; reject(error: Error): void }[] = [];
+    const cache = new Cache<string, string>({
+      clock,
+      loadTimeoutMs: 10,
+      load: (_, context) => new Promise((resolve, reject) => loads.push({ context, resolve, reject })),
+    });
+    const first = cache.fetch('a').catch((error: unknown) => error);
+    await clock.run(10);
+    expect(loads[0]!.context.signal.reason).toBe(await first);
+    const second = cache.fetch('a');
+    loads[0]!.reject(new Error('late'));
+    await clock.run(9);
+    loads[1]!.resolve('new');
+    expect([await second, cache.get('a'), cache.status().failedLoads]).toEqual(['new', 'new', 1]);
+  });
+});
+
+it('follows a clock that is moved by hand', () => {
+  let now = 0;
+  const cache = new Cache({ ttlMs: 10, clock: { now: () => now, wall: () => now, after: () => () => {} } });
+  cache.set('a', 'A');
+  now = 10;
+  expect(cache.get('a')).toBeUndefined();
+});
+
+it('keeps the process alive for a caller, but not for a refresh in the background', async () => {
+  const cache = new Cache({ ttlMs: 0, staleWhileRevalidateMs: Infinity, load: () => new Promise<string>(() => {}) });
+  const holds = processHolds();
+  cache.set('a', 'old');
+  expect([await cache.fetch('a'), cache.status().loading, processHolds()]).toEqual(['old', 1, holds]);
 });

@@ -101,7 +101,7 @@ describe('a fleet of caches', () => {
     expect([loads.length, errors.length]).toEqual([1, 1]);
   });
 
-  it('18: members that disagree about an owner do not ask each other in a circle', async () => {
+  it('members that disagree about an owner do not ask each other in a circle', async () => {
     const { open, loads } = setUp();
     const d = open('d', { members: ['e'] });
     const e = open('e', { members: ['d'] });
@@ -198,4 +198,45 @@ it.each([
 ])('refuses %o', (options, message) => {
   const { open } = setUp();
   expect(() => open('d', options as never)).toThrow(message);
+});
+
+describe('a member that answers wrongly', () => {
+  /** A member e, and a program d that refuses the first requests, and answers the others with `null`. */
+  function replaced(refusals: number) {
+    const fleet = setUp();
+    const asked: unknown[] = [];
+    const handler = (body: unknown): null => {
+      if (asked.push(body) <= refusals) throw new Error('not now');
+      return null;
+    };
+    const { network, clock, open } = fleet;
+    openRequests(network.transport('d').channel('cache'), { clock, handler, onError() {} });
+    return { ...fleet, asked, e: open('e', { members: ['d', 'e'] }) };
+  }
+
+  it('is asked again and again to forget all keys that it missed', async () => {
+    const { e, clock, asked } = replaced(10);
+    for (const key of ['x', 'y']) await e.delete(key);
+    await clock.run(20_000);
+    expect([asked.length, asked.at(-1), e.status().behind]).toEqual([11, { type: 'forget', keys: ['x', 'y'] }, []]);
+  });
+
+  it('is asked no more, and not reported, after close', async () => {
+    const { e, clock, asked, errors } = replaced(10);
+    await Promise.all([e.delete('x'), e.close()]);
+    const count = asked.length;
+    await clock.run(20_000);
+    expect([asked.length, errors]).toEqual([count, []]);
+  });
+
+  it('is not believed that a key has no value', async () => {
+    const { e, errors } = replaced(0);
+    expect([await e.fetch(owned('d', ['d', 'e'])), errors]).toMatchObject(['old', [{ code: 'malformed' }]]);
+  });
+});
+
+it('keeps of the answers of others an eighth of maxEntries', async () => {
+  const { a } = setUp({ maxEntries: 16 });
+  for (let i = 0; i < 30; i++) await a.fetch(`key:${i}`);
+  expect(a.status().hot.entries).toBe(2);
 });

@@ -176,4 +176,18 @@ export const cacheMutants: readonly Mutant[] = [
     find: '      this.#miss(member, keys);\n',
     replace: '',
   },
+  {
+    name: 'a failed load is reported for each caller',
+    suite: 'test/cache/cache.test.ts',
+    file: 'cache/cache.ts',
+    find: '    if (load?.isReported === true) return;\n',
+    replace: '',
+  },
+  {
+    name: 'a member is asked to forget only the last key that it missed',
+    suite: 'test/cache/fleet.test.ts',
+    file: 'cache/fleet/deletes.ts',
+    find: '[...(missed ?? []), ...keys]',
+    replace: 'keys',
+  },
 ];

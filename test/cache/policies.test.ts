@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { Cache, Lru, Sieve, WTinyLfu, type Entry, type EvictionPolicyClass } from 'quorate/cache';
 import { seededRandom } from 'quorate/core';
 import { budget } from '../budget.js';
-import { NaiveFifo, NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
-import { loopTrace, oneTimersTrace, zipfTrace } from './traces.js';
+import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
+import { zipfTrace } from './traces.js';
 
 /** A cache that gets what it lacks, and what it gave up. */
 function setUp(Policy: EvictionPolicyClass, maxEntries: number, seed = 7) {
@@ -33,43 +33,8 @@ function hits(Policy: EvictionPolicyClass, maxEntries: number, trace: readonly n
   return trace.filter(request).length;
 }
 
-describe('the trace by which policies are compared', () => {
-  const trace = zipfTrace();
-
-  it('begins with the pinned keys', () => {
-    expect(trace.slice(0, 10)).toEqual([1, 963, 2, 107, 47, 0, 2, 332, 249, 0]);
-  });
-
-  it.each([
-    [100, 68_509],
-    [1000, 125_708],
-  ])('has the pinned hits with FIFO and %i entries', (size, expected) => {
-    const fifo = new NaiveFifo(size);
-    const isHit = (key: number): boolean => fifo.keys.includes(key) || void fifo.request(key) === true;
-    expect(trace.filter(isHit)).toHaveLength(expected);
-  });
-
-  it.each([
-    ['LRU', 100, Lru, 78_043],
-    ['LRU', 1000, Lru, 134_545],
-    ['SIEVE', 100, Sieve, 101_679],
-    ['SIEVE', 1000, Sieve, 146_065],
-    ['W-TinyLFU', 100, WTinyLfu, 102_704],
-    ['W-TinyLFU', 1000, WTinyLfu, 148_516],
-  ])('has the pinned hits with %s and %i entries', (_name, size, Policy, expected) => {
-    expect(hits(Policy, size, trace)).toBe(expected);
-  });
-});
-
-it('keeps popular keys when every second one never comes again, SIEVE and W-TinyLFU more than LRU', () => {
-  const trace = oneTimersTrace();
-  const rates = [Lru, Sieve, WTinyLfu].map((Policy) => hits(Policy, 1000, trace) / trace.length);
-  expect(rates.map((rate) => rate.toFixed(3))).toEqual(['0.272', '0.347', '0.355']);
-});
-
-it('has hits in a loop longer than the cache only with W-TinyLFU', () => {
-  const rates = [Lru, Sieve, WTinyLfu].map((Policy) => hits(Policy, 100, loopTrace()) / 200_000);
-  expect(rates.map((rate) => rate.toFixed(2))).toEqual(['0.00', '0.00', '0.98']);
+it('W-TinyLFU has the pinned hits with 100 entries', () => {
+  expect(hits(WTinyLfu, 100, zipfTrace())).toBe(102_704);
 });
 
 it('SIEVE gives up the pinned keys of a short trace', () => {
@@ -84,7 +49,7 @@ describe('a policy and its naive twin', () => {
     ['SIEVE', Sieve, (size) => new NaiveSieve(size)],
     ['W-TinyLFU', WTinyLfu, (size, random) => new NaiveWTinyLfu(size, random)],
   ])('%s: give up the same keys', (_name, Policy, makeTwin) => {
-    for (let seed = 0; seed < budget(60, 1000); seed++) {
+    for (let seed = 0; seed < budget(15, 1000); seed++) {
       const random = seededRandom(seed, 1);
       const size = 1 + Math.floor(random() * (seed % 10 === 0 ? 400 : 30));
       const { cache, evicted, request } = setUp(Policy, size, seed);

@@ -3,7 +3,7 @@ import { setUp } from './set-up.js';
 
 // Mistakes that caches are known for, each by its name.
 
-it('16: when the first caller aborts, those who joined still get the value', async () => {
+it('when the first caller aborts, those who joined still get the value', async () => {
   const { cache, loads } = setUp();
   const controller = new AbortController();
   const first = cache.fetch('a', { signal: controller.signal });
@@ -15,7 +15,7 @@ it('16: when the first caller aborts, those who joined still get the value', asy
   expect(await second).toBe('A');
 });
 
-it('16: the load is aborted when the last one leaves, and no new caller joins it', async () => {
+it('the load is aborted when the last one leaves, and no new caller joins it', async () => {
   const { cache, loads } = setUp();
   const controllers = [new AbortController(), new AbortController()];
   const left = controllers.map(({ signal }) => cache.fetch('a', { signal }));
@@ -29,7 +29,7 @@ it('16: the load is aborted when the last one leaves, and no new caller joins it
   expect(cache.get('a')).toBe('A');
 });
 
-it('17: a full cache does not abort a load under way, nor answer undefined for it', async () => {
+it('a full cache does not abort a load under way, nor answer undefined for it', async () => {
   const { cache, loads } = setUp({ maxEntries: 1 });
   const fetched = [cache.fetch('a'), cache.fetch('b')];
   cache.set('c', 'C');
@@ -38,7 +38,7 @@ it('17: a full cache does not abort a load under way, nor answer undefined for i
   expect(loads.some(({ signal }) => signal.aborted)).toBe(false);
 });
 
-it('18: a loader that throws does not lock its key', async () => {
+it('a loader that throws does not lock its key', async () => {
   let calls = 0;
   const { cache } = setUp({
     load: () => {
@@ -50,7 +50,7 @@ it('18: a loader that throws does not lock its key', async () => {
   expect(await cache.fetch('a')).toBe('A');
 });
 
-it('19: a refresh in the background runs once a key', async () => {
+it('a refresh in the background runs once a key', async () => {
   const { cache, clock, loads, fill } = setUp({ ttlMs: 10, staleWhileRevalidateMs: 10 });
   await fill('a', 'A');
   clock.advance(10);
@@ -58,7 +58,7 @@ it('19: a refresh in the background runs once a key', async () => {
   expect(loads).toHaveLength(1);
 });
 
-it('19: a delete during a load voids its result, and the next caller loads again', async () => {
+it('a delete during a load voids its result, and the next caller loads again', async () => {
   const { cache, loads } = setUp();
   const before = cache.fetch('a');
   cache.delete('a');

@@ -30,7 +30,7 @@ describe('JSON in a text', () => {
 });
 
 describe('traps of settings', () => {
-  it('20: a changed source stays below higher ones, loses what it deleted, and references follow it', async () => {
+  it('a changed source stays below higher ones, loses what it deleted, and references follow it', async () => {
     const low = new ChangingSource({ host: 'a', port: 1, old: true });
     const sources = [low, defaults({ port: 2, url: 'http://${host}' })];
     const config = await openConfig({ schema: anything, sources });
@@ -39,7 +39,7 @@ describe('traps of settings', () => {
     expect(await config.reload()).toEqual({ host: 'b', port: 2, url: 'http://b' });
   });
 
-  it('22: __proto__ is refused, and constructor is a name as others are', async () => {
+  it('__proto__ is refused, and constructor is a name as others are', async () => {
     const evil = JSON.parse('{ "a": { "__proto__": { "polluted": true } } }') as ConfigValues;
     await expect(read(anything, {}, evil)).rejects.toMatchObject({
       problems: [{ setting: 'a.__proto__', place: 'layer 1' }],
@@ -49,7 +49,7 @@ describe('traps of settings', () => {
     expect({}).not.toHaveProperty('polluted');
   });
 
-  it('24: a schema may be a function, and answer with a thenable that is no promise', async () => {
+  it('a schema may be a function, and answer with a thenable that is no promise', async () => {
     const result = { issues: [{ message: 'wrong' }] };
     const then = (resolve: (value: unknown) => void): void => resolve(result);
     const schema = Object.assign(() => {}, { '~standard': { version: 1, vendor: 'test', validate: () => ({ then }) } });
@@ -232,7 +232,7 @@ describe('errors about settings', () => {
 });
 
 describe('a secret', () => {
-  it('21: is not in texts, JSON or logs', async () => {
+  it('is not in texts, JSON or logs', async () => {
     const { inspect } = await import('node:util');
     const schema = z.object({ password: z.string().transform(secret) });
     const config = await openConfig({ schema, sources: [defaults({ password: 'hunter2' })] });

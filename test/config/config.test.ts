@@ -180,3 +180,55 @@ describe('a config', () => {
     expect(config.value.port).toBe(2);
   });
 });
+
+describe('a config, in rare cases', () => {
+  it('reports a second refusal, and the same one again after good settings', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock, errors } = await open([source]);
+    for (const port of [70_000, 'x', 2, 'x']) {
+      source.change({ port });
+      await clock.run(1000);
+    }
+    expect([errors.length, config.value.port, config.status().version]).toEqual([3, 2, 2]);
+  });
+
+  it('reads once more for a reload that comes while it reads', async () => {
+    const answers: ((layer: { values: { port: number } }) => void)[] = [];
+    let reads = 0;
+    const read: ConfigSource['read'] = () =>
+      reads++ === 0 ? { values: { port: 1 } } : new Promise((resolve) => answers.push(resolve));
+    const { config, clock } = await open([{ name: 'slow', read }]);
+    const reloads = [config.reload()];
+    await clock.run(0);
+    reloads.push(config.reload(), config.reload());
+    for (const port of [2, 3]) {
+      answers.shift()!({ values: { port } });
+      for (let i = 0; i < 5; i++) await clock.run(0);
+    }
+    expect([await Promise.all(reloads), reads]).toEqual([[{ port: 2 }, { port: 3 }, { port: 3 }], 3]);
+  });
+
+  it('reports nothing, and takes nothing, if it is closed while it reads', async () => {
+    let reads = 0;
+    const read: ConfigSource['read'] = () => (reads++ === 0 ? { values: { port: 1 } } : new Promise(() => {}));
+    const { config, clock, errors } = await open([{ name: 'slow', read }]);
+    const reload = config.reload().catch((error: unknown) => error);
+    await clock.run(0);
+    await config.close();
+    expect([await reload, errors, config.status().error]).toMatchObject([{ code: 'closed' }, [], null]);
+    await expect(config.reload()).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('tells a changed date from the same one', async () => {
+    let at = 0;
+    const sources = [{ name: 'dates', read: () => ({ values: { at: new Date(at) } }) }];
+    await using config = await openConfig({ schema: z.object({ at: z.date() }), sources });
+    for (at of [0, 1, 1]) await config.reload();
+    expect([config.value.at.getTime(), config.status().version]).toEqual([1, 2]);
+  });
+
+  it('lets a setting that is undefined hide no earlier one, and refuses what is not a source', async () => {
+    expect((await open([defaults({ port: 1 }), defaults({ port: undefined })])).config.value.port).toBe(1);
+    await expect(open([{ port: 1 } as never])).rejects.toThrow('sources is an object');
+  });
+});

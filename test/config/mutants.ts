@@ -122,4 +122,18 @@ export const configMutants: readonly Mutant[] = [
     find: '    for (const watcher of this.#watchers.values()) watcher.close();\n',
     replace: '',
   },
+  {
+    name: 'a changed date is taken for the same one',
+    suite: 'test/config/config.test.ts',
+    file: 'config/tree.ts',
+    find: 'return JSON.stringify(one) === JSON.stringify(other);',
+    replace: 'return true;',
+  },
+  {
+    name: 'a file beyond the limit is cut short in silence',
+    suite: 'test/config/node/text-file.test.ts',
+    file: 'config/node/text-file.ts',
+    find: '{ end: maxBytes }',
+    replace: '{ end: maxBytes - 1 }',
+  },
 ];

@@ -82,7 +82,7 @@ describe('qualityOfNfdS', () => {
     const late = smooth((ms) => 1 / (1 + Math.exp((ms - 437) / 0.05)));
     const twoHumps = smooth((ms) => 0.5 / (1 + Math.exp((ms - 250) / 2)) + 0.5 / (1 + Math.exp((ms - 750) / 2)));
     for (const delay of [logLogistic, uniform(0, 900), uniform(300, 310), late, twoHumps]) {
-      for (const shiftMs of [0, 250, 1000, 2300]) {
+      for (const shiftMs of budget([250], [0, 250, 1000, 2300])) {
         for (const loss of [0, 0.02]) {
           const any = { intervalMs: 1000, shiftMs, loss, delay };
           if (u(0, any) > 1e-300) agrees(any, midpointSum(any, budget(200_000, 400_000)), 1e-6);

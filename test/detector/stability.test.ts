@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from 'quorate/core';
 import { Bertier, ChenNfdE, ExponentialPhi, LogisticPhi, TwoWindow, type FailureDetector } from 'quorate/detector';
 import { deviation, mean } from './naive.js';
+import { budget } from '../budget.js';
 
 const WINDOW = 1000;
 const SEED = 20;
@@ -22,9 +23,11 @@ function play(detector: FailureDetector, list: readonly number[]): number {
   return at;
 }
 
-describe(`after two million heartbeats (seed ${SEED})`, () => {
+const COUNT = budget(100_000, 2_000_000);
+
+describe(`after ${COUNT} heartbeats (seed ${SEED})`, () => {
   // The long ones have left the window at the end, but not the sums that they were in.
-  const list = intervals(2_000_000, 700);
+  const list = intervals(COUNT, 700);
   const last = list.slice(-WINDOW);
 
   it('the mean is that of the window', () => {
@@ -45,20 +48,21 @@ describe(`after two million heartbeats (seed ${SEED})`, () => {
   });
 });
 
-describe('a day of heartbeats every 10 ms', () => {
+describe('heartbeats every 10 ms', () => {
   it.each<[string, FailureDetector]>([
     ['ChenNfdE', new ChenNfdE({ intervalMs: 10, marginMs: 20 })],
     ['TwoWindow', new TwoWindow({ intervalMs: 10, marginMs: 20 })],
   ])('%s expects the next one when it comes', (_, detector) => {
-    const count = 100 * 86_400;
+    const count = 100 * budget(1000, 86_400);
     for (let i = 0; i < count; i++) detector.heartbeat(i * 10 + 3, i);
     expect(detector.deadline()).toBeCloseTo(count * 10 + 3 + 20, 6);
   });
 
   it('Bertier has hardly any margin left', () => {
     const detector = new Bertier({ intervalMs: 10 });
-    for (let i = 0; i < 1_000_000; i++) detector.heartbeat(i * 10 + 3, i);
-    expect(detector.deadline()).toBeCloseTo(10_000_003, 3);
+    const count = budget(100_000, 1_000_000);
+    for (let i = 0; i < count; i++) detector.heartbeat(i * 10 + 3, i);
+    expect(detector.deadline()).toBeCloseTo(count * 10 + 3, 3);
   });
 });
 

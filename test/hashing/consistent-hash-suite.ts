@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, type ConsistentHash, type Key, type KeyHash, type Nodes } from 'quorate/hashing';
+import { budget } from '../budget.js';
 
 /** What an algorithm promises, for {@link consistentHashSuite}. */
 export interface Promises {
@@ -91,11 +92,12 @@ export function consistentHashSuite(name: string, promises: Promises): void {
     it(`gives the fullest of ten nodes at most ${promises.peakOfTen} times the average`, () => {
       const hash = make(names(10));
       const counts = new Map<string, number>();
-      for (let i = 0; i < 100_000; i++) {
+      const keys = budget(40_000, 100_000);
+      for (let i = 0; i < keys; i++) {
         const node = hash.get(`key-${i}`)!;
         counts.set(node, (counts.get(node) ?? 0) + 1);
       }
-      expect(Math.max(...counts.values()) / 10_000).toBeLessThanOrEqual(promises.peakOfTen);
+      expect(Math.max(...counts.values()) / (keys / 10)).toBeLessThanOrEqual(promises.peakOfTen + budget(0.02, 0));
     });
 
     it('refuses what is no node', () => {

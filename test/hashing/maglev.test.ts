@@ -6,6 +6,7 @@ import { mix32 } from '../../src/hashing/mix.js';
 import { isPrime } from '../../src/hashing/maglev.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';
+import { budget } from '../budget.js';
 
 consistentHashSuite('Maglev', {
   make: (nodes) => new Maglev(nodes),
@@ -98,10 +99,10 @@ describe('Maglev', async () => {
   });
 
   // The reference has 0.21 % of 10 and 0.59 % of 100, measured on all keys.
-  it.each([
+  it.each<[number, number, number]>([
     [10, 65_537, 0.004],
     [100, 65_537, 0.009],
-    [100, 655_373, 0.003],
+    ...budget<[number, number, number][]>([], [[100, 655_373, 0.003]]),
   ])('moves few keys between others when one of %i nodes goes from %i slots', (count, tableSize, limit) => {
     const all = new Maglev(names(count), { tableSize });
     const { needed, extra } = moved(all, new Maglev(names(count).slice(1), { tableSize }));

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashKey32, RendezvousHash } from 'quorate/hashing';
-import { minusLog, unitOf } from '../../src/hashing/logarithm.js';
+import { minusLog, unitOf } from '../../src/hashing/rendezvous.js';
 import { mix32 } from '../../src/hashing/mix.js';
 import { consistentHashSuite } from './consistent-hash-suite.js';
 import { moved, names } from './moved.js';

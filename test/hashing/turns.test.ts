@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Turns } from '../../src/hashing/turns.js';
+import { Turns } from '../../src/hashing/maglev.js';
 
 it('looks at light nodes only when they take a slot', () => {
   let looks = 0;

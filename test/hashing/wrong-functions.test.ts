@@ -31,3 +31,7 @@ it('assignEach says what its function must return', () => {
     /^nodes of a shard is "a"; it must be an array/,
   );
 });
+
+it('refuses a hash that is not a function', () => {
+  expect(() => new HashRing([], { hash: 'md5' as never })).toThrow('hash is "md5"; it must be a function');
+});

@@ -61,3 +61,16 @@ it('to unsubscribe from several sources is to unsubscribe from each', () => {
 it('without sources all nodes are well', () => {
   expect(allOf().isHealthy('a')).toBe(true);
 });
+
+it('passes on a recovery only if all sources find the server healthy, and refuses a list', () => {
+  const other = new Said();
+  let recover: ((node: string) => void) | undefined;
+  const onRecovery: HealthSource['onRecovery'] = (listener) => ((recover = listener), () => (recover = undefined));
+  const heard: string[] = [];
+  const stop = allOf(Object.assign(new Said(), { onRecovery }), other).onRecovery!((node) => heard.push(node));
+  other.say('a', false);
+  for (const node of ['a', 'b']) recover!(node);
+  stop();
+  expect([heard, recover]).toEqual([['b'], undefined]);
+  expect(() => allOf([other] as never)).toThrow('pass each as an argument of its own');
+});

@@ -5,7 +5,7 @@ export const dnsMutants: readonly Mutant[] = [
   {
     name: 'no minimum interval: a short time to live is a storm',
     suite: 'test/health/dns-endpoints.test.ts',
-    file: 'health/node/dns-waits.ts',
+    file: 'health/node/dns-endpoints.ts',
     find: 'Math.max(ttlMs, waits.minIntervalMs)',
     replace: 'ttlMs',
   },
@@ -33,7 +33,7 @@ export const dnsMutants: readonly Mutant[] = [
   {
     name: 'a failure with an answer to live on is retried as soon as one without',
     suite: 'test/health/dns-endpoints.test.ts',
-    file: 'health/node/dns-waits.ts',
+    file: 'health/node/dns-endpoints.ts',
     find: 'hasAnswer ? waits.minIntervalMs : waits.retryMs',
     replace: 'waits.retryMs',
   },
@@ -67,7 +67,7 @@ export const dnsMutants: readonly Mutant[] = [
   },
   {
     name: 'a question without an answer keeps the process alive when all is over',
-    suite: 'test/health/dns-real.test.ts',
+    suite: 'test/health/dns-real.system.test.ts',
     file: 'health/node/dns-round.ts',
     find: '    own?.cancel();\n',
     replace: '',

@@ -16,6 +16,7 @@ class Probe {
   underWay = 0;
   mostUnderWay = 0;
   readonly aborted: unknown[] = [];
+  readonly reports: string[] = [];
   readonly checks: HealthChecks;
 
   constructor(options: Partial<HealthChecksOptions> = {}) {
@@ -23,6 +24,7 @@ class Probe {
       clock: this.timers,
       jitter: 0,
       random: () => 0,
+      onError: (error, node) => this.reports.push(`${this.clock.now()} ${node} ${String(error)}`),
       check: async (_, { signal }) => {
         this.made.push(this.clock.now());
         const result = this.results.shift() ?? true;
@@ -440,5 +442,36 @@ describe('HealthChecks', () => {
     const options = { check: () => {}, [option]: value } as HealthChecksOptions;
     expect(() => new HealthChecks(options)).toThrow(InvalidOptionError);
     expect(() => new HealthChecks(options)).toThrow(message);
+  });
+});
+
+describe('what HealthChecks report', () => {
+  const run = async (results: string, options: Partial<HealthChecksOptions> = {}): Promise<Probe> => {
+    const probe = new Probe({ intervalMs: 1, ...options });
+    probe.results = Array.from(results, (result) => result === '+');
+    probe.checks.add('a');
+    await probe.clock.run(results.length);
+    return probe;
+  };
+
+  it('is each outage once, and no single failure', async () => {
+    expect((await run('--+----+----++---')).reports).toEqual(['5 a Error: refused', '16 a Error: refused']);
+  });
+
+  it('is also a server that never was healthy, or whose first check decides', async () => {
+    expect((await run('-----', { initiallyHealthy: false })).reports).toEqual(['2 a Error: refused']);
+    expect((await run('-----', { firstDecides: true })).reports).toEqual(['0 a Error: refused']);
+  });
+
+  it('is a recovery after each failed check, once enough have passed, until the listener is removed', async () => {
+    const probe = new Probe({ intervalMs: 1 });
+    probe.results = Array.from('+++-+-+++-++', (result) => result === '+');
+    const times: number[] = [];
+    const remove = probe.checks.onRecovery(() => times.push(probe.clock.now()));
+    probe.checks.add('a');
+    await probe.clock.run(9);
+    remove();
+    await probe.clock.run(9);
+    expect(times).toEqual([1, 7]);
   });
 });

@@ -5,14 +5,14 @@ export const healthMutants: readonly Mutant[] = [
   {
     name: 'a success does not forget the failures before it',
     suite: 'test/health/thresholds.test.ts',
-    file: 'health/thresholds.ts',
+    file: 'health/health-checks.ts',
     find: 'state.failures = success ? 0 : state.failures + 1;',
     replace: 'if (!success) state.failures++;',
   },
   {
     name: 'it takes a failure more than the threshold says',
     suite: 'test/health/thresholds.test.ts',
-    file: 'health/thresholds.ts',
+    file: 'health/health-checks.ts',
     find: 'state.failures >= thresholds.unhealthyThreshold',
     replace: 'state.failures > thresholds.unhealthyThreshold',
   },
@@ -117,7 +117,7 @@ export const healthMutants: readonly Mutant[] = [
   {
     name: 'one source that finds a node well outvotes the others',
     suite: 'test/health/all-of.test.ts',
-    file: 'health/all-of.ts',
+    file: 'health/health-source.ts',
     find: '(node) => listener(node, isHealthy(node))',
     replace: 'listener',
   },
@@ -131,14 +131,14 @@ export const healthMutants: readonly Mutant[] = [
   {
     name: 'a body is looked at beyond the limit',
     suite: 'test/health/node/http-check.test.ts',
-    file: 'health/node/http-expectation.ts',
+    file: 'health/node/http-check.ts',
     find: '.subarray(0, maxBytes)',
     replace: '',
   },
   {
     name: 'a server that has answered with an error is well when its body looks so',
     suite: 'test/health/node/http-check.test.ts',
-    file: 'health/node/http-expectation.ts',
+    file: 'health/node/http-check.ts',
     find: '!ranges.some(',
     replace: 'bodyMatch === undefined && !ranges.some(',
   },
@@ -162,5 +162,19 @@ export const healthMutants: readonly Mutant[] = [
     file: 'health/node/tcp-check.ts',
     find: "      socket.on('close', unwatch);\n",
     replace: '',
+  },
+  {
+    name: 'only the first outage of a server is reported',
+    suite: 'test/health/health-checks.test.ts',
+    file: 'health/health-checks.ts',
+    find: 'return void this.#reported.delete(checked);',
+    replace: 'return;',
+  },
+  {
+    name: 'one source that finds a server recovered overrules the others',
+    suite: 'test/health/all-of.test.ts',
+    file: 'health/health-source.ts',
+    find: 'if (isHealthy(node)) listener(node);',
+    replace: 'listener(node);',
   },
 ];

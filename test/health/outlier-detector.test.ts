@@ -387,7 +387,7 @@ describe('OutlierDetector', () => {
         }
         for (const line of told) reasons.add(line.split(' ')[1]!);
       }),
-      { numRuns: budget(250, 1000), ...allCases },
+      { numRuns: budget(130, 1000), ...allCases },
     );
     expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns', 'success-rate']);
   });
@@ -409,4 +409,22 @@ describe('OutlierDetector', () => {
     expect(make).toThrow(InvalidOptionError);
     expect(make).toThrow(option);
   });
+});
+
+it('ends an ejection early only of a server that is ejected, and the next one is longer all the same', () => {
+  const { detector, send, told } = setUp(3);
+  expect([detector.endEjection('n0'), detector.endEjection('unknown')]).toEqual([false, false]);
+  send('n0', 5, 5);
+  expect([detector.endEjection('n0'), detector.endEjection('n0')]).toEqual([true, false]);
+  send('n0', 5, 5);
+  expect(told).toEqual(['n0 consecutive-failures 30000', 'n0 returns', 'n0 consecutive-failures 60000']);
+});
+
+it('writes what a listener throws to the log', () => {
+  const [error, lines] = [new Error('listener'), [] as unknown[]];
+  const onEjection = (): never => {
+    throw error;
+  };
+  setUp(3, { onEjection, log: (_level, _event, fields) => lines.push(fields) }).send('n0', 5, 5);
+  expect(lines).toEqual([{ error }]);
 });

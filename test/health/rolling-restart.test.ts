@@ -330,3 +330,20 @@ describe('rollingRestart', () => {
       await expect(rollingRestart(NODES, actions, { [option]: -1 })).rejects.toThrow(`${option} is -1`);
   });
 });
+
+describe('the errors behind a failed restart', () => {
+  const failing = (message: string) => (): Promise<never> => Promise.reject(new Error(message));
+
+  it('include a server that could not be admitted again', async () => {
+    const reported: unknown[] = [];
+    const actions = { drain: failing('no drain'), admit: failing('no admit') };
+    const error = await new Fleet().restart({ onError: (one) => reported.push(one) }, actions);
+    expect([error, reported]).toMatchObject([{ step: 'drain' }, [{ message: 'no admit' }]]);
+  });
+
+  it('include why a server did not become healthy', async () => {
+    const options = { requireOthers: false, healthyDeadlineMs: 1000 };
+    const error = await new Fleet().restart(options, { isHealthy: failing('connection refused') });
+    expect(String(error)).toContain('within 1000 ms; the last error was: connection refused');
+  });
+});

@@ -18,6 +18,7 @@ import { minimalQuorums } from '../../src/quorum/analysis/index.js';
 import { allSystems } from './all-systems.js';
 import { anySystem, holds, subsets } from './naive.js';
 import { publishedCommits, publishedVotes } from './published-cases.js';
+import { budget } from '../budget.js';
 
 /** Yes, no, or not voted yet. */
 type Vote = boolean | undefined;
@@ -72,8 +73,8 @@ describe('tally', () => {
     expect(tally(system, { a: true, b: true, x: false })).toBe('pending');
   });
 
-  it('is what every way to complete the votes leads to, in every system of the library of up to five members', () => {
-    for (const [name, system] of allSystems(5)) {
+  it('is what every way to complete the votes leads to, in every small system of the library', () => {
+    for (const [name, system] of allSystems(budget(4, 5))) {
       for (const votes of everyVote(system.members.length)) {
         const cast = Object.fromEntries(system.members.map((id, i) => [id, votes[i]])) as Record<string, boolean>;
         if (tally(system, cast) !== naiveTally(system, votes)) expect.fail(`${name}: ${votes.join()}`);
@@ -95,15 +96,15 @@ describe('tally', () => {
 });
 
 describe('isQuorum', () => {
-  it('says of every set what the definition says, in every system of the library of up to seven members', () => {
+  it('says of every set what the definition says, in every small system of the library', () => {
     let compared = 0;
-    for (const [name, system] of allSystems(7)) {
+    for (const [name, system] of allSystems(budget(5, 7))) {
       for (const set of subsets(system.members)) {
         if (isQuorum(system, set) !== holds(system, set)) expect.fail(`${name}: {${[...set].join()}}`);
         compared++;
       }
     }
-    expect(compared).toBeGreaterThan(50_000);
+    expect(compared).toBeGreaterThan(budget(5000, 50_000));
   });
 
   it('says of every set what the definition says, in every system', () => {

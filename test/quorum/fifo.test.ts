@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { Fifo } from '../../src/quorum/fifo.js';
+import { Fifo } from '../../src/quorum/hints.js';
 
 it('is as an array whose first values are shifted out', () => {
   fc.assert(

@@ -19,6 +19,7 @@ import {
   type RegisterInput,
 } from '../../src/testing/index.js';
 import { broken, CountingClock, failed, watch, type Watched } from './scripted.js';
+import { budget } from '../budget.js';
 
 const three = readWrite({ read: majority(['a', 'b', 'c']), write: majority(['a', 'b', 'c']) });
 
@@ -256,7 +257,7 @@ async function history(seed: number, reader: Reader): Promise<History<RegisterIn
   return recorder.history();
 }
 
-const seeds = Array.from({ length: 150 }, (_, seed) => seed);
+const seeds = Array.from({ length: budget(20, 150) }, (_, seed) => seed);
 
 describe('a register that is read with readRepair', () => {
   it('is atomic: the history of its clients is linearizable', async () => {
@@ -282,7 +283,7 @@ describe('a register that is read with readRepair', () => {
       expect(culprit.input.op).toBe('read');
     }
 
-    expect(violations).toBeGreaterThan(10);
+    expect(violations).toBeGreaterThan(budget(0, 10));
   });
 });
 

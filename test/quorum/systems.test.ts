@@ -25,6 +25,7 @@ import {
   type QuorumSystem,
 } from '../../src/quorum/index.js';
 import { anySystem, holds, minimalQuorums, subsets } from './naive.js';
+import { budget } from '../budget.js';
 
 /** The minimal quorums as texts, sorted. */
 function quorumsOf(system: QuorumSystem): string[] {
@@ -278,11 +279,11 @@ describe('input of another shape', () => {
     'a Map of votes': () => tally(majority(['a']), new Map([['a', true]]) as unknown as Record<string, boolean>),
     'a text for a set': () => isQuorum(majority(['a', 'b', 'c']), 'ab'),
     'a list for a system to read with': () => readWrite({ read: ['a'] as unknown as QuorumSystem }),
-    'a million members': () => majority(Array.from({ length: 1e6 }, (_, i) => `n${i}`)),
-    'a million members to choose counts of': () =>
+    'very many members': () => majority(Array.from({ length: budget(150_000, 1e6) }, (_, i) => `n${i}`)),
+    'very many members to choose counts of': () =>
       readWriteCounts(
-        Array.from({ length: 1e6 }, (_, i) => `n${i}`),
-        { read: 1, write: 1e6 },
+        Array.from({ length: budget(150_000, 1e6) }, (_, i) => `n${i}`),
+        { read: 1, write: budget(150_000, 1e6) },
       ),
   };
 

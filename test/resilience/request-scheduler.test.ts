@@ -139,3 +139,28 @@ describe('RequestScheduler', () => {
     await expect(scheduler.acquire({ priority })).rejects.toThrow(`priority is ${priority}`);
   });
 });
+
+describe('a full RequestScheduler', () => {
+  it('refuses a call that is no more important than those that wait, and all calls once it is closed', async () => {
+    const scheduler = new RequestScheduler({ maxConcurrent: 1, maxQueued: 2, clock: new VirtualClock() });
+    const ask = (priority: number): Promise<unknown> =>
+      scheduler.acquire({ priority }).catch(({ code }: { code: string }) => code);
+    await ask(0);
+    const [older, newer] = [ask(3), ask(3)];
+    expect([await ask(3), await ask(4)]).toEqual(['overloaded', 'overloaded']);
+    const important = ask(2);
+    expect([await newer, scheduler.status()]).toEqual(['overloaded', { underWay: 1, queued: 2 }]);
+    await scheduler.close();
+    expect([await older, await important, await ask(0)]).toEqual(['closed', 'closed', 'closed']);
+  });
+
+  it('times out each call at its own time, also after a hundred were served', async () => {
+    const clock = new VirtualClock();
+    const scheduler = new RequestScheduler({ maxConcurrent: 1, clock });
+    await Promise.all(Array.from({ length: 100 }, () => scheduler.run(() => {}, { timeoutMs: 10 })));
+    await scheduler.acquire();
+    const ends = [50, 20, 30].map((timeoutMs) => scheduler.acquire({ timeoutMs }).catch(() => clock.now()));
+    await clock.run(50);
+    expect([await Promise.all(ends), scheduler.queued]).toEqual([[50, 20, 30], 0]);
+  });
+});

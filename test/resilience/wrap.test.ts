@@ -5,12 +5,14 @@ import {
   CircuitBreaker,
   Fallback,
   RateLimiter,
+  RequestScheduler,
   Retry,
   TimeLimit,
   wrap,
   type Policy,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
+import { catchWarnings } from '../warnings.js';
 
 const clock = new VirtualClock();
 const fallback = new Fallback({ use: () => 'stored' });
@@ -100,4 +102,20 @@ describe('wrap', () => {
       await expect(policy.run(() => 1, { signal: AbortSignal.abort('gone') })).rejects.toBe('gone');
     },
   );
+});
+
+describe('the options of a call', () => {
+  it('are checked once, and timeoutMs reaches a scheduler through other policies', async () => {
+    const [warnings, clock] = [catchWarnings(), new VirtualClock()];
+    const scheduler = new RequestScheduler({ maxConcurrent: 1, clock });
+    await scheduler.acquire();
+    const options = { key: 'a', priority: 1, timeoutMs: 7 };
+    const ended = wrap(new CircuitBreaker(), scheduler)
+      .run(() => 1, options)
+      .catch(String);
+    await clock.run(7);
+    expect([await ended, warnings]).toEqual([expect.stringContaining('within 7 ms'), []]);
+    await wrap(new CircuitBreaker()).run(() => 1, options);
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('timeoutMs is not an option of run') }]);
+  });
 });

@@ -8,18 +8,69 @@ import {
   checkOptions,
   InvalidOptionError,
   isQuorateError,
+  MalformedError,
   pickOptions,
   QuorateError,
   reporter,
   type NodeId,
+  type ReportOptions,
+  type Transport,
 } from '../../core/index.js';
 import { HashRing } from '../../hashing/index.js';
+import type { Endpoint } from '../../health/index.js';
 import { openRequests, type Requests } from '../../host/index.js';
 import { Cache } from '../cache.js';
-import { CACHE_KEYS, type FetchOptions, type LoadContext } from '../options.js';
+import {
+  CACHE_KEYS,
+  type CacheOptions,
+  type CacheStatus,
+  type FetchOptions,
+  type LoadContext,
+  type Loader,
+} from '../options.js';
 import { Deletes } from './deletes.js';
-import { answer, parseAnswer, parseRequest } from './messages.js';
-import type { FleetCacheOptions, FleetCacheStatus } from './options.js';
+
+/** Options of {@link FleetCache}. Those of `Cache` hold for the keys that this member owns. Absent owners are reported. */
+export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
+  /** Loads a value: plain data, which the transport can send. */
+  readonly load: Loader<string, Value>;
+  /** Connects this member with the others. It stays open when the cache is closed. */
+  readonly transport: Transport;
+  /**
+   * The ids of all members, with this one; or what yields the whole list each time that it changes, such as a registry. Weights of
+   * endpoints count: a member of weight 2 owns twice as many keys.
+   */
+  readonly members: readonly NodeId[] | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+  /** The channel of the transport. Give each of several caches its own. @defaultValue `'cache'` */
+  readonly channelName?: string;
+  /**
+   * How long a member keeps what it got from the owner of a key, in milliseconds. For `ownerTimeoutMs` after that it still returns it, while it
+   * asks again. So a value may be out of date for that much longer than at its owner. A delete ends it at once.
+   *
+   * @defaultValue 1000: a key that all ask for costs its owner one request a second from each member
+   */
+  readonly hotTtlMs?: number;
+  /**
+   * How long to wait for the owner of a key before this member loads the value by itself, in milliseconds. Loads that take longer are done twice.
+   *
+   * @defaultValue 2000
+   */
+  readonly ownerTimeoutMs?: number;
+}
+
+/** What a {@link FleetCache} has, and what it counted since it was made. */
+export interface FleetCacheStatus {
+  /** The members, as far as this one knows. */
+  readonly members: readonly NodeId[];
+  /** The cache of what this member loaded: keys that it owns, and those whose owner was away. */
+  readonly own: CacheStatus;
+  /** The cache of what it got from others. */
+  readonly hot: CacheStatus;
+  /** How often it loaded a value because the owner did not answer. */
+  readonly ownersAway: number;
+  /** Members that have not confirmed all deletes yet. */
+  readonly behind: readonly NodeId[];
+}
 
 /** Room for what came from others, beside that for what this member loaded. */
 const HOT_SHARE = 1 / 8;
@@ -193,4 +244,33 @@ function isSource<Value>(
   members: FleetCacheOptions<Value>['members'],
 ): members is Parameters<typeof followEndpoints>[1] {
   return typeof (Object(members) as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
+}
+
+/** What members ask each other: the value of a key, or to forget keys; `null` stands for all. */
+type FleetRequest =
+  | { readonly type: 'fetch'; readonly key: string }
+  | { readonly type: 'forget'; readonly keys: readonly string[] | null };
+
+/** @throws MalformedError */
+function parseRequest(body: unknown): FleetRequest {
+  const { type, key, keys } = Object(body) as {
+    readonly type?: unknown;
+    readonly key?: unknown;
+    readonly keys?: unknown;
+  };
+  if (type === 'fetch' && typeof key === 'string') return { type, key };
+  if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((one) => typeof one === 'string'))))
+    return { type, keys };
+  throw new MalformedError('it is not a request for a cache: other programs must use another channelName');
+}
+
+/** An answer without a value says that there is none. */
+function answer(value: unknown): object {
+  return value === undefined ? {} : { value };
+}
+
+/** @throws MalformedError */
+function parseAnswer(body: unknown): unknown {
+  if (typeof body === 'object' && body !== null) return (body as { readonly value?: unknown }).value;
+  throw new MalformedError('the owner of the key sent no answer of a cache');
 }

@@ -4,4 +4,4 @@
  * @module cache/fleet
  */
 export { FleetCache } from './fleet-cache.js';
-export type { FleetCacheOptions, FleetCacheStatus } from './options.js';
+export type { FleetCacheOptions, FleetCacheStatus } from './fleet-cache.js';

@@ -71,12 +71,12 @@ export interface HeartbeatsEvents {
   paused: [pause: Paused];
   /**
    * Heartbeats have ended, because something threw that must not, such as the option `detector`. Code `heartbeats-failed`.
-   * Without a listener for this event or for `error`, it is an uncaught error.
+   * Without a listener for this event or for `error`, and without `onError`, it is an uncaught error.
    */
   failed: [error: QuorateError];
   /**
-   * With code `overloaded`: a peer is neither watched nor beaten to, because `maxPeers` are. `onError` or `log` get it too; without
-   * them and a listener, it is a warning. The error of `failed` comes here too.
+   * With code `overloaded`: a peer is neither watched nor beaten to, because `maxPeers` are. Without a listener, `onError`
+   * or `log` gets it. The error of `failed` comes here too.
    */
   error: [error: QuorateError];
 }
@@ -105,8 +105,6 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #logger: HeartbeatsLogger | undefined;
   readonly #log: Log | undefined;
   readonly #report: Report;
-  /** Whether the program has said who gets failures. */
-  readonly #hasReporter: boolean;
   readonly #machine: HeartbeatMachine;
   readonly #driver: Driver<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, never, HeartbeatState>;
   readonly #stopListening: () => void;
@@ -140,8 +138,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#clock = clock;
     this.#logger = logger;
     this.#log = options.log && toLog(options.log);
-    this.#report = reporter(options, 'heartbeats have failed');
-    this.#hasReporter = (options.onError ?? options.log) !== undefined;
+    this.#report = reporter(options, 'heartbeats have too many peers');
     this.#machine = new HeartbeatMachine(options, initialState(options));
     this.#progressEveryMs = (progressTimeoutMs ?? Infinity) / 8;
     this.#self = transport.id;
@@ -152,7 +149,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       send: (to, message) => this.#send(to, message),
       store: async () => {}, // it writes nothing
       deliver: (output) => this.#deliver(output),
-      failed: (error) => this.#fail(error),
+      failed: (error) => this.#fail(error, options.onError),
     });
     this.#stopListening = this.#channel.listen({
       message: (from, message) => this.#receive(from, message),
@@ -266,14 +263,14 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#left.resolve();
   }
 
-  #fail(cause: unknown): void {
+  #fail(cause: unknown, onError: ReportOptions['onError']): void {
     this.#end();
     const message = `heartbeats have failed: ${reasonOf(cause)}; fix that and create new Heartbeats`;
     const error = new QuorateError('heartbeats-failed', message, { cause });
     this.#failed = error;
     this.#logger?.warn(message);
-    if (this.#hasReporter) this.#report(error);
-    tellFailure(error, () => [this.emit('failed', error), this.emit('error', error)].includes(true));
+    tell(() => this.#log?.('error', 'heartbeats have failed', { error }));
+    tellFailure(error, () => [this.emit('failed', error), this.emit('error', error)].includes(true), onError);
   }
 
   #send(to: NodeId, message: HeartbeatMessage): void {
@@ -328,8 +325,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
 
   #error(error: QuorateError): void {
     this.#logger?.warn(error.message);
-    const isHeard = this.listenerCount('error') > 0 || this.#logger !== undefined;
-    if (this.#hasReporter || !isHeard) this.#report(error);
+    if (this.listenerCount('error') === 0 && this.#logger === undefined) this.#report(error);
     tell(() => this.emit('error', error));
   }
 }

@@ -1,6 +1,5 @@
 import { checkNumber, MalformedError, QuorateError } from '../../core/index.js';
-import { checkMap } from './check-map.js';
-import type { ShardMap } from './shard-map.js';
+import { checkMap, type ShardMap } from './shard-map.js';
 
 /**
  * A request has another epoch than this node. Code

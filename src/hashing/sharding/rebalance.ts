@@ -3,8 +3,7 @@ import { checkNodes, type Nodes } from '../consistent-hash.js';
 import { allChoices, someChoices, type Choices, type Zone } from './choices.js';
 import { FlowNetwork } from './flow.js';
 import { movesBetween, type Move } from './move.js';
-import { checkMap } from './check-map.js';
-import type { ShardMap } from './shard-map.js';
+import { checkMap, type ShardMap } from './shard-map.js';
 import { MAX_REPLICAS } from './shard-map-json.js';
 import { fairShares, zoneLimits } from './shares.js';
 

@@ -1,7 +1,6 @@
 import { checkList, checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
 import type { Move } from './move.js';
-import { checkMap } from './check-map.js';
-import type { ShardMap } from './shard-map.js';
+import { checkMap, type ShardMap } from './shard-map.js';
 
 /** Options of {@link Rebalancer}. */
 export interface RebalancerOptions {

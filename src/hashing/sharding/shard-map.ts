@@ -1,10 +1,23 @@
 import { checkList, checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
 import type { Key } from '../key.js';
 import { afterMove, type Move } from './move.js';
-import { checkSplitKey, compareKeys, HashPartition, MAX_SHARDS, RangePartition } from './partition.js';
-import type { KeyRange, Partition } from './partition.js';
-import { formatShardMap, isNodeName, MAX_NODE_LENGTH, MAX_REPLICAS, parseShardMap } from './shard-map-json.js';
-import type { ShardMapJson } from './shard-map-json.js';
+import {
+  checkSplitKey,
+  compareKeys,
+  HashPartition,
+  MAX_SHARDS,
+  RangePartition,
+  type KeyRange,
+  type Partition,
+} from './partition.js';
+import {
+  formatShardMap,
+  isNodeName,
+  MAX_NODE_LENGTH,
+  MAX_REPLICAS,
+  parseShardMap,
+  type ShardMapJson,
+} from './shard-map-json.js';
 
 /** A part of the keys, and the nodes that hold it. */
 export interface Shard {
@@ -229,4 +242,10 @@ function checkReplicas(nodes: readonly string[]): readonly string[] {
       throw new InvalidOptionError('node', node, 'named once: replicas must be on different nodes');
   }
   return nodes;
+}
+
+/** Returns what is a map. The JSON of one looks like it, up to the first key that is located. @throws InvalidOptionError */
+export function checkMap(option: string, map: ShardMap): ShardMap {
+  if (typeof (map as Partial<ShardMap> | null | undefined)?.locate === 'function') return map;
+  throw new InvalidOptionError(option, map, 'a ShardMap; ShardMap.from(json) makes one of its JSON');
 }

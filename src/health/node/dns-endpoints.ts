@@ -9,13 +9,15 @@ import {
   reasonOf,
   reporter,
   systemRandom,
+  type Cancel,
+  type Clock,
+  type LogOptions,
+  type Report,
 } from '../../core/index.js';
-import type { Cancel, Clock, LogOptions, Report } from '../../core/index.js';
-import { Feed } from '../../waiting/index.js';
+import { backOffMs, Feed } from '../../waiting/index.js';
 import type { Endpoint } from '../endpoint.js';
 import { checkHostName, mergeEndpoints, type DnsQuestion, type DnsResolver } from './dns-records.js';
 import { askRound, ownResolver, type DnsOutcome, type DnsRoundOptions } from './dns-round.js';
-import { checkWaits, waitAfterAnswer, waitAfterFailure, type DnsWaits } from './dns-waits.js';
 
 /** Options of {@link dnsEndpoints}. */
 export interface DnsEndpointsOptions extends LogOptions {
@@ -289,4 +291,43 @@ function checkServers(options: DnsRoundOptions): void {
   } catch {
     throw new InvalidOptionError('servers', servers, 'addresses of DNS servers, each with or without a port');
   }
+}
+
+/** When it is asked again. */
+interface DnsWaits {
+  readonly minIntervalMs: number;
+  readonly maxIntervalMs: number;
+  readonly retryMs: number;
+}
+
+/** The largest delay that timers of the platform have. */
+const MAX_MS = 0x7fff_ffff;
+
+/** @throws InvalidOptionError */
+function checkWaits(options: Partial<DnsWaits>): DnsWaits {
+  const { minIntervalMs = 30_000, retryMs = 1000 } = options;
+  checkNumber('minIntervalMs', minIntervalMs, { min: 1, max: MAX_MS });
+  const { maxIntervalMs = Math.max(300_000, minIntervalMs) } = options;
+  checkNumber('maxIntervalMs', maxIntervalMs, { min: 1, max: MAX_MS });
+  if (maxIntervalMs < minIntervalMs)
+    throw new InvalidOptionError('maxIntervalMs', maxIntervalMs, `at least minIntervalMs, which is ${minIntervalMs}`);
+  checkNumber('retryMs', retryMs, { min: 1, max: MAX_MS });
+  return { minIntervalMs, maxIntervalMs, retryMs: Math.min(retryMs, maxIntervalMs) };
+}
+
+/** Up to a tenth longer at random: the records that a cache has end at the same moment for all clients. */
+function waitAfterAnswer(ttlMs: number, waits: DnsWaits, random: () => number): number {
+  const ms = Math.min(Math.max(ttlMs, waits.minIntervalMs), waits.maxIntervalMs);
+  return Math.min(ms * (1 + random() / 10), waits.maxIntervalMs);
+}
+
+/**
+ * Twice as long after each failure, and up to twice as long at random. Who has an answer to live on waits for no less than
+ * the minimum; who has none cannot.
+ *
+ * @param failures - in a row, from 1
+ */
+function waitAfterFailure(failures: number, hasAnswer: boolean, waits: DnsWaits, random: () => number): number {
+  const least = hasAnswer ? waits.minIntervalMs : waits.retryMs;
+  return Math.max(least, backOffMs({ backoffMs: 2 * least, maxBackoffMs: waits.maxIntervalMs }, failures, random));
 }

@@ -2,8 +2,7 @@ import { connect } from 'node:net';
 import { checkOptionKeys, checkOptions, reasonOf, type HostPort } from '../../core/index.js';
 import { onAbort } from '../../waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
-import { targetOf } from './target-of.js';
-import { HealthCheckError } from './health-check-error.js';
+import { HealthCheckError, targetOf } from './checks.js';
 
 /** Options of {@link tcpCheck}. */
 export interface TcpCheckOptions {

@@ -1,4 +1,10 @@
-import { PARTS, placeOf } from '../window-parts.js';
+/** Windows of time are kept in so many parts, each of which is forgotten as a whole. */
+const PARTS = 10;
+
+/** Where the part with this number is kept. Numbers are negative when the clock shows negative times. */
+function placeOf(part: number): number {
+  return part - PARTS * Math.floor(part / PARTS);
+}
 
 /** The results of the last calls. */
 export interface OutcomeWindow {

@@ -5,6 +5,7 @@ import {
   checkNumber,
   checkOptionKeys,
   checkOptions,
+  isFinal,
   systemRandom,
   type Clock,
 } from '../../core/index.js';
@@ -12,7 +13,6 @@ import { backOffMs, noteError, pause, type BackOff } from '../../waiting/index.j
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RefusedError } from '../refused-error.js';
 import { RetryBudget } from '../retry-budget.js';
-import { isWorthRepeating } from '../verdict.js';
 import { isSafeToRepeat, type RepeatRules } from './repeating.js';
 
 /** Options of {@link Retry}. */
@@ -64,7 +64,7 @@ export class Retry implements Policy {
     const clock = checkClock(options.clock);
     this.#maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.#budget = options.budget ?? new RetryBudget({ now: () => clock.now() });
-    this.#isRetryable = checkFunction('isRetryable', options.isRetryable ?? isWorthRepeating);
+    this.#isRetryable = checkFunction('isRetryable', options.isRetryable ?? ((error) => !isFinal(error)));
     this.#backOff = {
       backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
       maxBackoffMs: checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false }),

@@ -5,6 +5,7 @@ import {
   checkOptionKeys,
   checkOptions,
   InvalidOptionError,
+  isShortage,
   meaningOf,
   OverloadedError,
   type Clock,
@@ -145,5 +146,5 @@ const [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED] = [4, 8];
 function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
   if (signal?.aborted === true) return isOutOfTime(signal);
   const { kind, grpc } = meaningOf(error);
-  return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED);
+  return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED && !isShortage(error));
 }

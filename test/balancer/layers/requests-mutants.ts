@@ -97,8 +97,8 @@ export const requestsMutants: readonly Mutant[] = [
     name: 'a budget is never forgotten',
     suite: 'test/resilience/retry-budget.test.ts',
     file: 'resilience/retry-budget.ts',
-    find: 'this.#parts[placeOf(part - gone + 1)] = 0;',
-    replace: 'this.#parts[placeOf(part - gone + 1)]! += 0;',
+    find: 'this.#window = new TimeWindow(windowMs);',
+    replace: 'this.#window = new TimeWindow(1e15);',
   },
   {
     name: 'the slower attempts go on',

@@ -22,7 +22,7 @@ async function read(...sources: readonly ConfigSource[]): Promise<unknown> {
 }
 
 describe('the environment', () => {
-  it('25: counts also where a setting has no default', async () => {
+  it('counts also where a setting has no default', async () => {
     const variables = { SHOP_DATABASE__MAX_SIZE: '5', SHOP_DATABASE__POOL_NAME: 'p', shop_port: '80', PORT: '1' };
     expect(await read(environment({ prefix: 'SHOP_', variables }))).toEqual({
       port: 80,
@@ -127,4 +127,9 @@ describe('flags', () => {
     await expect(read(flags(['--port', 'x']))).rejects.toThrow('port (--port): ');
     await expect(read(flags(['--__proto__.x', '1']))).rejects.toThrow('cannot be the name of a setting');
   });
+});
+
+it('refuses a prefix and names that are not texts', () => {
+  expect(() => environment({ prefix: 1 as never })).toThrow('prefix is 1');
+  expect(() => environment({ names: { PORT: '' } })).toThrow('names.PORT is ""');
 });

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextRandom, seedRandom } from '../../../src/core/index.js';
 import { DeadlineQueue } from '../../../src/detector/heartbeats/deadline-queue.js';
+import { budget } from '../../budget.js';
 
 /** The same, as a list that is sorted whenever somebody looks at it. */
 class NaiveQueue {
@@ -92,10 +93,10 @@ describe('a queue of deadlines', () => {
     expect(queue.nextAt).toBe(Infinity);
   });
 
-  it('looks at a few entries and words for each deadline that is set and taken, with 100,000 of them', () => {
+  it('looks at a few entries and words for each deadline that is set and taken, with thousands of them', () => {
     const random = seedRandom(2);
     const queue = new DeadlineQueue(16);
-    const count = 100_000;
+    const count = budget(10_000, 100_000);
     for (let index = 0; index < count; index++) queue.set(index, 5000 * nextRandom(random));
     expect(queue.looks).toBe(0);
     // Each is set again for five seconds later whenever it is due, for a minute.

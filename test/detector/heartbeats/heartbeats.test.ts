@@ -8,6 +8,7 @@ import { MemoryNetwork } from '../../../src/transport/memory.js';
 import { CountingClock } from '../../host/counting-clock.js';
 import { uncaughtDuring } from '../../raft/node-cluster.js';
 import { gpidOf, runOf } from './any-message.js';
+import { catchWarnings } from '../../warnings.js';
 
 type Heard = readonly [name: string, value: unknown];
 
@@ -342,5 +343,67 @@ describe('the life of heartbeats', () => {
     await new Promise((resolve) => setImmediate(resolve));
     expect(uncaught).toMatchObject([{ message: 'mine' }]);
     expect(a.heartbeats.peer('b')).toMatchObject({ condition: 'stopped' });
+  });
+});
+
+describe('who hears of Heartbeats', () => {
+  const detector = (): never => {
+    throw new Error('no detector');
+  };
+
+  it.each(['failed', 'error'] as const)('a listener of %s alone: a failure is not uncaught', async (event) => {
+    const processes = new Processes();
+    const { heartbeats } = processes.start('a', 1, { detector });
+    const heard: unknown[] = [];
+    heartbeats.removeAllListeners().on(event, (error) => heard.push(error));
+    const uncaught = await uncaughtDuring(async () => {
+      heartbeats.watch('b');
+      processes.start('b').heartbeats.beatTo('a');
+      await processes.run(2000);
+    });
+    expect([heard, uncaught]).toMatchObject([[{ code: 'heartbeats-failed' }], []]);
+  });
+
+  it('log: each event, with its fields', async () => {
+    const lines: unknown[] = [];
+    const { processes, b } = await pair({ log: (...line) => lines.push(line) });
+    await b.heartbeats.close();
+    await processes.run(10_000);
+    expect(lines).toMatchObject([
+      ['info', 'peer trusted', { peer: 'b' }],
+      ['warn', 'peer suspected', { peer: 'b', reason: 'silence' }],
+    ]);
+  });
+
+  it('a listener of error: no warning besides', async () => {
+    const [warnings, { clock, network }] = [catchWarnings(), new Processes()];
+    await using heartbeats = new Heartbeats({
+      gpid: gpidOf(1, 1),
+      transport: network.transport('a'),
+      clock,
+      maxPeers: 1,
+    });
+    const heard: unknown[] = [];
+    heartbeats.on('error', (error) => heard.push(error)).on('failed', (error) => heard.push(error));
+    for (const peer of ['b', 'c']) heartbeats.watch(peer);
+    await clock.run(1);
+    expect([heard, warnings]).toMatchObject([[{ code: 'overloaded' }], []]);
+  });
+
+  it('a peer: the load and the metadata, each as it was last reported', async () => {
+    const { processes, a, b } = await pair();
+    const seen: unknown[] = [];
+    for (const report of [{ load: 1 }, { metadata: { zone: 'x' } }, { load: null }, { metadata: null }]) {
+      b.heartbeats.report(report);
+      await processes.run(1000);
+      const { load, metadata } = a.heartbeats.peer('b')!;
+      seen.push([load ?? null, metadata?.['zone'] ?? null]);
+    }
+    expect(seen).toEqual([
+      [1, null],
+      [1, 'x'],
+      [null, 'x'],
+      [null, null],
+    ]);
   });
 });

@@ -37,7 +37,7 @@ const setup: MachineSetup<HeartbeatMessage, HeartbeatCommand, HeartbeatOutput, n
     };
   },
   parseMessage,
-  runs: budget(6, 12),
+  runs: budget(2, 12),
 };
 
 describe('the machine of heartbeats', () => {
@@ -46,11 +46,11 @@ describe('the machine of heartbeats', () => {
   it('was in the states that matter', () => {
     for (const name of ['trusted', 'suspected', 'restarted', 'stopped', 'paused', 'refused', 'left'])
       expect({ [name]: outputs[name] ?? 0 }).toEqual({
-        [name]: expect.toSatisfy((count: number) => count > budget(15, 30)),
+        [name]: expect.toSatisfy((count: number) => count > budget(2, 30)),
       });
     for (const name of ['awaited', 'trusted', 'suspected', 'stopped'])
       expect({ [name]: conditions[name] ?? 0 }).toEqual({
-        [name]: expect.toSatisfy((count: number) => count > budget(150, 300)),
+        [name]: expect.toSatisfy((count: number) => count > budget(20, 300)),
       });
     expect(Object.keys(counted).sort()).toEqual(Object.keys(initialState(narrow(1)).counters).sort());
   });

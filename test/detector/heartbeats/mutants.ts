@@ -205,4 +205,11 @@ export const heartbeatMutants: readonly Mutant[] = [
     find: 'if (this.#count++ === 0 || tick <= this.#lowest) {',
     replace: 'if (this.#count++ === 0) {',
   },
+  {
+    name: 'a listener of failed alone does not keep the error from being uncaught',
+    suite: 'test/detector/heartbeats/heartbeats.test.ts',
+    file: 'detector/heartbeats/heartbeats.ts',
+    find: '.includes(true)',
+    replace: '[1]!',
+  },
 ];

@@ -5,6 +5,7 @@ import { hashKey32, HashRing } from 'quorate/hashing';
 import { Rebalancer, ShardMap, type KeyRange, type ShardMapJson } from 'quorate/hashing/sharding';
 import { compareKeys } from '../../../src/hashing/sharding/partition.js';
 import { codePoint } from '../../code-point.js';
+import { budget } from '../../budget.js';
 
 const anyKey = fc.oneof(fc.string({ unit: codePoint, maxLength: 8 }), fc.uint8Array({ maxLength: 8 }));
 const splitKeys = fc
@@ -174,10 +175,11 @@ describe('changes', () => {
   });
 
   it('takes a plan as a list, of any length', () => {
-    const empty = ShardMap.byHash(65_536);
+    const count = budget(2048, 65_536);
+    const empty = ShardMap.byHash(count);
     const plan = ['a', 'b'].flatMap((to) => empty.shards.map(({ id }) => ({ shard: id, from: null, to })));
     expect(empty.move(plan).shards.every(({ nodes }) => nodes.join() === 'a,b')).toBe(true);
-    expect(new Rebalancer(empty, plan).status().waiting).toBe(2 * 65_536);
+    expect(new Rebalancer(empty, plan).status().waiting).toBe(2 * count);
   });
 
   it('cannot be made in place', () => {

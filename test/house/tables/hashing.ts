@@ -1,13 +1,30 @@
+import * as h from '../../../src/hashing/index.js';
+import { md5 } from '../../../src/hashing/node.js';
+import { rebalance, Rebalancer, ShardMap } from '../../../src/hashing/sharding/index.js';
 import type { Tables } from '../table.js';
 
 export default {
   'quorate/hashing': {
     plain: `NginxRing Ring hashKey128 hashKey32 jump spreadOverZones`,
-    rows: {},
+    rows: {
+      BoundedLoads: { make: (more) => new h.BoundedLoads([], more) },
+      HashRing: { make: (more) => new h.HashRing([], more) },
+      JumpHash: { make: (more) => new h.JumpHash([], more) },
+      Maglev: { make: (more) => new h.Maglev([], more) },
+      MementoHash: { make: (more) => new h.MementoHash([], more) },
+      MultiProbe: { make: (more) => new h.MultiProbe([], more) },
+      RendezvousHash: { make: (more) => new h.RendezvousHash([], more) },
+      AnchorHash: { make: (more) => new h.AnchorHash([], { capacity: 1, ...more }) },
+      KetamaRing: { make: (more) => new h.KetamaRing([], { md5, ...more }) },
+    },
   },
   'quorate/hashing/sharding': {
-    plain: `EpochMismatchError ShardMap checkEpoch newerMap planMoves`,
-    rows: {},
+    plain: `EpochMismatchError checkEpoch newerMap planMoves`,
+    rows: {
+      ShardMap: { make: (more) => ShardMap.byHash(1, more) },
+      rebalance: { make: (more) => rebalance(ShardMap.byHash(1), ['a'], { replicas: 1, ...more }) },
+      Rebalancer: { make: (more) => new Rebalancer(ShardMap.byHash(1), [], more) },
+    },
   },
   'quorate/hashing/node': {
     plain: `ketamaRing md5`,

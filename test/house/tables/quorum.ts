@@ -1,4 +1,23 @@
-import type { Tables } from '../table.js';
+import * as a from '../../../src/quorum/analysis/index.js';
+import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/quorum/index.js';
+import { deferred } from '../../../src/waiting/index.js';
+import type { Row, Tables } from '../table.js';
+
+const system = majority(['a', 'b', 'c']);
+const COUNTS = { members: 3, read: 1, write: 1 };
+const delays = { write: () => 1, acknowledge: () => 1, read: () => 1, respond: () => 1 };
+
+const asking = (call: (request: () => Promise<void>, options: QuorumOptions) => Promise<unknown>): Row => ({
+  waits: {
+    call: {
+      timesOut: 'quorum-not-reached',
+      prepare({ clock }) {
+        const { promise, resolve } = deferred();
+        return { call: (options) => call(() => promise, { clock, ...options }), answer: resolve };
+      },
+    },
+  },
+});
 
 export default {
   'quorate/quorum': {
@@ -6,11 +25,29 @@ export default {
       dissemination dual fastPaxos fastPaxosSizes flexible formatSystem grid hierarchical isQuorum joint
       majority majoritySize masking or reached readWrite readWriteCounts readWriteGrid requireIntersection
       tally tree wall weighted`,
-    rows: {},
+    rows: {
+      gather: asking((request, options) => gather(request, system, options)),
+      readRepair: asking((read, options) =>
+        readRepair({ systems: { read: system, write: system }, read, write: read, compare: () => 0, ...options }),
+      ),
+      sloppyQuorum: asking((request, options) => sloppyQuorum(request, system, { fallbacks: ['d'], ...options })),
+      Hints: { make: (more) => new Hints(more) },
+    },
   },
   'quorate/quorum/analysis': {
     plain: `NoStrategyError exponential failureProbability linkedInDisk linkedInSsd mixture pareto quorumLatencyMs
       resilience yammer`,
-    rows: {},
+    rows: {
+      minimalQuorums: { make: (more) => a.minimalQuorums(system, more) },
+      Strategy: { make: (more) => new a.Strategy({ system, reads: [[['a', 'b'], 1]], ...more }) },
+      uniformStrategy: { make: (more) => a.uniformStrategy({ system, ...more }) },
+      capacity: { make: (more) => a.capacity({ system, ...more }) },
+      load: { make: (more) => a.load({ system, ...more }) },
+      optimalStrategy: { make: (more) => a.optimalStrategy({ system, ...more }) },
+      sampleStaleness: {
+        make: (more) => a.sampleStaleness({ ...COUNTS, delays, random: () => 0, trials: 1, ...more }),
+      },
+      staleProbability: { make: (more) => a.staleProbability({ ...COUNTS, ...more }) },
+    },
   },
 } satisfies Tables;

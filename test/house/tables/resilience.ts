@@ -1,9 +1,105 @@
-import type { Tables } from '../table.js';
+import * as r from '../../../src/resilience/index.js';
+import { pause } from '../../../src/waiting/index.js';
+import type { Row, Scene, Tables, Wait } from '../table.js';
+
+type Runs = Pick<r.Policy, 'run'>;
+
+const never = (): Promise<never> => new Promise(() => {});
+const RATE = { limit: 1, windowMs: 600_000 };
+const NO_REDIS = { eval: () => Promise.reject(new Error('away')) };
+
+/** A call in which only the policy waits. */
+const waitingIn = (make: (scene: Scene) => Runs, task: () => unknown = never): Wait => ({
+  prepare(scene) {
+    const policy = make(scene);
+    return { call: (options) => policy.run(task, options) };
+  },
+});
+
+/** A policy that never waits itself: its task does, with the signal that it gets. */
+const passing = (make: (more: object) => Runs): Row => ({
+  make,
+  waits: {
+    run: {
+      prepare: ({ clock }) => ({
+        call: (options) => make({}).run((signal) => pause(clock, Infinity, signal), options),
+      }),
+    },
+  },
+});
+
+const queued: Wait = {
+  timesOut: 'timeout',
+  async prepare({ clock, keep }) {
+    const scheduler = keep(new r.RequestScheduler({ maxConcurrent: 1, clock }));
+    const answer = await scheduler.acquire();
+    return { call: (options) => scheduler.run(() => {}, options), answer };
+  },
+};
 
 export default {
   'quorate/resilience': {
-    plain: `PolicyOrderError RefusedError gcra isOutOfTime isOwnFault isSafeToRepeat isSameEverywhere slidingCounter
+    plain: `PolicyOrderError RefusedError backOff gcra isOutOfTime isOwnFault isSafeToRepeat isSameEverywhere slidingCounter
       slidingLog`,
-    rows: {},
+    rows: {
+      AdaptiveThrottle: passing((more) => new r.AdaptiveThrottle(more)),
+      Bulkhead: passing((more) => new r.Bulkhead({ maxConcurrent: 1, ...more })),
+      CircuitBreaker: passing((more) => new r.CircuitBreaker(more)),
+      ConcurrencyLimiter: passing((more) => new r.ConcurrencyLimiter(more)),
+      Degradation: passing((more) => new r.Degradation({ levels: [1], features: { '': { offFrom: 1 } }, ...more })),
+      Fallback: passing((more) => new r.Fallback({ use: () => 1, ...more })),
+      RateLimiter: passing((more) => new r.RateLimiter({ ...RATE, ...more })),
+      Failover: passing((more) => {
+        const failover = new r.Failover({ targets: ['a', 'b'], ...more });
+        return { run: (task, options) => failover.run((_, signal) => task(signal), options) };
+      }),
+      DividedRateLimiter: {
+        ...passing((more) => new r.DividedRateLimiter({ ...RATE, ...more })),
+        fails: (options) => new r.DividedRateLimiter({ ...RATE, ...options }).setMembers(0),
+      },
+      RedisRateLimiter: {
+        make: (more) => new r.RedisRateLimiter({ ...RATE, redis: NO_REDIS, ...more }),
+        waits: {
+          run: waitingIn(() => new r.RedisRateLimiter({ ...RATE, redis: { eval: never }, timeoutMs: 600_000 })),
+        },
+        fails: (options) => new r.RedisRateLimiter({ ...RATE, redis: NO_REDIS, ...options }).allow(),
+      },
+      LeakyQueue: {
+        make: (more) => new r.LeakyQueue({ ...RATE, maxWaitMs: 0, ...more }),
+        waits: {
+          run: waitingIn(({ keep }) => {
+            const queue = keep(new r.LeakyQueue({ ...RATE, maxWaitMs: RATE.windowMs }));
+            void queue.run(() => {});
+            return queue;
+          }),
+        },
+      },
+      RequestScheduler: {
+        make: (more) => new r.RequestScheduler({ maxConcurrent: 1, ...more }),
+        waits: { run: queued, acquire: 'run calls it' },
+      },
+      Retry: {
+        make: (more) => new r.Retry(more),
+        waits: {
+          run: waitingIn(
+            () => new r.Retry({ idempotent: true, backoffMs: 600_000, maxBackoffMs: 600_000 }),
+            () => Promise.reject(new Error('failed')),
+          ),
+        },
+      },
+      RetryBudget: { make: (more) => new r.RetryBudget(more) },
+      TimeLimit: {
+        make: (more) => new r.TimeLimit({ timeoutMs: 1, ...more }),
+        waits: { run: waitingIn(() => new r.TimeLimit({ timeoutMs: 600_000 })) },
+      },
+      WaitingQueue: {
+        make: 'it takes no options; RequestScheduler closes one',
+        waits: { wait: 'RequestScheduler waits in it' },
+      },
+      wrap: { waits: { run: waitingIn(() => r.wrap(new r.Retry(), new r.TimeLimit({ timeoutMs: 600_000 }))) } },
+      aimd: { make: r.aimd },
+      gradient2: { make: r.gradient2 },
+      vegas: { make: r.vegas },
+    },
   },
 } satisfies Tables;

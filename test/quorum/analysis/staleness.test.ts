@@ -81,16 +81,21 @@ describe('distributions', () => {
 describe('sampleStaleness', () => {
   const one = { members: 3, read: 1, write: 1, trials: budget(50_000, 200_000) };
 
-  it.each([
+  const published = [
     ['SSD', 0, 97.4, linkedInSsd()],
     ['disk', 0, 43.8, linkedInDisk()],
     ['disk', 10, 92.55, linkedInDisk()],
     ['YMMR', 0, 89, yammer()],
     ['YMMR', 1364, 99.9, yammer()],
-  ])('published: with N = 3, R = W = 1, %s, %d ms after', (_name, afterMs, percent, delays) => {
-    const staleness = sampleStaleness({ ...one, delays, random: seededRandom(1) });
-    expect(Math.abs(100 * staleness.visibleProbability(afterMs) - percent)).toBeLessThan(0.7);
-  });
+  ] as const;
+
+  it.each(published.slice(0, budget(2, 5)))(
+    'published: with N = 3, R = W = 1, %s, %d ms after',
+    (_name, afterMs, percent, delays) => {
+      const staleness = sampleStaleness({ ...one, delays, random: seededRandom(1) });
+      expect(Math.abs(100 * staleness.visibleProbability(afterMs) - percent)).toBeLessThan(0.7);
+    },
+  );
 
   /** Delays that come from a list, in the order in which they are drawn: write, acknowledge, read, respond of each. */
   function listed(of: readonly (readonly number[])[]): {

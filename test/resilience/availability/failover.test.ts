@@ -112,3 +112,30 @@ describe('Failover', () => {
     expect(() => new Regions().failover.switchTo('us')).toThrow("only failback: 'manual'");
   });
 });
+
+describe('Failover, when no target answers', () => {
+  it('rejects with the error of the last target that was asked, not with that of one that is out', async () => {
+    const regions = new Regions({ breaker: {} });
+    regions.down.add('eu').add('us');
+    regions.failover.setAvailable('asia', false);
+    expect(await regions.call(1)).toEqual(['us is down']);
+    regions.failover.setAvailable('us', false);
+    expect(await regions.call(1)).toEqual(['eu is down']);
+    regions.failover.setAvailable('eu', false);
+    regions.failover.setAvailable('us', true);
+    expect(await regions.call(1)).toEqual(['us is down']);
+  });
+
+  it('asks no third target when the second may have done the work', async () => {
+    const asked: string[] = [];
+    const task = (target: string): Promise<never> =>
+      Promise.reject(asked.push(target) === 1 ? new OverloadedError('it', 1) : new Error('lost'));
+    await expect(new Regions({ idempotent: false }).failover.run(task)).rejects.toThrow('lost');
+    expect(asked).toEqual(['eu', 'us']);
+  });
+
+  it('refuses a wrong failback and a wrong onSwitch', () => {
+    expect(() => new Regions({ failback: 'never' as 'manual' })).toThrow('failback is "never"');
+    expect(() => new Regions({ onSwitch: 1 as never })).toThrow('onSwitch is 1');
+  });
+});

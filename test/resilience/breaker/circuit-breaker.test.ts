@@ -157,7 +157,7 @@ describe('CircuitBreaker', () => {
 });
 
 describe('traps of breakers', () => {
-  it('11: a probe that hangs does not keep it half-open', async () => {
+  it('a probe that hangs does not keep it half-open', async () => {
     const { clock, breaker } = make({ probeTimeoutMs: 500 });
     await failTwice(breaker);
     clock.advance(1000);
@@ -171,7 +171,7 @@ describe('traps of breakers', () => {
     expect(breaker.status().state).toBe('closed');
   });
 
-  it('11: after a probe whose error is ignored, or that was refused further in, the next call is one', async () => {
+  it('after a probe whose error is ignored, or that was refused further in, the next call is one', async () => {
     const { clock, breaker } = make();
     await failTwice(breaker);
     clock.advance(1000);
@@ -181,7 +181,7 @@ describe('traps of breakers', () => {
     expect(breaker.status().state).toBe('closed');
   });
 
-  it('12: results of calls from before it opened decide nothing', async () => {
+  it('results of calls from before it opened decide nothing', async () => {
     for (const result of ['succeeded', 'failed'] as const) {
       const { clock, breaker } = make();
       const old = breaker.enter();
@@ -196,7 +196,7 @@ describe('traps of breakers', () => {
     }
   });
 
-  it('13: a probe that the caller gives up is no success, and one whose time was up has failed', async () => {
+  it('a probe that the caller gives up is no success, and one whose time was up has failed', async () => {
     const giveUp = async (reason: Error): Promise<string> => {
       const { clock, breaker } = make();
       await failTwice(breaker);
@@ -214,7 +214,7 @@ describe('traps of breakers', () => {
     expect(await giveUp(new TimeoutError('the call', 10))).toBe('open');
   });
 
-  it('13: refusals of a bulkhead inside are no failures', async () => {
+  it('refusals of a bulkhead inside are no failures', async () => {
     const { breaker } = make();
     const bulkhead = new Bulkhead({ maxConcurrent: 1 });
     const call = (): Promise<unknown> => breaker.run(() => bulkhead.run(() => new Promise(() => {})));

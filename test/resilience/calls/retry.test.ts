@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OverloadedError, TimeoutError } from 'quorate/core';
-import { RateLimiter, Retry, RetryBudget, type RetryOptions } from 'quorate/resilience';
+import { backOff, RateLimiter, Retry, RetryBudget, TimeLimit, wrap, type RetryOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
 /** Runs a task that throws these errors, one after the other; returns when it was called, and how it ended. */
@@ -64,4 +64,39 @@ describe('Retry', () => {
     controller.abort(new Error('enough'));
     await expect(call).rejects.toThrow('enough');
   });
+});
+
+describe('Retry, the second time and later', () => {
+  const [failed, unknown] = [new OverloadedError('it', 1), new TimeoutError('it', 1)];
+
+  it('stops at the first attempt that may have happened', async () => {
+    expect(await attempts([failed, unknown, failed], { maxAttempts: 5 })).toEqual([[0, 75], unknown]);
+  });
+
+  it('never pauses for longer than maxBackoffMs', async () => {
+    const [times] = await attempts(Array<Error>(9).fill(failed), { maxAttempts: 10, maxBackoffMs: 400 });
+    expect(times.slice(1).map((at, i) => at - times[i]!)).toEqual([75, 150, ...Array<number>(7).fill(300)]);
+  });
+
+  it('lets a time limit around it name the last error', async () => {
+    const clock = new VirtualClock();
+    const policy = wrap(
+      new TimeLimit({ timeoutMs: 120, scope: 'total', clock }),
+      new Retry({ idempotent: true, clock }),
+    );
+    let count = 0;
+    const ended = policy.run(() => Promise.reject(new Error(`attempt ${++count}`))).catch(String);
+    await clock.run(1000);
+    expect(await ended).toContain('within 120 ms; the last error was: attempt 2');
+    expect(count).toBe(2);
+  });
+});
+
+it('backOff waits for the least time and a random part of the rest, and follows its signal', async () => {
+  const clock = new VirtualClock();
+  const ended = backOff(100, { clock, random: () => 0.25 }, 1000).then(() => clock.now());
+  await clock.run(2000);
+  expect(await ended).toBe(1025);
+  await backOff(0, { clock });
+  await expect(backOff(0, { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
 });

@@ -89,3 +89,9 @@ it.each([aimd, vegas, gradient2])('%o does not grow while fewer than half of its
   one.update({ rttMs: 10, inFlight: 50, dropped: false });
   expect(one.limit).toBeGreaterThan(100);
 });
+
+it('vegas lowers its limit after drops, down to min', () => {
+  const algorithm = vegas({ initial: 12, min: 10 });
+  const limits = [1, 2, 3].map(() => (algorithm.update({ rttMs: 10, inFlight: 12, dropped: true }), algorithm.limit));
+  expect(limits).toEqual([11, 10, 10]);
+});

@@ -78,3 +78,20 @@ describe('a call that is ended twice', () => {
     expect(limiter.status().inFlight).toBe(0);
   });
 });
+
+it('ConcurrencyLimiter takes a call for dropped if its time was up, but not if its caller left', async () => {
+  const drops: boolean[] = [];
+  const algorithm = { limit: 1, update: ({ dropped }: { dropped: boolean }) => void drops.push(dropped) };
+  const limiter = new ConcurrencyLimiter({ algorithm, minCalls: 1, windowMs: 0 });
+  for (const name of ['AbortError', 'TimeoutError']) {
+    const controller = new AbortController();
+    const task = (): void => {
+      controller.abort(new DOMException('over', name));
+      controller.signal.throwIfAborted();
+    };
+    await expect(limiter.run(task, { signal: controller.signal })).rejects.toThrow('over');
+  }
+  await limiter.run(() => {});
+  expect(drops).toEqual([true, false]);
+  expect(() => new ConcurrencyLimiter({ algorithm: {} as never })).toThrow('algorithm is an object');
+});

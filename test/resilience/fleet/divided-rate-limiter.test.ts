@@ -46,11 +46,10 @@ describe('DividedRateLimiter', () => {
     const time = new VirtualTime();
     await using store = memoryStore({ clock: time.clock });
     const registry = new Registry(store);
-    const limiter = make(1);
+    const limiter = new DividedRateLimiter({ limit: 100, windowMs: 1000, burst: 20, onError() {} });
     const controller = new AbortController();
     const follow = async (): Promise<void> => {
-      for await (const list of registry.watch('api', { signal: controller.signal }))
-        limiter.setMembers(Math.max(1, list.length));
+      for await (const list of registry.watch('api', { signal: controller.signal })) limiter.setMembers(list.length);
     };
     const following = follow().catch(() => {});
     for (const address of ['a:1', 'b:1']) await time.settled(registry.register('api', { address }));
@@ -58,4 +57,14 @@ describe('DividedRateLimiter', () => {
     controller.abort();
     await time.settled(following);
   });
+});
+
+it('DividedRateLimiter keeps its share when a registry lists no members, and reports that', async () => {
+  const errors: unknown[] = [];
+  const limiter = new DividedRateLimiter({ limit: 4, windowMs: 1e9, onError: (error) => errors.push(error) });
+  for (const count of [2, 0]) limiter.setMembers(count);
+  for (let i = 0; i < 2; i++) await limiter.run(() => {}, { key: 'a' });
+  await expect(limiter.run(() => {}, { key: 'a' })).rejects.toMatchObject({ code: 'rate-limited' });
+  expect([errors.length, limiter.status()]).toMatchObject([1, { allowed: 2, refused: 1 }]);
+  expect(() => limiter.setMembers(-1)).toThrow('members is -1');
 });

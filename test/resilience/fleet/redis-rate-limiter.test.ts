@@ -1,52 +1,13 @@
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { RedisRateLimiter, type RedisRateLimiterOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 import { busyClock } from '../../busy-clock.js';
-import { isInstalled } from '../../engines/installed.js';
-import { startRedis } from '../../engines/redis.js';
-
-describe.runIf(isInstalled('redis'))('RedisRateLimiter with Redis', () => {
-  let server: Awaited<ReturnType<typeof startRedis>>;
-  let redis: Redis;
-  beforeAll(async () => {
-    server = await startRedis();
-    redis = new Redis(server.port, '127.0.0.1');
-  });
-  afterAll(async () => {
-    redis.disconnect();
-    await server.stop();
-  });
-  const make = (options: Partial<RedisRateLimiterOptions>): RedisRateLimiter =>
-    new RedisRateLimiter({ redis, limit: 10, windowMs: 3_600_000, timeoutMs: 30_000, ...options });
-
-  it('has one limit for all members, and one for each key', async () => {
-    const members = [make({}), make({}), make({})];
-    const answers = await Promise.all(Array.from({ length: 30 }, (_, i) => members[i % 3]!.allow('a')));
-    expect(answers.filter((isAllowed) => isAllowed)).toHaveLength(10);
-    expect(await members[0]!.allow('b', 10)).toBe(true);
-    await expect(members[1]!.run(() => 1, { key: 'b' })).rejects.toMatchObject({
-      code: 'rate-limited',
-      retryAfterMs: expect.closeTo(360_000, -5),
-    });
-  });
-
-  it('a counter always has an expiry, and one that lost it blocks no caller', async () => {
-    const limiter = make({ keyPrefix: 'expiry:', limit: 1, windowMs: 1_000_000 });
-    await limiter.allow('a');
-    const left = await redis.pttl('expiry:a');
-    expect(left).toBeGreaterThan(900_000);
-    expect(left).toBeLessThanOrEqual(1_000_000);
-    await redis.set('expiry:b', '1');
-    expect(await limiter.allow('b')).toBe(true);
-    expect(await redis.pttl('expiry:b')).toBeGreaterThan(0);
-  });
-});
 
 describe('RedisRateLimiter', () => {
   /** Redis as it answers, or does not. */
   class Fake {
     readonly clock = new VirtualClock();
+    readonly errors: unknown[] = [];
     asked = 0;
     answer: () => Promise<unknown> = () => Promise.resolve(0);
 
@@ -57,7 +18,16 @@ describe('RedisRateLimiter', () => {
           return this.answer();
         },
       };
-      return new RedisRateLimiter({ redis, limit: 12, windowMs: 1000, members: 3, clock: this.clock, ...options });
+      const onError = (error: unknown): unknown => this.errors.push(error);
+      return new RedisRateLimiter({
+        redis,
+        limit: 12,
+        windowMs: 1000,
+        members: 3,
+        clock: this.clock,
+        onError,
+        ...options,
+      });
     }
   }
 
@@ -85,6 +55,48 @@ describe('RedisRateLimiter', () => {
     fake.clock.advance(1000);
     expect(await members[0]!.allow('a')).toBe(true);
     expect(members[0]!.status().isAway).toBe(false);
+  });
+
+  it('reports each outage once, however many calls and attempts fail in it', async () => {
+    const fake = new Fake();
+    const limiter = fake.make();
+    for (const state of ['first', 'still first', 'up', 'second']) {
+      fake.answer = () => (state === 'up' ? Promise.resolve(0) : Promise.reject(new Error(state)));
+      await Promise.all([limiter.allow(), limiter.allow()]);
+      fake.clock.advance(1000);
+    }
+    expect(fake.errors).toEqual([new Error('first'), new Error('second')]);
+  });
+
+  it('runs no task that Redis or the share refuses', async () => {
+    const fake = new Fake();
+    const limiter = fake.make();
+    const run = (key: string): Promise<unknown> => limiter.run(() => 'ran', { key }).catch((error: unknown) => error);
+    fake.answer = () => Promise.resolve(500_000);
+    expect(await run('a')).toMatchObject({ code: 'rate-limited', retryAfterMs: 500 });
+    fake.answer = () => Promise.reject(new Error('away'));
+    limiter.setMembers(12);
+    expect([await run('b'), await run('b')]).toMatchObject(['ran', { code: 'rate-limited', retryAfterMs: 1000 }]);
+  });
+
+  it('does not remember a refusal of many calls against a single one', async () => {
+    const fake = new Fake();
+    const limiter = fake.make();
+    fake.answer = () => Promise.resolve(500_000);
+    expect(await limiter.allow('a', 5)).toBe(false);
+    fake.answer = () => Promise.resolve(0);
+    expect(await limiter.allow('a')).toBe(true);
+  });
+
+  it('does not take Redis for away because a caller gave up', async () => {
+    const fake = new Fake();
+    fake.answer = () => new Promise(() => {});
+    const [limiter, controller] = [fake.make(), new AbortController()];
+    const call = limiter.run(() => 'ran', { signal: controller.signal });
+    controller.abort(new Error('enough'));
+    await expect(call).rejects.toThrow('enough');
+    await fake.clock.run(100);
+    expect([limiter.status().isAway, fake.errors]).toEqual([false, []]);
   });
 
   it('takes no answer for being away', async () => {

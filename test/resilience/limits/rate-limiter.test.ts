@@ -145,7 +145,7 @@ describe('RateLimiter', () => {
 });
 
 describe('traps of limits', () => {
-  it('5: GCRA in floats allows as many as it should, for each limit from 1 to 1000 a second', () => {
+  it('GCRA in floats allows as many as it should, for each limit from 1 to 1000 a second', () => {
     for (let limit = 1; limit <= 1000; limit++) {
       const limiter = make({ limit });
       let passed = 0;
@@ -155,7 +155,7 @@ describe('traps of limits', () => {
     }
   });
 
-  it('6: a window of 30 days lasts for 30 days', () => {
+  it('a window of 30 days lasts for 30 days', () => {
     const days = 86_400_000;
     for (const algorithm of [gcra, slidingCounter, slidingLog]) {
       const limiter = make({ limit: 1, windowMs: 30 * days, algorithm });
@@ -164,7 +164,7 @@ describe('traps of limits', () => {
     }
   });
 
-  it('7: a clock that steps back locks out no caller for longer than a window', () => {
+  it('a clock that steps back locks out no caller for longer than a window', () => {
     for (const algorithm of [gcra, slidingCounter, slidingLog]) {
       const limiter = make({ limit: 2, algorithm });
       const hour = 3_600_000;
@@ -174,13 +174,13 @@ describe('traps of limits', () => {
     }
   });
 
-  it('10: there is no default limit, which might limit nothing', () => {
+  it('there is no default limit, which might limit nothing', () => {
     expect(() => new RateLimiter({} as RateLimiterOptions)).toThrow('limit is undefined');
     expect(() => new RateLimiter({ limit: 50 } as RateLimiterOptions)).toThrow('windowMs is undefined');
     expect(() => make({ limit: 50, windowMs: 0.0005 })).toThrow('windowMs is 0.0005');
   });
 
-  it('9: a message with a thousand calls counts as a thousand', () => {
+  it('a message with a thousand calls counts as a thousand', () => {
     const limiter = make({ limit: 1000 });
     expect([limiter.allow('', 1000, 0), limiter.allow('', 1, 0)]).toEqual([true, false]);
   });
@@ -255,4 +255,12 @@ describe.each([
     expect(() => limiter.setLimit({ limit: 20, windowMs: -1 })).toThrow('windowMs is -1');
     expect(limiter.look()).toMatchObject({ limit: 10, remaining: 6 });
   });
+});
+
+it('setLimit counts the calls of a key once, also if the key is in both generations', () => {
+  const clock = new VirtualClock();
+  const limiter = new RateLimiter({ limit: 10, windowMs: 1e9, maxKeys: 4, clock });
+  for (const key of ['a', 'b', 'c', 'a']) limiter.allow(key, 2);
+  for (const limit of [20, 20, 30]) limiter.setLimit({ limit, windowMs: 1e9 });
+  expect(['a', 'b', 'c'].map((key) => limiter.look(key).remaining)).toEqual([26, 28, 28]);
 });

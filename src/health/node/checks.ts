@@ -1,4 +1,4 @@
-import { checkFunction, parseAddress, type HostPort } from '../../core/index.js';
+import { checkFunction, parseAddress, QuorateError, type HostPort } from '../../core/index.js';
 
 /** Where a check connects to, with options of its socket. */
 export interface Target extends HostPort {
@@ -23,4 +23,15 @@ export function targetOf(address: ((node: string) => HostPort) | undefined): (no
     const { host, port } = address?.(node) ?? parseAddress('node', node);
     return { host, port, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };
   };
+}
+
+/** A server is unhealthy. Code `health-check-failed`; the message says what was expected, and what came. */
+export class HealthCheckError extends QuorateError {
+  static override get name(): string {
+    return 'HealthCheckError';
+  }
+
+  constructor(message: string, options: { readonly cause?: unknown } = {}) {
+    super('health-check-failed', message, options);
+  }
 }

@@ -1,0 +1,77 @@
+import { describe, expect, it } from 'vitest';
+import { MalformedError, OverloadedError, QuorateError, TimeoutError } from 'quorate/core';
+import {
+  AdaptiveThrottle,
+  CircuitBreaker,
+  ConcurrencyLimiter,
+  Fallback,
+  RefusedError,
+  Retry,
+} from 'quorate/resilience';
+
+/** An error as a server answers it. */
+const answer = (code: string, outcome: 'failed' | 'unknown' = 'failed'): Error =>
+  new QuorateError(code, code, { outcome });
+const wrapped = (cause: Error): Error => new Error('wrapped', { cause });
+const system = (code: string): Error => Object.assign(new Error(code), { code });
+
+/** What the policies do with an error by default. */
+async function reactions(error: Error): Promise<string> {
+  const fail = (): Promise<string> => Promise.reject(error);
+  const isRepeated = async (idempotent: boolean): Promise<boolean> => {
+    const retry = new Retry({ idempotent, backoffMs: 0 });
+    await expect(retry.run(fail)).rejects.toBe(error);
+    return retry.status().retries > 0;
+  };
+  let isDrop = false;
+  const algorithm = { limit: 1, update: ({ dropped }: { dropped: boolean }) => void (isDrop = dropped) };
+  const [breaker, throttle] = [new CircuitBreaker(), new AdaptiveThrottle()];
+  for (const policy of [breaker, throttle, new ConcurrencyLimiter({ algorithm, minCalls: 1 })])
+    await expect(policy.run(fail)).rejects.toBe(error);
+  expect(throttle.status().accepted).toBe(1 - breaker.status().failures);
+  const fallback = new Fallback({ use: () => 'fallback', useWhenRefused: () => 'refused' });
+  const all = [
+    breaker.status().failures > 0 && 'counts',
+    (isDrop as boolean) && 'drop',
+    (await isRepeated(false)) ? 'repeats' : (await isRepeated(true)) && 'repeats-if-idempotent',
+    await fallback.run(fail).catch(() => false),
+  ];
+  return all.filter(Boolean).join(' ');
+}
+
+describe('what policies make of an error', () => {
+  it.each<[string, Error, string]>([
+    ['a bug of the task', new TypeError('bug'), 'counts repeats-if-idempotent fallback'],
+    ['a timeout', new TimeoutError('it', 1), 'counts drop repeats-if-idempotent fallback'],
+    [
+      'a timeout after a refusal',
+      new TimeoutError('it', 1, { cause: answer('unreachable') }),
+      'counts drop repeats-if-idempotent fallback',
+    ],
+    ['a refused connection', system('ECONNREFUSED'), 'counts repeats-if-idempotent fallback'],
+    ['a lack of files here', system('EMFILE'), 'repeats-if-idempotent fallback'],
+    ['an overloaded server', answer('overloaded'), 'counts drop repeats fallback'],
+    ['a rate limit of the server', answer('rate-limited'), 'counts repeats fallback'],
+    ['a rate limit here', new RefusedError('rate-limited', 'no'), 'repeats refused'],
+    ['a full queue here', new OverloadedError('it', 1), 'drop repeats refused'],
+    ['a code of the program', answer('sold-out'), 'counts repeats fallback'],
+    [
+      'a code of the program that may have had an effect',
+      answer('sold-out', 'unknown'),
+      'counts repeats-if-idempotent fallback',
+    ],
+    ['a conflict', answer('conflict'), 'repeats fallback'],
+    ['a missing thing', answer('not-found'), 'fallback'],
+    ['a wrong input', answer('invalid-input'), ''],
+    ['a call that the server cannot read', answer('malformed'), ''],
+    ['data that cannot be read here', new MalformedError('no'), 'counts repeats fallback'],
+    [
+      'an answer that cannot be read',
+      new MalformedError('no', { outcome: 'unknown' }),
+      'counts repeats-if-idempotent fallback',
+    ],
+  ])('%s, also as the cause of another', async (_, error, expected) => {
+    expect(await reactions(error)).toBe(expected);
+    expect(await reactions(wrapped(error))).toBe(expected);
+  });
+});
