@@ -3,7 +3,7 @@
  *
  * @module transaction/commit
  */
-export type { DecisionLog, DecisionRecord } from './commit/decisions.js';
+export type { DecisionLog, DecisionRecord } from './commit/protocol.js';
 export { DecisionTable, replicatedDecisions } from './commit/replicated-decisions.js';
 export type { DecisionAnswer } from './commit/replicated-decisions.js';
 export { CommitNode } from './commit/node.js';

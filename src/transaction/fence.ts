@@ -1,9 +1,9 @@
-import { checkOptionKeys, checkOptions, isQuorateError } from '../core/index.js';
+import { isQuorateError } from '../core/index.js';
 import type { Database } from './sql/database.js';
 import { faultOf } from './sql/errors.js';
 import { changedRows, type DriverQuery, type Query } from './sql/query.js';
 import { statement, type Statement } from './sql/statement.js';
-import { checkName, SqlTable } from './sql/table.js';
+import { checkName, SqlTable, tableOf } from './sql/table.js';
 
 /** What is done at most once: an operation of a branch of a transaction. Each name has at most 128 characters. */
 export interface FencedOperation {
@@ -56,7 +56,7 @@ export class BranchFence {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: BranchFenceOptions = {}) {
-    const { table: name = 'quorate_fence' } = checkOptionKeys('BranchFence', checkOptions('options', options), 'table');
+    const name = tableOf('BranchFence', options, 'quorate_fence');
     const { dialect } = database;
     this.database = database;
     this.#table = new SqlTable(database, name, (types) => [

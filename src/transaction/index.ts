@@ -28,13 +28,14 @@ export { BranchFence, Fence } from './fence.js';
 export type { BranchFenceOptions, FenceAnswer, FencedOperation, FenceOptions, FenceVerdict } from './fence.js';
 export { HeldBranches } from './held/branches.js';
 export type { HeldOptions } from './held/branches.js';
-export type { FailureOptions } from './messages/failures.js';
+export { publishedPauses } from './messages/failures.js';
+export type { FailureOptions, Pauses } from './messages/failures.js';
 export { HalfMessages } from './messages/half-messages.js';
 export type { CheckOptions, HalfMessagesOptions } from './messages/half-messages.js';
 export { Inbox } from './messages/inbox.js';
 export type { InboxAnswer, InboxOptions, ReceivedMessage } from './messages/inbox.js';
 export type { MessageCount } from './messages/message-table.js';
-export type { FailingMessage, Message } from './messages/message.js';
+export type { FailingMessage, Message, TracedMessage } from './messages/message.js';
 export { Notifications } from './messages/notifications.js';
 export type {
   NewNotice,
@@ -46,8 +47,6 @@ export type {
 } from './messages/notifications.js';
 export { Outbox } from './messages/outbox.js';
 export type { OutboxMessage, OutboxOptions, OutboxRelayOptions, SendMessage } from './messages/outbox.js';
-export { publishedPauses } from './messages/pauses.js';
-export type { Pauses } from './messages/pauses.js';
 export type { Relay, RelayOptions } from './messages/relay.js';
 export { Database } from './sql/database.js';
 export type { DatabaseOptions, SqlConnection, SqlDialect, TransactionBounds } from './sql/database.js';
@@ -75,4 +74,3 @@ export type { TransactionTableOptions } from './store/table.js';
 export { XaBranches } from './xa/branches.js';
 export type { RecoveredBranch, SettledBranch, XaOptions, XaRecoveryOptions } from './xa/branches.js';
 export type { BranchId, PreparedBranch } from './xa/engine.js';
-export type { TracedMessage } from './messages/traced.js';

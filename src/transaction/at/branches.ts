@@ -1,4 +1,4 @@
-import { checkFunction, checkOptionKeys, checkOptions, QuorateError } from '../../core/index.js';
+import { checkFunction, QuorateError } from '../../core/index.js';
 import type { Branch, BranchContext, BranchWork } from '../branch.js';
 import { BranchFence } from '../fence.js';
 import { lockTimeout, nameOf } from '../finish.js';
@@ -6,7 +6,7 @@ import type { Database, SqlDialect } from '../sql/database.js';
 import { isLockedByBranch } from '../sql/errors.js';
 import type { Query } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
-import { checkTable, columnTypes, SqlTable } from '../sql/table.js';
+import { checkTable, columnTypes, SqlTable, tableOf } from '../sql/table.js';
 import { createImages, CURRENT, LOG, recorders, UNDOING } from './recorder.js';
 import { describeTable, refuseCascades, type TrackedTable } from './tracked-table.js';
 import { forgetChanges, undoChanges } from './undo.js';
@@ -49,7 +49,7 @@ export class AtBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: AtOptions = {}) {
-    const { table = 'quorate_fence' } = checkOptionKeys('AtBranches', checkOptions('options', options), 'table');
+    const table = tableOf('AtBranches', options, 'quorate_fence');
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
     const names = (name: string): string[] => [`transaction_id ${name} NOT NULL`, `branch ${name} NOT NULL`];

@@ -1,5 +1,6 @@
-import type { Parse } from '../../consensus/index.js';
+import { nodeId, parseList, type Parse } from '../../consensus/index.js';
 import { checkList, checkNodeId, InvalidOptionError, isNodeId, type NodeId } from '../../core/index.js';
+import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
 
 /** The most participants that a transaction may have. */
 export const MAX_PARTICIPANTS = 64;
@@ -36,3 +37,10 @@ export function checkParticipants(participants: Iterable<NodeId>): readonly Node
 export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
   return (given) => values.find((value) => value === given);
 }
+
+// Parsers of the fields that the messages and records of all protocols have.
+export const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);
+export const participants: Parse<NodeId[]> = (given) => parseList(given, nodeId, MAX_PARTICIPANTS);
+export const decision = /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted');
+export const vote = /* @__PURE__ */ oneOf<Vote>('yes', 'no', 'read-only');
+export const heuristic = /* @__PURE__ */ oneOf<HeuristicOutcome | null>('committed', 'aborted', 'mixed', null);

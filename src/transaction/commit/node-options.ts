@@ -1,7 +1,6 @@
 import {
   checkNumber,
   checkOptionKeys,
-  checkOptions,
   reporter,
   type NodeId,
   type Report,
@@ -53,11 +52,7 @@ const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, 
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveCommitNodeOptions(options: CommitNodeOptions): ResolvedCommitNodeOptions {
-  checkOptionKeys(
-    'CommitNode.open',
-    checkOptions('options', options, 'an object with a transport and a journal'),
-    KEYS,
-  );
+  checkOptionKeys('CommitNode.open', options, KEYS);
   const { protocol = twoPhaseCommit(), participant = NOTHING_TO_COMMIT, callTimeoutMs = 10_000 } = options;
   checkMethods('protocol', protocol, ['create'], 'a protocol of quorate/transaction/commit, such as twoPhaseCommit()');
   const { members, ...node } = resolveNodeOptions(options, protocol.name);

@@ -33,8 +33,8 @@ import { checkSettlement, type Settlement } from './settlements.js';
 /** What a {@link CommitNode} tells, with the arguments of its listeners. */
 export interface CommitNodeEvents {
   /**
-   * A participant of a transaction that this node coordinates did not do what was decided. People must put that right. Without a listener,
-   * `onError` or `log` gets it.
+   * A participant of a transaction that this node coordinates did not do what was decided. People must put that
+   * right. Without a listener, `onError` or `log` gets it.
    */
   heuristic: [report: HeuristicReport];
   /** The participant here threw, or the log of decisions fails. Without a listener, `onError` or `log` gets it. */

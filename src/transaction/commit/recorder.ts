@@ -1,6 +1,5 @@
 import type { Clock } from '../../core/index.js';
-import type { DecisionLog, DecisionRecord } from './decisions.js';
-import type { CommitCommand } from './protocol.js';
+import type { CommitCommand, DecisionLog, DecisionRecord } from './protocol.js';
 import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 
 /** After how many attempts in a row a failure is reported: after 3 to 6 seconds, since an election takes some. */

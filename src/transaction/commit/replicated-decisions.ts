@@ -1,10 +1,9 @@
 import { messagePackCodec } from '../../codec/index.js';
-import { count, nodeId, parseFields, parseKind, parseList, type Fields, type Kinds } from '../../consensus/index.js';
+import { count, parseFields, parseKind, type Fields, type Kinds } from '../../consensus/index.js';
 import type { CommittedCommand, ReplicatedLog, StateMachine } from '../../host/index.js';
 import { blocksIn, recordChunks } from '../../host/internal.js';
-import type { DecisionLog, DecisionRecord } from './decisions.js';
-import { isTransactionName, MAX_PARTICIPANTS } from './names.js';
-import type { CommitDecision } from './participant.js';
+import { decision, participants, transaction } from './names.js';
+import type { DecisionLog, DecisionRecord } from './protocol.js';
 
 /** How many decisions are known after they are over: once to twice this. */
 const REMEMBERED = 100_000;
@@ -17,15 +16,7 @@ export type DecisionAnswer = DecisionRecord | null;
 
 const codec = messagePackCodec();
 
-const transaction = (given: unknown): string | undefined => (isTransactionName(given) ? given : undefined);
-const decision = (given: unknown): CommitDecision | undefined =>
-  given === 'committed' || given === 'aborted' ? given : undefined;
-const RECORD: Fields<DecisionRecord> = {
-  transaction,
-  attempt: count,
-  decision,
-  participants: (given) => parseList(given, nodeId, MAX_PARTICIPANTS),
-};
+const RECORD: Fields<DecisionRecord> = { transaction, attempt: count, decision, participants };
 const COMMANDS: Kinds<Command> = { record: RECORD, forget: { transaction } };
 
 /** The state machine behind {@link replicatedDecisions}: the first decision on a transaction counts. */

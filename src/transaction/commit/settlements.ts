@@ -1,6 +1,6 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../core/index.js';
 import { parseKind, type Kinds, type Parse } from '../../consensus/index.js';
-import { isTransactionName, oneOf } from './names.js';
+import { decision, oneOf, transaction } from './names.js';
 import type { CommitDecision } from './participant.js';
 
 /** How an operator ended the part of a transaction that a node has, before the decision was known there: a record for audits. */
@@ -29,8 +29,8 @@ const text: Parse<string> = (given) => (typeof given === 'string' ? given : unde
 const time: Parse<number> = (given) => (typeof given === 'number' ? given : undefined);
 const RECORD: Kinds<SettlementRecord> = {
   settlement: {
-    transaction: (given) => (isTransactionName(given) ? given : undefined),
-    settled: /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted'),
+    transaction,
+    settled: decision,
     reason: text,
     at: time,
     decided: /* @__PURE__ */ oneOf<CommitDecision | null>('committed', 'aborted', null),

@@ -14,7 +14,7 @@ import type { AnySaga } from './saga.js';
 /** What a run needs of its coordinator. */
 export type RunSettings = LedgerSettings & ExecutionSettings;
 
-/** How a run ended: the transaction has; or it waits for its next attempt; or it is left to others, perhaps after an error. */
+/** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error. */
 export type RunEnd =
   | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
   | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
@@ -100,7 +100,8 @@ export class Run {
       if (interruption !== null) return this.#interrupted(interruption);
       if (ledger.state === 'aborting') return this.#undo(this.#output ?? '{}');
       if (!this.#execution.isAtPivot) return this.#abort(this.#timeout());
-      this.#execution = new Execution(this.#definition, ledger, this.#settings); // what cannot be undone is finished first
+      // What cannot be undone is finished first.
+      this.#execution = new Execution(this.#definition, ledger, this.#settings);
     }
     return this.#forward();
   }

@@ -85,11 +85,8 @@ export function saga<Input, Result>(
   run: (step: Step, input: Input) => Result | Promise<Result>,
   options: SagaOptions = {},
 ): Saga<Input, Result> {
-  const given = checkOptionKeys(
-    'saga',
-    checkOptions('options', options),
-    'timeoutMs firstPauseMs maxPauseMs attentionAfter',
-  );
+  const given = checkOptions('options', options);
+  checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter');
   const { timeoutMs = Infinity, firstPauseMs = 100, maxPauseMs = 60_000, attentionAfter = 10 } = given;
   return Object.freeze({
     name: checkName('name', name),

@@ -18,7 +18,7 @@ import { endBranch, workOn, type BranchNames } from '../finish.js';
 import type { Database } from '../sql/database.js';
 import { HeldTransaction } from './transaction.js';
 
-/** Options of {@link HeldBranches}. `onError` gets the reason when a branch ends without a decision, or fails to end. */
+/** Options of {@link HeldBranches}. `onError` hears of a branch that ends without a decision, or fails to end. */
 export interface HeldOptions extends ReportOptions {
   /** Where the coordinator keeps its decisions. */
   readonly store: DecisionStore;

@@ -1,14 +1,26 @@
-import { checkFunction, checkNumber, reporter, tell, type Report, type ReportOptions } from '../../core/index.js';
+import {
+  checkFunction,
+  checkList,
+  checkNumber,
+  InvalidOptionError,
+  reporter,
+  tell,
+  type Report,
+  type ReportOptions,
+} from '../../core/index.js';
 import { backOffMs } from '../../waiting/index.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { toFailing, type FailingMessage } from './message.js';
-import { checkPauses, type Pauses } from './pauses.js';
 
 /** What happens when messages fail. */
 export interface FailureOptions {
-  /** How long a message waits after each failure, in milliseconds; after further ones, the last pause again. @defaultValue half to all of a time that doubles from 1 s to 10 minutes */
+  /**
+   * How long a message waits after each failure, in milliseconds; after further ones, the last pause again.
+   *
+   * @defaultValue half to all of a time that doubles from 1 s to 10 minutes
+   */
   readonly pausesMs?: Pauses;
-  /** After how many failures of a message, and at each further one, `onAlarm` is called. @defaultValue 10: after about 6 minutes */
+  /** From which failure of a message on `onAlarm` is called. @defaultValue 10: after about 6 minutes */
   readonly alarmAfter?: number;
   /**
    * Called for a message that fails too often. It is tried again all the same, until you decide otherwise.
@@ -49,4 +61,28 @@ export function failureReporter(table: MessageTable, options: ReportOptions, fat
     id,
     attempts,
   }));
+}
+
+const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
+
+/** How long to wait after the first failure, after the second one and so on, in milliseconds. */
+export type Pauses = readonly number[];
+
+/** Pauses that others publish for notifications, to begin with. */
+export const publishedPauses = {
+  /** 15 pauses in a day, those of WeChat Pay. */
+  weChatPay: [
+    ...[15 * SECOND, 15 * SECOND, 30 * SECOND, 3 * MINUTE, 10 * MINUTE, 20 * MINUTE, 30 * MINUTE, 30 * MINUTE],
+    ...[30 * MINUTE, HOUR, 3 * HOUR, 3 * HOUR, 3 * HOUR, 6 * HOUR, 6 * HOUR],
+  ],
+  /** 7 pauses in 28 hours, those of Svix. */
+  svix: [5 * SECOND, 5 * MINUTE, 30 * MINUTE, 2 * HOUR, 5 * HOUR, 10 * HOUR, 10 * HOUR],
+} as const satisfies Readonly<Record<string, Pauses>>;
+
+/** Checks pauses. @throws InvalidOptionError */
+export function checkPauses(option: string, pauses: Pauses): Pauses {
+  const isPause = (ms: unknown): boolean => typeof ms === 'number' && ms >= 0 && ms <= 1e10;
+  const list = checkList(option, pauses, 'pauses');
+  if (list.length > 0 && list.every(isPause)) return list;
+  throw new InvalidOptionError(option, pauses, 'a list of pauses in milliseconds, with one at least');
 }

@@ -17,7 +17,7 @@ import { randomId, toFailing, type FailingMessage } from './message.js';
 import { Outbox, type OutboxMessage } from './outbox.js';
 import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
 
-/** Options of {@link HalfMessages}. `onError` gets the reason when `send` leaves a message to the check, and is the default for `check`. */
+/** Options of {@link HalfMessages}. `onError` gets why `send` left a message to the check; `check` uses it too. */
 export interface HalfMessagesOptions extends ReportOptions {
   /**
    * Names the database in which the local transactions run: 1 to 20 letters, digits and _. Each such database needs a name of its own, since
@@ -50,8 +50,8 @@ export class HalfMessages {
 
   /** @throws InvalidOptionError */
   constructor(options: HalfMessagesOptions) {
-    const { producer, outbox, fence, checkAfterMs = 6000 } = checkOptions('options', options);
-    const { onError, log } = checkOptionKeys('HalfMessages', options, 'producer outbox fence checkAfterMs onError log');
+    const { producer, outbox, fence, checkAfterMs = 6000, onError, log } = checkOptions('options', options);
+    checkOptionKeys('HalfMessages', options, 'producer outbox fence checkAfterMs onError log');
     if (typeof producer !== 'string' || !/^\w{1,20}$/.test(producer))
       throw new InvalidOptionError('producer', producer, '1 to 20 letters, digits and _');
     if (!(outbox instanceof Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');

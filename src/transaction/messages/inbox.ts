@@ -1,10 +1,10 @@
-import { checkOptionKeys, checkOptions } from '../../core/index.js';
+import { checkOptions } from '../../core/index.js';
 import { trace } from '../../host/internal.js';
 import { BranchFence, type FencedOperation } from '../fence.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery, Query } from '../sql/query.js';
-import { checkName } from '../sql/table.js';
-import { traced } from './traced.js';
+import { checkName, tableOf } from '../sql/table.js';
+import { traced } from './message.js';
 
 /** What an {@link Inbox} knows messages by. Each name has at most 128 characters. */
 export interface ReceivedMessage {
@@ -40,7 +40,7 @@ export class Inbox {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: InboxOptions = {}) {
-    const { table = 'quorate_inbox' } = checkOptionKeys('Inbox', checkOptions('options', options), 'table');
+    const table = tableOf('Inbox', options, 'quorate_inbox');
     this.#fence = new BranchFence(database, { table });
   }
 

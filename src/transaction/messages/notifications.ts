@@ -1,11 +1,10 @@
 import { checkFunction, checkOptionKeys, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery } from '../sql/query.js';
-import { limitOf } from '../sql/table.js';
-import { failureReporter } from './failures.js';
+import { limitOf, tableOf } from '../sql/table.js';
+import { checkPauses, failureReporter, type Pauses } from './failures.js';
 import { MessageTable, NEVER, toText, type StoredMessage } from './message-table.js';
 import { checkAnswer, randomId, toFailing, type FailingMessage } from './message.js';
-import { checkPauses, type Pauses } from './pauses.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 
 /** Options of {@link Notifications}. */
@@ -80,11 +79,7 @@ export class Notifications {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: NotificationsOptions = {}) {
-    const { table = 'quorate_notifications' } = checkOptionKeys(
-      'Notifications',
-      checkOptions('options', options),
-      'table',
-    );
+    const table = tableOf('Notifications', options, 'quorate_notifications');
     this.#table = new MessageTable(database, table, 'due');
   }
 

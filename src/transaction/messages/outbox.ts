@@ -5,9 +5,16 @@ import type { DriverQuery } from '../sql/query.js';
 import { limitOf } from '../sql/table.js';
 import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
 import { MessageTable, toText, type MessageCount } from './message-table.js';
-import { checkAnswer, randomId, toFailing, type FailingMessage, type Message } from './message.js';
+import {
+  checkAnswer,
+  randomId,
+  toFailing,
+  traced,
+  type FailingMessage,
+  type Message,
+  type TracedMessage,
+} from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
-import { traced, type TracedMessage } from './traced.js';
 
 /** Options of an {@link Outbox}. */
 export interface OutboxOptions {

@@ -208,7 +208,7 @@ export class Relay implements AsyncDisposable {
     } while (!signal.aborted);
   }
 
-  /** Reports an error of the database. @returns the pause before the next attempt: at most `pollMs`, to keep the leases */
+  /** Reports an error of the database. @returns the next pause: at most `pollMs`, to keep the leases */
   #failed(error: unknown): number {
     this.#report(error);
     return backOffMs({ backoffMs: this.#pollMs, maxBackoffMs: this.#pollMs }, 1);

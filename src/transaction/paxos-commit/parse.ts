@@ -9,27 +9,16 @@ import {
   type Parse,
 } from '../../consensus/index.js';
 import { parseBallot, type Ballot } from '../../paxos/core.js';
-import { isTransactionName, MAX_PARTICIPANTS } from '../commit/names.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
+import { decision, heuristic, MAX_PARTICIPANTS, participants, transaction, vote } from '../commit/names.js';
+import type { Vote } from '../commit/participant.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 import { MAX_ACCEPTORS } from './options.js';
 
-function oneOf<Value extends string | null>(...values: readonly Value[]): Parse<Value> {
-  return (given) => values.find((value) => value === given);
-}
-
-const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);
-const vote: Parse<Vote> = oneOf('yes', 'no', 'read-only');
-const decision: Parse<CommitDecision> = oneOf('committed', 'aborted');
-const heuristic: Parse<HeuristicOutcome | null> = oneOf(null, 'committed', 'aborted', 'mixed');
 const ballotOrZero: Parse<Ballot | null> = (given) => (given === null ? null : parseBallot(given));
 const votes: Parse<Vote[]> = (given) => parseList(given, vote, MAX_PARTICIPANTS);
 const acceptors: Parse<string[]> = (given) => parseList(given, nodeId, MAX_ACCEPTORS);
 
-const ROLES: Fields<Roles> = {
-  leader: nodeId,
-  participants: (given) => parseList(given, nodeId, MAX_PARTICIPANTS),
-};
+const ROLES: Fields<Roles> = { leader: nodeId, participants };
 const roles: Parse<Roles> = (given) => parseFields(given, ROLES);
 
 const ACCEPTED: Fields<Accepted> = {

@@ -101,8 +101,8 @@ export class Database {
   }
 
   /**
-   * Runs `work` in a transaction. If it throws, nothing of it happens. `work` runs again when the database ends it for the sake of another
-   * transaction, so it should do nothing but queries. The pauses between attempts keep the process alive.
+   * Runs `work` in a transaction. If it throws, nothing of it happens. `work` runs again when the database ends it for
+   * the sake of another transaction, so it should do nothing but queries. Keeps the process alive between attempts.
    *
    * @param bounds - for a transaction that does not end by COMMIT, such as a prepared one
    * @throws what `work` throws

@@ -157,8 +157,8 @@ export function isLockedByBranch(error: unknown): boolean {
 
 /**
  * What an error of a statement about a prepared transaction means. `absent`: it is not there, or is still with the
- * connection that prepared it. `not-now`: another connection is ending it, or the server prepares none. `full`: too many
- * are prepared.
+ * connection that prepared it. `not-now`: another connection is ending it, or the server prepares none. `full`: too
+ * many are prepared.
  */
 export type PreparedFault = 'absent' | 'not-now' | 'full' | 'exists' | 'rolled-back';
 

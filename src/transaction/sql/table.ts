@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, InvalidOptionError } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { Database, SqlDialect } from './database.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
@@ -59,6 +59,12 @@ export function checkName(option: string, name: string): string {
     name,
     `a text of 1 to ${MAX_NAME_LENGTH} whole characters without NUL that does not end with a space`,
   );
+}
+
+/** The option `table` of a class that has no other option. @throws InvalidOptionError */
+export function tableOf(call: string, options: { readonly table?: string }, usual: string): string {
+  const { table = usual } = checkOptionKeys(call, checkOptions('options', options), 'table');
+  return table;
 }
 
 /** The option `limit` of a call that lists rows. @throws InvalidOptionError */

@@ -1,9 +1,9 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../core/index.js';
+import { checkNumber, checkOptionKeys } from '../../core/index.js';
 import type { Database } from '../sql/database.js';
 import { faultOf } from '../sql/errors.js';
 import { changedRows, type Query, type Row } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
-import { checkName, SqlTable } from '../sql/table.js';
+import { checkName, SqlTable, tableOf } from '../sql/table.js';
 import {
   assignments,
   BulkWrites,
@@ -56,11 +56,7 @@ export class TransactionTable implements TransactionStore {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: TransactionTableOptions = {}) {
-    const { table = 'quorate_transactions' } = checkOptionKeys(
-      'TransactionTable',
-      checkOptions('options', options),
-      'table',
-    );
+    const table = tableOf('TransactionTable', options, 'quorate_transactions');
     this.database = database;
     this.#writes = new SharedWrites(database);
     this.#unforcedWrites = new SharedWrites(database);

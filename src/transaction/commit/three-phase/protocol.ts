@@ -1,7 +1,6 @@
-import { count, nodeId, parseKind, parseList, type Kinds, type Parse } from '../../../consensus/index.js';
-import { checkOptionKeys, type NodeId } from '../../../core/index.js';
-import { isTransactionName, MAX_PARTICIPANTS, oneOf } from '../names.js';
-import type { CommitDecision } from '../participant.js';
+import { count, parseKind, type Kinds } from '../../../consensus/index.js';
+import { checkOptionKeys } from '../../../core/index.js';
+import { decision, oneOf, participants, transaction } from '../names.js';
 import type { CommitProtocol, CommitStatus } from '../protocol.js';
 import { ThreePhaseMachine } from './machine.js';
 import {
@@ -24,9 +23,6 @@ import {
 /** What {@link threePhaseCommit} returns. */
 export type ThreePhaseCommit = CommitProtocol<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState>;
 
-const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);
-const participants: Parse<NodeId[]> = (given) => parseList(given, nodeId, MAX_PARTICIPANTS);
-const decision = /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted');
 const PHASES = ['prepared', 'pre-committed', 'pre-aborted', 'committed', 'aborted'] as const;
 const standing = /* @__PURE__ */ oneOf<Standing>(...PHASES, 'unknown');
 const ATTEMPT = { transaction, attempt: count };

@@ -1,6 +1,6 @@
 import { checkList, checkNodeId, checkNumber, type NodeId } from '../../../core/index.js';
 import { checkMethods } from '../../../host/internal.js';
-import type { DecisionLog } from '../decisions.js';
+import type { DecisionLog } from '../protocol.js';
 
 /** Options of two-phase commit. */
 export interface TwoPhaseOptions {

@@ -1,16 +1,9 @@
 import { count, nodeId, parseKind, parseList, truth, type Kinds, type Parse } from '../../../consensus/index.js';
-import type { NodeId } from '../../../core/index.js';
-import { isTransactionName, MAX_PARTICIPANTS, oneOf } from '../names.js';
-import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
+import { decision, heuristic, participants, transaction, vote } from '../names.js';
 import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
 import { MAX_SETTLED } from './participation.js';
 
-const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);
 const transactions: Parse<string[]> = (given) => parseList(given, transaction, MAX_SETTLED);
-const participants: Parse<NodeId[]> = (given) => parseList(given, nodeId, MAX_PARTICIPANTS);
-const decision = /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted');
-const vote = /* @__PURE__ */ oneOf<Vote>('yes', 'no', 'read-only');
-const heuristic = /* @__PURE__ */ oneOf<HeuristicOutcome | null>('committed', 'aborted', 'mixed', null);
 const ATTEMPT = { transaction, attempt: count };
 
 const MESSAGES: Kinds<TwoPhaseMessage> = {
