@@ -387,7 +387,7 @@ describe('OutlierDetector', () => {
         }
         for (const line of told) reasons.add(line.split(' ')[1]!);
       }),
-      { numRuns: budget(130, 1000), ...allCases },
+      { numRuns: budget(250, 1000), ...allCases },
     );
     expect([...reasons].sort()).toEqual(['consecutive-failures', 'failure-percentage', 'returns', 'success-rate']);
   });
