@@ -22,8 +22,6 @@ export { recordChunks, RecordCheckpoints } from './record-checkpoints.js';
 export { refuseSealed, refuseSealedChunks } from './sealed.js';
 export { recoverLog, replayGroup } from './replay-group.js';
 export { unsent } from './serve.js';
-export { Batcher } from './sessions/batcher.js';
-export { CommandRequests } from './sessions/command-requests.js';
 export { noBatches } from './sessions/leader-route.js';
 export { trace, tracesRequests, tracingChannel } from './traced.js';
 export { warnOfUnknownOptions } from './unknown-options.js';

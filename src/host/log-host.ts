@@ -23,7 +23,7 @@ import type { ResolvedLogNodeOptions } from './log-options.js';
 import { MemberAddresses } from './member-addresses.js';
 import { changeMembers } from './member-change.js';
 import { checkChange, idsOf } from './members.js';
-import { tell, tellFailure } from './node-events.js';
+import { tell } from './node-events.js';
 import {
   failureProblem,
   findProblems,
@@ -220,8 +220,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       isOver: () => this.driver.over !== null,
       run: (job) => this.log.run(job),
       submit: (index) => this.driver.command({ type: 'snapshot', index }),
-      failed: (error) =>
-        tell(() => events.emit('snapshotFailed', error) || this.#snapshotCalls > 0 || this.#report(error)),
+      failed: (error) => tell(() => events.emit('snapshotFailed', error) || this.unheard(error)),
       fail: (error) => this.driver.fail(error),
     });
     const { clock, commitRoleOf: roleOf } = options;
@@ -235,7 +234,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       store: (writes, stored) => appendRecords(journal, encode(group, writes), stored),
       peerChanged: () => this.#offerFirstCommand(),
       ended: (reason) => this.#ended(reason),
-      failed: (error) => tellFailure(error, () => events.emit('failed', error), options.onError),
+      failed: (error) => tell(() => events.emit('failed', error) || this.unheard(error)),
     });
     this.addresses = new MemberAddresses(transport);
     try {
@@ -298,6 +297,12 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
       `entry ${index} does not fit into a message to ${member}, so ${remedy}`,
     );
     tell(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
+  }
+
+  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. */
+  unheard(error: unknown): void {
+    if (this.driver.failed !== null && this.#options.onError === undefined) throw error;
+    if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
   }
 
   /** Takes a snapshot for a caller. */

@@ -327,6 +327,11 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
     await this.#host.heartbeat(heard.signal);
   }
 
+  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. @internal */
+  unheard(error: unknown): void {
+    this.#host.unheard(error);
+  }
+
   async close(): Promise<void> {
     this.#host.driver.close();
   }

@@ -14,7 +14,7 @@ import { isWorthRepeating, openSession, type LeaderRoute, type Session } from '.
 import { backOffMs, checkSignal, Deadlines, pauseInBackground, unlessAborted } from '../waiting/index.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { encodeCall, type StateCall } from './command.js';
-import { commandRequests } from './command-requests.js';
+import { CommandRequests } from './command-requests.js';
 import type { AnyState, Calls } from './define.js';
 import type { ServiceRequest } from './service.js';
 import { traceCall } from './traced.js';
@@ -139,7 +139,7 @@ export class Caller {
     const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
     try {
       const { signal } = this.#over;
-      const requests = commandRequests(route, clock);
+      const requests = new CommandRequests(route, clock);
       const session = await openSession(requests, { clock, random, callTimeoutMs, keepAlive, signal, ...reporting });
       if (!signal.aborted) this.#current = session;
       return session;

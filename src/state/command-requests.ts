@@ -1,15 +1,45 @@
-import type { Clock } from '../core/index.js';
-import { CommandRequests, noBatches } from '../host/internal.js';
+import { isQuorateError, QuorateError, type Clock } from '../core/index.js';
+import type { CallOptions } from '../host/index.js';
+import { noBatches, tracesRequests } from '../host/internal.js';
 import type { Proposer, SessionAnswer } from '../host/sessions.js';
 import { encodeBatch } from './batch.js';
+import { Batcher } from './batcher.js';
 import type { CallResult } from './call-result.js';
 
+type Answer = SessionAnswer<CallResult>;
+
+/** How long commands go one by one after a batch did not work, in milliseconds. */
+const SINGLY_MS = 10_000;
+
 /** Sends commands that a program makes together as one request, which becomes one entry of the log. */
-export function commandRequests(route: Proposer<CallResult>, clock: Clock): Proposer<CallResult> {
-  const proposeBatch = async (commands: readonly Uint8Array[]): Promise<SessionAnswer<CallResult>[]> => {
-    const answers: unknown = await route.propose(encodeBatch(commands));
-    if (Array.isArray(answers)) return answers as SessionAnswer<CallResult>[];
-    throw noBatches(); // an older member takes it for one command, which it cannot read
-  };
-  return new CommandRequests(route, proposeBatch, clock);
+export class CommandRequests implements Proposer<CallResult> {
+  readonly #clock: Clock;
+  readonly #batcher: Batcher<Answer>;
+  #singlyUntil: number | null = null;
+
+  constructor(route: Proposer<CallResult>, clock: Clock) {
+    this.#clock = clock;
+    const answered = (answers: unknown): Answer[] => {
+      if (Array.isArray(answers)) return answers as Answer[];
+      return this.#failed(noBatches()); // an older member takes it for one command, which it cannot read
+    };
+    this.#batcher = new Batcher({
+      propose: (command, options) => route.propose(command, options),
+      proposeBatch: (commands) =>
+        route.propose(encodeBatch(commands)).then(answered, (error: unknown) => this.#failed(error)),
+    });
+  }
+
+  propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
+    if (this.#singlyUntil !== null && this.#clock.now() >= this.#singlyUntil) this.#singlyUntil = null;
+    const goesAlone = this.#singlyUntil !== null || tracesRequests(); // a request belongs to one trace
+    return this.#batcher.propose(command, options ?? (goesAlone ? {} : undefined));
+  }
+
+  #failed(error: unknown): never {
+    if (!isQuorateError(error, 'no-batches') && !isQuorateError(error, 'reply-dropped')) throw error;
+    this.#singlyUntil = this.#clock.now() + SINGLY_MS;
+    // Without the reason: answers that were too large together are worth asking for again.
+    throw new QuorateError(error.code, error.message, { outcome: error.outcome });
+  }
 }

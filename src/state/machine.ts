@@ -1,7 +1,7 @@
 import { checkClock, isQuorateError, QuorateError, type Clock } from '../core/index.js';
 import type { CommittedCommand, StateMachine } from '../host/index.js';
-import { isSmall, withSessionsOf } from '../host/session-machine.js';
 import type { SessionAnswer, SessionMachine, SessionMachineStatus } from '../host/sessions.js';
+import { isSmall, withSessionsOf } from '../host/sessions/with-sessions.js';
 import { soon } from '../waiting/index.js';
 import { refusalOf, type CallResult, type Refusal } from './call-result.js';
 import { commandsIn, isBatch } from './batch.js';

@@ -7,8 +7,9 @@ import {
   type Requests,
   type RequestsOptions,
 } from '../host/index.js';
-import { Batcher, noBatches } from '../host/internal.js';
+import { noBatches } from '../host/internal.js';
 import type { SessionAnswer } from '../host/sessions.js';
+import { Batcher } from './batcher.js';
 import { decodeCall } from './command.js';
 import type { CallResult } from './call-result.js';
 import type { CollectionMachine } from './machine.js';

@@ -12,15 +12,6 @@ const PACKED = 3;
 
 const codec = /* @__PURE__ */ messagePackCodec();
 
-/** An argument that its function gets as a text, for callers that have its UTF-8 already. */
-export class EncodedText {
-  readonly bytes: Uint8Array;
-
-  constructor(bytes: Uint8Array) {
-    this.bytes = bytes;
-  }
-}
-
 /** @throws NotEncodableError for what is not plain data */
 export function writeValue(writer: ByteWriter, value: unknown): void {
   if (typeof value === 'string') {
@@ -31,9 +22,6 @@ export function writeValue(writer: ByteWriter, value: unknown): void {
     writer.block(value);
   } else if (value === undefined) {
     writer.byte(UNDEFINED);
-  } else if (value instanceof EncodedText) {
-    writer.byte(TEXT);
-    writer.block(value.bytes);
   } else {
     const packed = codec.encodeShared!(value);
     writer.byte(PACKED);

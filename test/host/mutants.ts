@@ -345,4 +345,32 @@ export const hostMutants: readonly Mutant[] = [
     find: 'this.run(() => this.#rest());',
     replace: '',
   },
+  {
+    name: 'a checkpoint that was replaced while it was read is mixed with the next',
+    suite: 'test/host/checkpoint.test.ts',
+    file: 'host/checkpoint-chunks.ts',
+    find: ' || (sequence !== undefined && piece.sequence !== sequence)',
+    replace: '',
+  },
+  {
+    name: 'a checkpoint of many chunks repeats its records',
+    suite: 'test/host/checkpoint.test.ts',
+    file: 'host/record-checkpoints.ts',
+    find: '    parts = [];\n',
+    replace: '',
+  },
+  {
+    name: 'notices wait for ever while the clock stands still',
+    suite: 'test/host/commit-notices.test.ts',
+    file: 'host/commit-notices.ts',
+    find: '      soon(clock, this.#flushIfTimeStands);\n',
+    replace: '',
+  },
+  {
+    name: 'after one awaited snapshot no failed one is reported',
+    suite: 'test/host/reporting.test.ts',
+    file: 'host/log-host.ts',
+    find: '() => this.#snapshotCalls--',
+    replace: '() => {}',
+  },
 ];

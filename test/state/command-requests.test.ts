@@ -4,7 +4,7 @@ import { RequestError } from '../../src/host/index.js';
 import { noBatches } from '../../src/host/internal.js';
 import { isWorthRepeating } from '../../src/host/sessions.js';
 import { commandsIn, encodeBatch, isBatch } from '../../src/state/batch.js';
-import { commandRequests } from '../../src/state/command-requests.js';
+import { CommandRequests } from '../../src/state/command-requests.js';
 import { counter, defineState, openClient } from '../../src/state/index.js';
 import { openStateRequests } from '../../src/state/service.js';
 import { VirtualClock } from '../../src/testing/index.js';
@@ -87,7 +87,7 @@ describe('when a batch does not work', () => {
       requests.push(commandsIn(bytes).length);
       return (isBatch(bytes) ? await answerBatch() : { type: 'done' }) as never;
     };
-    const sender = commandRequests({ propose }, clock);
+    const sender = new CommandRequests({ propose }, clock);
     const two = () => Promise.all([sender.propose(Uint8Array.of(7)), sender.propose(Uint8Array.of(8))]);
     return { clock, requests, two };
   }

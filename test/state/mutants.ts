@@ -242,4 +242,32 @@ export const stateMutants: readonly Mutant[] = [
     find: '.find((name) => !Object.hasOwn(names, name))',
     replace: '.find(() => false)',
   },
+  {
+    name: 'a command whose answer was lost is sent again in a new session',
+    suite: 'test/state/rare-cases.test.ts',
+    file: 'state/caller.ts',
+    find: "    if (error.outcome === 'unknown') throw error;\n",
+    replace: '',
+  },
+  {
+    name: 'onApplied is silent when a member catches up by a snapshot',
+    suite: 'test/state/rare-cases.test.ts',
+    file: 'state/machine.ts',
+    find: 'restore(chunks);\n    this.#onApplied();',
+    replace: 'restore(chunks);',
+  },
+  {
+    name: 'a key that a failed command added stays in an ordered map',
+    suite: 'test/state/rare-cases.test.ts',
+    file: 'state/collections/ordered-map.ts',
+    find: 'if (before === undefined) this.#entries.delete(key);',
+    replace: 'if (before === undefined) return;',
+  },
+  {
+    name: 'a value that a failed command pushed stays in a queue',
+    suite: 'test/state/rare-cases.test.ts',
+    file: 'state/collections/queue.ts',
+    find: 'if (before === undefined) this.#values.delete(number);',
+    replace: 'if (before === undefined) return;',
+  },
 ];

@@ -187,6 +187,11 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     return this.#host.snapshot();
   }
 
+  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. @internal */
+  unheard(error: unknown): void {
+    this.#host.unheard(error);
+  }
+
   async close(): Promise<void> {
     this.#host.driver.close();
   }

@@ -76,7 +76,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   #chosen: Uint8Array | null;
   #lastCall = 0;
   #deniedBy: NodeId | null = null;
-  #stopping = false;
+  #stopping: Promise<void> | null = null;
 
   /**
    * Brings the state back from the journal, and takes part. A node whose journal is blank takes part once all other members
@@ -177,11 +177,13 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   /**
    * Closes it in good order: takes no more calls, and lets the proposals that are open end. What takes longer than
-   * `callTimeoutMs` is cut off, and rejects with outcome `unknown`.
+   * `callTimeoutMs` is cut off, and rejects with outcome `unknown`. Called again it is the same stop.
    */
   async stop(): Promise<void> {
-    if (this.#driver.over !== null || this.#stopping) return this.close();
-    this.#stopping = true;
+    return (this.#stopping ??= this.#stop());
+  }
+
+  async #stop(): Promise<void> {
     const { clock, callTimeoutMs } = this.#options;
     const late = new AbortController();
     const cancel = onDeadline(clock, callTimeoutMs, () => late.abort());
@@ -211,7 +213,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   #checkCall(): void {
     this.#driver.requireOpen();
-    if (this.#stopping) throw new ClosedError('the node');
+    if (this.#stopping !== null) throw new ClosedError('the node');
     const { maxPendingCalls } = this.#options;
     if (this.#pendingCalls >= maxPendingCalls) throw new OverloadedError('the number of calls', maxPendingCalls);
   }

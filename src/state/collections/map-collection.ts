@@ -7,12 +7,9 @@ import type { Range } from './sorted-pages.js';
 /** What maps of all orders have in common. */
 export abstract class MapCollection<K extends Key, V> implements Collection {
   protected readonly changes: ChangeLog;
-  /** Makes of a value what is stored. */
-  readonly #keep: (value: V) => V;
 
-  constructor(changes: ChangeLog, keep: (value: V) => V = keptValue) {
+  constructor(changes: ChangeLog) {
     this.changes = changes;
-    this.#keep = keep;
   }
 
   /** The entries as of this call. */
@@ -24,7 +21,7 @@ export abstract class MapCollection<K extends Key, V> implements Collection {
 
   set(key: K, value: V): void {
     this.changes.requireOpen();
-    this.put(checkKey(key), this.#keep(value));
+    this.put(checkKey(key), keptValue(value));
   }
 
   *keys(range?: Range<K>): Generator<K> {
@@ -44,6 +41,6 @@ export abstract class MapCollection<K extends Key, V> implements Collection {
   }
 
   load([key, value]: [K, V]): void {
-    this.put(key, this.#keep(value));
+    this.put(key, keptValue(value));
   }
 }

@@ -32,15 +32,6 @@ export function orderedMap<K extends Key = string, V = unknown>(): CollectionKin
   return { kind: 'orderedMap', create: (changes) => new KeyOrderedMap<K, V>(changes) };
 }
 
-/**
- * As {@link orderedMap}, for a state of this package, whose functions never change a value in place.
- *
- * @param keep - makes of a value what is stored, which need be no frozen copy
- */
-export function orderedMapOf<K extends Key, V>(keep: (value: V) => V): ReturnType<typeof orderedMap<K, V>> {
-  return { kind: 'orderedMap', create: (changes) => new KeyOrderedMap<K, V>(changes, keep) };
-}
-
 class KeyOrderedMap<K extends Key, V> extends MapCollection<K, V> implements OrderedMap<K, V> {
   readonly #entries = new SortedPages<K, V>();
 

@@ -90,3 +90,16 @@ describe('LeaderRoute', () => {
     );
   });
 });
+
+it('a call that waits for a silent member to say who the members are ends with its signal', async () => {
+  const [network, giveUp] = [new MemoryNetwork(), new AbortController()];
+  network
+    .transport('a')
+    .channel('c')
+    .listen({ message: () => giveUp.abort(new Error('enough')) });
+  const transport = network.transport('client');
+  const requests = openRequests(transport.channel('c'), { clock: new VirtualClock() });
+  await expect(new LeaderRoute({ transport, requests, members: ['a'] }).ask(1, giveUp.signal)).rejects.toThrow(
+    'enough',
+  );
+});

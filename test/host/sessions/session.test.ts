@@ -849,3 +849,17 @@ describe('a session that has outlived its log', () => {
     expect([old, young].filter((session) => session.status().expired)).toHaveLength(1);
   });
 });
+
+it('closing a session ends after a second, also on a log that ignores the signal', async () => {
+  const way = new Way();
+  const session = await way.open();
+  way.fates = ['pending'];
+  const closed = session.close();
+  await way.clock.run(1000);
+  await expect(closed).resolves.toBeUndefined();
+});
+
+it('an error is worth repeating by its cause, when a proposer has wrapped it', () => {
+  const causes = [new NotLeaderError(null), new QuorateError('too-large', 'no'), new Error('other')];
+  expect(causes.map((cause) => isWorthRepeating(new Error('wrapped', { cause })))).toEqual([true, false, false]);
+});

@@ -6,6 +6,7 @@ import { PaxosNode, type PaxosNodeOptions } from '../../../src/paxos/index.js';
 import { MemoryJournal, MemoryStore } from '../../../src/storage/memory.js';
 import { VirtualClock } from '../../../src/testing/index.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { partsOf } from '../../host/house-scenes.js';
 import { CountingClock } from '../../host/counting-clock.js';
 import { WatchedJournal } from '../../raft/node-cluster.js';
 import { openForTest, temporaryDirectory } from '../../storage/temporary-place.js';
@@ -355,4 +356,13 @@ it('a value may be of another realm', async () => {
   const [a] = await members.all();
   const foreign = runInNewContext('new Uint8Array([1, 2, 3])') as Uint8Array;
   expect(await members.after(100, a.propose(foreign))).toEqual([Uint8Array.of(1, 2, 3)]);
+});
+
+it('a second stop lets open proposals end, as the first does', async () => {
+  const network = new MemoryNetwork();
+  const open = (id: string) => PaxosNode.open({ ...partsOf(id, ['a', 'b'], network), newCluster: true });
+  await using a = await open('a');
+  await using _ = await open('b');
+  const [chosen] = await Promise.all([a.propose(Uint8Array.of(1)), a.stop(), a.stop()]);
+  expect(chosen).toEqual(Uint8Array.of(1));
 });

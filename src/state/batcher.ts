@@ -1,5 +1,5 @@
-import { isQuorateError } from '../../core/index.js';
-import type { CallOptions } from '../call-options.js';
+import { isQuorateError } from '../core/index.js';
+import type { CallOptions } from '../host/index.js';
 
 /** Larger commands get an entry of their own: what an entry costs is little beside them. */
 const LARGEST_BYTES = 4096;

@@ -1,2 +1,0 @@
-/** Sessions for state machines of this package: no entry of it. */
-export { isSmall, withSessionsOf } from './sessions/with-sessions.js';
