@@ -53,6 +53,14 @@ interface Question {
   lastFailure?: QuorateError;
 }
 
+/** A session from the first call that needs it. */
+interface Opening {
+  readonly session: Promise<Session<CallResult>>;
+  readonly end: AbortController;
+  /** How many calls wait for it. */
+  calls: number;
+}
+
 /** The pauses between the attempts of a query, as between those of a session. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
@@ -63,7 +71,7 @@ export class Caller {
   readonly #questions = new Set<Question>();
   readonly #deadlines: Deadlines<Question>;
   /** Opened by the first command. */
-  #session: Promise<Session<CallResult>> | null = null;
+  #opening: Opening | null = null;
   /** That session once it is open; `null` before, and after this was closed. */
   #current: Session<CallResult> | null = null;
 
@@ -118,7 +126,7 @@ export class Caller {
     if (!isQuorateError(error, 'session-expired')) throw traced(error);
     // Of many commands that find it expired, the first opens the next session for all.
     if (this.#current?.status().expired === true) {
-      this.#session = null; // this client was silent for too long
+      this.#opening = null; // this client was silent for too long
       this.#current = null;
     }
     if (error.outcome === 'unknown') throw error;
@@ -130,23 +138,32 @@ export class Caller {
     if (!this.#over.signal.aborted) await this.#opened(undefined);
   }
 
-  #opened(options: CallOptions | undefined): Promise<Session<CallResult>> {
+  /** Opening is given up when no call waits for it any more, since it keeps the process alive. */
+  async #opened(options: CallOptions | undefined): Promise<Session<CallResult>> {
     if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
-    return unlessAborted((this.#session ??= this.#open()), checkSignal(options?.signal));
+    const signal = checkSignal(options?.signal);
+    const opening = (this.#opening ??= this.#open());
+    opening.calls++;
+    try {
+      const session = await unlessAborted(opening.session, signal);
+      if (this.#opening === opening) this.#current = session;
+      return session;
+    } finally {
+      if (--opening.calls === 0 && this.#current === null) void this.#giveUp(opening);
+    }
   }
 
-  async #open(): Promise<Session<CallResult>> {
+  #open(): Opening {
     const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
-    try {
-      const { signal } = this.#over;
-      const requests = new CommandRequests(route, clock);
-      const session = await openSession(requests, { clock, random, callTimeoutMs, keepAlive, signal, ...reporting });
-      if (!signal.aborted) this.#current = session;
-      return session;
-    } catch (error) {
-      this.#session = null;
-      throw error;
-    }
+    const end = new AbortController();
+    const options = { clock, random, callTimeoutMs, keepAlive, signal: end.signal, ...reporting };
+    return { session: openSession(new CommandRequests(route, clock), options), end, calls: 0 };
+  }
+
+  async #giveUp(opening: Opening): Promise<void> {
+    if (this.#opening === opening) this.#opening = null;
+    opening.end.abort(this.#over.signal.reason);
+    await (await opening.session.catch(() => null))?.close();
   }
 
   async #query(call: StateCall, local: boolean, signal: AbortSignal | undefined): Promise<unknown> {
@@ -217,13 +234,12 @@ export class Caller {
 
   /** Ends the session, and rejects what is under way. */
   async close(): Promise<void> {
-    const session = this.#session;
     this.#current = null;
     this.#over.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
     for (const { reject } of this.#questions) reject(new ClosedError('the client of the state'));
     this.#questions.clear();
     this.#deadlines.close();
-    await (await session?.catch(() => null))?.close();
+    if (this.#opening !== null) await this.#giveUp(this.#opening);
   }
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../src/core/index.js';
-import { Batcher } from '../../src/host/internal.js';
+import { Batcher } from '../../src/state/batcher.js';
 
 const [failed, unknown] = (['failed', 'unknown'] as const).map((outcome) => new QuorateError('no', 'no', { outcome }));
 

@@ -211,7 +211,7 @@ export const stateMutants: readonly Mutant[] = [
     name: 'keeps a session that the log has forgotten',
     suite: replica,
     file: 'state/caller.ts',
-    find: 'this.#session = null; // this client was silent for too long',
+    find: 'this.#opening = null; // this client was silent for too long',
     replace: '',
   },
   {

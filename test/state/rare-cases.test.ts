@@ -3,6 +3,7 @@ import { QuorateError } from '../../src/core/index.js';
 import { Effects } from '../../src/state/effects.js';
 import { counter, defineState, map, openClient, orderedMap, queue } from '../../src/state/index.js';
 import { announcement, Programs } from '../../src/state/programs.js';
+import { CountingClock } from '../host/counting-clock.js';
 import { intercept } from '../host/intercept.js';
 import { ids, StateCluster } from './cluster.js';
 import { StateLog } from './state-log.js';
@@ -31,6 +32,25 @@ describe('a client', () => {
     for (const id of ids) cluster.network.connect(id, transport.id);
     expect(await cluster.rejection(lost)).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
     expect(await cluster.settled(client.state.add())).toBe(3);
+  });
+
+  it('opens its session for as long as a command waits for it, and no longer', async () => {
+    const cluster = new StateCluster<typeof adds>();
+    const timers = new CountingClock(cluster.clock);
+    const client = cluster.client(adds, { clock: timers });
+    const giveUp = (): Promise<unknown> => {
+      const controller = new AbortController();
+      cluster.clock.after(100, () => controller.abort('enough'));
+      return cluster.rejection(client.with({ signal: controller.signal }).add());
+    };
+    expect(await giveUp()).toBe('enough');
+    const timersBefore = timers.total;
+    await cluster.clock.run(5000);
+    expect(timers.total).toBe(timersBefore);
+    const patient = client.state.add();
+    await giveUp();
+    for (const id of ids) await cluster.open(id, adds);
+    expect(await cluster.settled(patient)).toBe(1);
   });
 
   it('refuses wrong calls before it sends them, and all calls after it was closed', async () => {
