@@ -16,7 +16,7 @@ import { healthMutants } from './health/mutants.js';
 import { outlierMutants } from './health/outlier-mutants.js';
 import { httpMutants } from './http/mutants.js';
 import { inspectMutants } from './inspect/mutants.js';
-import { hostMutants } from './host/mutants.js';
+import { hostMutants } from './host/log/mutants.js';
 import { clientSessionMutants } from './host/sessions/mutants.js';
 import { rangesMutants } from './merge/ranges/mutants.js';
 import { mergeMutants } from './merge/mutants.js';

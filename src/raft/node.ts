@@ -8,7 +8,7 @@ import {
   type ReadyOptions,
   type ReplicatedLog,
 } from '../host/index.js';
-import { Emitter, type NodeEmitter } from '../host/emitter.js';
+import { Emitter, type NodeEmitter } from '../host/driver/emitter.js';
 import { checkCallOptions, commitRoleOf, LogHost, requireOwn, roundNumber } from '../host/internal.js';
 import { watchLimit, whileHeld } from '../waiting/index.js';
 import type { RaftCommand, RaftOutput, Role } from './commands.js';

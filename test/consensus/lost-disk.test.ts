@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogNodeOptions, ReplicatedLog } from '../../src/host/index.js';
 import { MultiPaxosNode } from '../../src/paxos/index.js';
 import { RaftNode } from '../../src/raft/index.js';
-import { startLogCluster, write } from '../host/log-cluster.js';
+import { startLogCluster, write } from '../host/log/log-cluster.js';
 
 type Node = ReplicatedLog<string> & Pick<RaftNode<string>, 'changeMembers'>;
 type Options = LogNodeOptions<string>;

@@ -5,7 +5,7 @@ import { RaftNode } from '../../src/raft/index.js';
 import { MemoryJournal } from '../../src/storage/memory.js';
 import { VirtualClock } from '../../src/testing/index.js';
 import { MemoryNetwork } from '../../src/transport/memory.js';
-import { Notebook } from '../host/log-cluster.js';
+import { Notebook } from '../host/log/log-cluster.js';
 import { uncaughtDuring } from '../raft/node-cluster.js';
 
 interface Options {

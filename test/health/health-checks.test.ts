@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ClosedError, InvalidOptionError, OverloadedError, seededRandom, TimeoutError } from 'quorate/core';
 import { HealthChecks, type HealthChecksOptions } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-import { CountingClock } from '../host/counting-clock.js';
+import { CountingClock } from '../host/driver/counting-clock.js';
 import { BusyLoop } from './busy-loop.js';
 
 /** Checks whose results are given; notes when they were made, and what changed when. */

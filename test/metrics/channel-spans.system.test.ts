@@ -7,7 +7,7 @@ import { defineService, implement, method, rpcClient, rpcServer, type } from '..
 import { defineState, map, type StateClient } from '../../src/state/index.js';
 import { MemoryNetwork } from '../../src/transport/memory.js';
 import { StoreCluster } from '../coordination/embedded/store-cluster.js';
-import { line, startLogCluster } from '../host/log-cluster.js';
+import { line, startLogCluster } from '../host/log/log-cluster.js';
 import { startCluster } from '../raft/node-cluster.js';
 import { StateCluster } from '../state/cluster.js';
 import { Traces } from './real-opentelemetry.js';

@@ -4,7 +4,7 @@ import { MultiPaxosNode } from '../../src/paxos/index.js';
 import { RaftNode } from '../../src/raft/index.js';
 import { MemoryJournal } from '../../src/storage/memory.js';
 import { openTcpTransport, type TcpTransport } from '../../src/transport/tcp.js';
-import { Notebook } from '../host/log-cluster.js';
+import { Notebook } from '../host/log/log-cluster.js';
 
 /** How long anything here may take: far more than it does. */
 const PATIENCE = { timeout: 15_000, interval: 5 };

@@ -198,7 +198,7 @@ export const lineMutants: readonly Mutant[] = [
   {
     name: 'reads a log without a pause that a checkpoint cuts',
     suite: 'test/raft/node-restart.test.ts',
-    file: 'host/log-host.ts',
+    file: 'host/log/log-host.ts',
     find: '        if (records[0]?.index !== from) await this.heartbeat();\n',
     replace: '',
   },

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { NodeId, Transport } from '../../src/core/index.js';
 import { raftCodec } from '../../src/raft/index.js';
-import { intercept } from '../host/intercept.js';
+import { intercept } from '../host/requests/intercept.js';
 import { startCluster, write } from './node-cluster.js';
 
 /** The largest message of the channel, what options may ask of it, and a command that fills that nearly. */

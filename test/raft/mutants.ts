@@ -173,14 +173,14 @@ export const raftMutants: readonly Mutant[] = [
   {
     name: 'makes a voter of a new server at once',
     suite: 'test/raft/configuration.test.ts',
-    file: 'host/members.ts',
+    file: 'host/log/membership.ts',
     find: '  if (joined !== null) return joined;\n',
     replace: '',
   },
   {
     name: 'makes a voter of a server that has not caught up',
     suite: 'test/raft/learners.test.ts',
-    file: 'host/members.ts',
+    file: 'host/log/membership.ts',
     find: "  if (!target.voters.every(({ id }) => voters.includes(id) || hasCaughtUp(id))) return 'later';\n",
     replace: '',
   },
@@ -194,7 +194,7 @@ export const raftMutants: readonly Mutant[] = [
   {
     name: 'takes a configuration that names a member twice',
     suite: 'test/raft/membership.test.ts',
-    file: 'host/members.ts',
+    file: 'host/log/membership.ts',
     find: ' && named.length === voters.length + learners.length',
     replace: '',
   },
@@ -531,7 +531,7 @@ export const raftMutants: readonly Mutant[] = [
   {
     name: 'replicates what the proposer makes of its memory later',
     suite: 'test/raft/node-calls.test.ts',
-    file: 'host/proposals.ts',
+    file: 'host/log/proposals.ts',
     find: 'copyBytes(payload)',
     replace: 'payload',
   },

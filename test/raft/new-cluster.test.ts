@@ -4,7 +4,7 @@ import { configurationOf, seedNewCluster } from '../../src/raft/index.js';
 import { withHeader } from '../../src/raft/checkpoints.js';
 import { decodeRecord, encodeRecord, snapshotHeader } from '../../src/raft/record-codec.js';
 import { MemoryJournal } from '../../src/storage/memory.js';
-import { WatchedJournal } from '../host/log-cluster.js';
+import { WatchedJournal } from '../host/log/log-cluster.js';
 
 const voters = (...ids: string[]): Configuration => configurationOf(ids.map((id) => ({ id, address: `old-${id}:1` })));
 const command = (index: number, term: number): RaftRecord => ({

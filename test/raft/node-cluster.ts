@@ -1,8 +1,8 @@
 import type { NodeId } from '../../src/core/index.js';
 import { RaftNode, type RaftNodeEvents, type RaftNodeOptions } from '../../src/raft/index.js';
-import { startLogCluster, type LogCluster, type MemberOptions } from '../host/log-cluster.js';
+import { startLogCluster, type LogCluster, type MemberOptions } from '../host/log/log-cluster.js';
 
-export { line, many, Notebook, WatchedJournal, write } from '../host/log-cluster.js';
+export { line, many, Notebook, WatchedJournal, write } from '../host/log/log-cluster.js';
 
 type Options = RaftNodeOptions<string>;
 

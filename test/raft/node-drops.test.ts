@@ -3,7 +3,7 @@ import type { Channel, NodeId, Transport } from '../../src/core/index.js';
 import type { RaftCommand } from '../../src/raft/index.js';
 import type { RaftMessage } from '../../src/raft/messages.js';
 import { DroppedMessages } from '../../src/raft/node-drops.js';
-import { intercept } from '../host/intercept.js';
+import { intercept } from '../host/requests/intercept.js';
 import { line, many, startCluster, write } from './node-cluster.js';
 
 /** Lets the channel of Raft drop the next message of a type to each member, as a full queue does. */

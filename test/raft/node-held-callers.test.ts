@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { HeldCallers } from '../../src/raft/node-held-callers.js';
 import { VirtualClock } from '../../src/testing/index.js';
-import { CountingClock } from '../host/counting-clock.js';
+import { CountingClock } from '../host/driver/counting-clock.js';
 
 function stage() {
   const clock = new VirtualClock();

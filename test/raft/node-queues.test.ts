@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { isQuorateError } from '../../src/core/index.js';
 import { NotLeaderError, type RaftNode } from '../../src/raft/index.js';
-import { intercept } from '../host/intercept.js';
+import { intercept } from '../host/requests/intercept.js';
 import { line, listen, many, startCluster, write } from './node-cluster.js';
 
 describe('back-pressure', () => {

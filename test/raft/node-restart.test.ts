@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { intercept } from '../host/intercept.js';
+import { intercept } from '../host/requests/intercept.js';
 import { listen, many, startCluster, write } from './node-cluster.js';
 
 describe('a restart', () => {

@@ -182,7 +182,7 @@ export const stateMutants: readonly Mutant[] = [
   {
     name: 'loses the rest of a chunk behind a block',
     suite: snapshot,
-    file: 'host/blocks.ts',
+    file: 'host/driver/blocks.ts',
     find: '    pieces = [bytes];\n    held = bytes.length;',
     replace: '    pieces = [];\n    held = 0;',
   },

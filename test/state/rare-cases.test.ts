@@ -3,8 +3,8 @@ import { QuorateError } from '../../src/core/index.js';
 import { Effects } from '../../src/state/effects.js';
 import { counter, defineState, map, openClient, orderedMap, queue } from '../../src/state/index.js';
 import { announcement, Programs } from '../../src/state/programs.js';
-import { CountingClock } from '../host/counting-clock.js';
-import { intercept } from '../host/intercept.js';
+import { CountingClock } from '../host/driver/counting-clock.js';
+import { intercept } from '../host/requests/intercept.js';
 import { ids, StateCluster } from './cluster.js';
 import { StateLog } from './state-log.js';
 

@@ -2,7 +2,7 @@ import { readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../src/testing/index.js';
-import { CountingClock } from '../host/counting-clock.js';
+import { CountingClock } from '../host/driver/counting-clock.js';
 import { openFileJournal, type FileJournal } from '../../src/storage/file.js';
 import { faultyLayer, notingLayer, systemError } from './faulty-layer.js';
 import { entry, gated, replayed, source } from './records.js';

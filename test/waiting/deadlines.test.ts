@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../src/testing/index.js';
 import { Deadlines } from '../../src/waiting/index.js';
-import { CountingClock } from '../host/counting-clock.js';
+import { CountingClock } from '../host/driver/counting-clock.js';
 
 /** Calls by number, each open until its deadline or until it is answered. */
 class Calls {

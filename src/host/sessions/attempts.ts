@@ -1,9 +1,9 @@
 import { causesOf, isQuorateError, isTemporary, QuorateError, TimeoutError } from '../../core/index.js';
 import type { Cancel, Clock, Outcome } from '../../core/index.js';
 import { backOffMs } from '../../waiting/index.js';
-import type { CallOptions } from '../call-options.js';
-import { RequestError } from '../request.js';
-import { currentTrace } from '../traced.js';
+import type { CallOptions } from '../requests/call-options.js';
+import { RequestError } from '../requests/request.js';
+import { currentTrace } from '../requests/traced.js';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
 import type { OpenAttempts } from './open-attempts.js';
 

@@ -12,10 +12,10 @@ import {
   type Transport,
 } from '../../core/index.js';
 import { unlessAborted } from '../../waiting/index.js';
-import { checkCallOptions, type CallOptions } from '../call-options.js';
-import { NotLeaderError } from '../log-errors.js';
-import type { ReplicatedLog } from '../replicated-log.js';
-import { RequestError, type RequestOptions, type Requests } from '../request.js';
+import { checkCallOptions, type CallOptions } from '../requests/call-options.js';
+import { NotLeaderError } from '../log/log-errors.js';
+import type { ReplicatedLog } from '../log/replicated-log.js';
+import { RequestError, type RequestOptions, type Requests } from '../requests/request.js';
 import type { SessionAnswer } from './answer.js';
 import type { Proposer } from './attempts.js';
 

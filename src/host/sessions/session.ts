@@ -12,9 +12,10 @@ import {
   type Clock,
 } from '../../core/index.js';
 import { checkSignal, onAbort, withLimit } from '../../waiting/index.js';
-import { checkCallOptions, isRoutine, type CallOptions } from '../call-options.js';
-import { checkMethods } from '../check-methods.js';
-import { openCall } from '../open-calls.js';
+import { checkCallOptions, type CallOptions } from '../requests/call-options.js';
+import { checkMethods } from '../driver/check-methods.js';
+import { isRoutine } from '../driver/node-events.js';
+import { openCall } from '../requests/open-calls.js';
 import { parseAnswer, SessionExpiredError, strange, type SessionAnswer } from './answer.js';
 import { Attempts, type CallOwner, type Proposer, type RepeatRules } from './attempts.js';
 import { OpenAttempts } from './open-attempts.js';

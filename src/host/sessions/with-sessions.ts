@@ -1,6 +1,6 @@
 import { messagePackCodec } from '../../codec/index.js';
 import { checkBytes, checkOptionKeys, type Codec } from '../../core/index.js';
-import { checkStateMachine } from '../check-methods.js';
+import { checkStateMachine } from '../driver/check-methods.js';
 import {
   applyTo,
   checkBy,
@@ -8,7 +8,7 @@ import {
   snapshotOf,
   type CommittedCommand,
   type StateMachine,
-} from '../state-machine.js';
+} from '../log/state-machine.js';
 import type { SessionAnswer, SessionRefusal } from './answer.js';
 import type { SessionLimits } from './limits.js';
 import { NO_RESULT, Remembered } from './remembered.js';

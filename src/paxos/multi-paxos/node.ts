@@ -12,7 +12,7 @@ import {
   type ReadyOptions,
   type ReplicatedLog,
 } from '../../host/index.js';
-import { Emitter, type NodeEmitter } from '../../host/emitter.js';
+import { Emitter, type NodeEmitter } from '../../host/driver/emitter.js';
 import { checkCallOptions, commitRoleOf, LogHost, requireOwn, roundNumber } from '../../host/internal.js';
 import type { Ballot } from '../ballot.js';
 import { CheckpointTransfers } from './checkpoints.js';

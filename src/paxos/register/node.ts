@@ -10,7 +10,7 @@ import {
   type NodeStatus,
   type OpenCall,
 } from '../../host/index.js';
-import { Emitter, type NodeEmitter } from '../../host/emitter.js';
+import { Emitter, type NodeEmitter } from '../../host/driver/emitter.js';
 import { checkCallOptions, RecordCheckpoints } from '../../host/internal.js';
 import type { Once, RegisterCommand, RegisterOutput } from './commands.js';
 import { callError, type CallType } from './errors.js';

@@ -21,7 +21,7 @@ import {
   type NodeStatus,
   type OpenCall,
 } from '../../host/index.js';
-import { Emitter, type NodeEmitter } from '../../host/emitter.js';
+import { Emitter, type NodeEmitter } from '../../host/driver/emitter.js';
 import { checkCallOptions, replayGroup, requireOwn } from '../../host/internal.js';
 import { onDeadline } from '../../waiting/index.js';
 import type { Ballot } from '../ballot.js';

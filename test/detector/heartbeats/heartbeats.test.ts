@@ -5,7 +5,7 @@ import { FixedTimeout } from '../../../src/detector/index.js';
 import { Heartbeats, type HeartbeatsEvents, type HeartbeatsOptions } from '../../../src/detector/heartbeats.js';
 import { VirtualClock } from '../../../src/testing/index.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { CountingClock } from '../../host/counting-clock.js';
+import { CountingClock } from '../../host/driver/counting-clock.js';
 import { uncaughtDuring } from '../../raft/node-cluster.js';
 import { gpidOf, runOf } from './any-message.js';
 import { catchWarnings } from '../../warnings.js';

@@ -1,7 +1,7 @@
 import { messagePackCodec } from '../../../src/codec/index.js';
 import type { Channel, ChannelListener } from '../../../src/core/index.js';
 import { openRequests } from '../../../src/host/index.js';
-import { parseEnvelope, type Envelope } from '../../../src/host/request-envelope.js';
+import { parseEnvelope, type Envelope } from '../../../src/host/requests/request-envelope.js';
 import { VirtualClock } from '../../../src/testing/index.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, isCount, type Target } from '../target.js';

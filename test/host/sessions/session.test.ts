@@ -17,7 +17,7 @@ import {
   type SessionCommand,
 } from '../../../src/host/sessions/session-command.js';
 import { VirtualClock } from '../../../src/testing/index.js';
-import { CountingClock } from '../counting-clock.js';
+import { CountingClock } from '../driver/counting-clock.js';
 import { bytes, Log } from './ledger.js';
 
 /** What becomes of an attempt: applied and answered; applied, but no answer; lost; refused by a follower; neither yet. */

@@ -3,7 +3,7 @@ import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../
 import { VirtualClock } from '../../../src/testing/index.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
 import { deferred } from '../../../src/waiting/index.js';
-import { forgetful, PART } from '../../host/house-scenes.js';
+import { forgetful, PART } from '../../host/log/house-scenes.js';
 import type { Scene, Tables } from '../table.js';
 
 /** A client, and a server `a` that answers only who the members are, until it is told to. */

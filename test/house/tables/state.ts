@@ -5,7 +5,7 @@ import { defineState, openClient, openReplica, openReplicaOn } from '../../../sr
 import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/state/node.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
 import { deferred } from '../../../src/waiting/index.js';
-import { partsOf } from '../../host/house-scenes.js';
+import { partsOf } from '../../host/log/house-scenes.js';
 import type { Scene, Tables, Wait } from '../table.js';
 
 const state = defineState({}, {});

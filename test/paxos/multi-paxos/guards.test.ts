@@ -4,7 +4,7 @@ import { CheckpointTransfers } from '../../../src/paxos/multi-paxos/checkpoints.
 import { resolveNodeOptions } from '../../../src/paxos/multi-paxos/node-options.js';
 import { snapshotHeader } from '../../../src/paxos/multi-paxos/record-codec.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { forgetful, partsOf } from '../../host/house-scenes.js';
+import { forgetful, partsOf } from '../../host/log/house-scenes.js';
 import { founding, leaderOf, Member, told } from './script.js';
 
 const ballotOf = (proposer: string, round = 1) => ({ round, proposer });

@@ -4,7 +4,7 @@ import { openRequests } from '../../../src/host/index.js';
 import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../src/paxos/index.js';
 import { snapshotHeader } from '../../../src/paxos/multi-paxos/record-codec.js';
 import { choose, flexible } from '../../../src/quorum/index.js';
-import { line, many, startLogCluster, write, type LogCluster, type MemberOptions } from '../../host/log-cluster.js';
+import { line, many, startLogCluster, write, type LogCluster, type MemberOptions } from '../../host/log/log-cluster.js';
 
 type Options = MultiPaxosNodeOptions<string>;
 type Cluster = LogCluster<MultiPaxosNode<string>, Options>;

@@ -298,7 +298,7 @@ export const registerMutants: readonly Mutant[] = [
   {
     name: 'registers: takes no checkpoint after one that failed',
     suite: suite('node'),
-    file: 'host/record-checkpoints.ts',
+    file: 'host/driver/record-checkpoints.ts',
     find: '.then(() => end(), end);',
     replace: '.then(() => end(), () => {});',
   },

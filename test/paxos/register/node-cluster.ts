@@ -5,7 +5,7 @@ import { RegisterNode, type RegisterNodeOptions } from '../../../src/paxos/index
 import { MemoryJournal, MemoryStore } from '../../../src/storage/memory.js';
 import { VirtualClock } from '../../../src/testing/index.js';
 import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { CountingClock } from '../../host/counting-clock.js';
+import { CountingClock } from '../../host/driver/counting-clock.js';
 
 /** What the tests change registers by. */
 export const changes = {
