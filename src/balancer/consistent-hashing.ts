@@ -3,9 +3,8 @@ import { HashRing, type ConsistentHash, type Key, type WeightedNode } from '../h
 import type { Balancer, Lease, Nodes } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
 import { heardLease } from './heard-lease.js';
-import { Members } from './members.js';
+import { Members, UncountedMember } from './members.js';
 import { RoundRobin } from './round-robin.js';
-import { UncountedMember } from './uncounted-member.js';
 
 /** Options of {@link ConsistentHashing}. */
 export interface ConsistentHashingOptions<Context> {

@@ -1,7 +1,7 @@
 import { checkNumber, checkOptions, systemNow, systemRandom } from '../core/index.js';
 import type { Lease, RequestResult } from './balancer.js';
 import { checkFunction } from './checks.js';
-import { CountedMember } from './counted-member.js';
+import { CountedMember } from './members.js';
 import { TwoChoices } from './two-choices.js';
 
 /** What a request takes at least, for some clocks stand still meanwhile. */

@@ -33,7 +33,7 @@ export type { FollowEndpointsOptions } from './endpoints/follow-endpoints.js';
 export { CookieSessions } from './layers/sessions/cookie-sessions.js';
 export type { CookiePick, CookieSessionsStatus } from './layers/sessions/cookie-sessions.js';
 export type { CookieMode, CookieSessionsOptions } from './layers/sessions/cookie-sessions-options.js';
-export type { Signer } from './layers/sessions/signer.js';
+export type { Signer } from './layers/sessions/cookie-token.js';
 export { ConnectionLimits } from './layers/connection-limits.js';
 export type { ConnectionLimitsOptions } from './layers/connection-limits.js';
 export { RequestScheduler, RetryBudget } from '../resilience/index.js';

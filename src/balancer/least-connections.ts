@@ -1,6 +1,5 @@
 import type { Lease, Nodes } from './balancer.js';
-import { loadOf } from './load.js';
-import { Members } from './members.js';
+import { loadOf, Members } from './members.js';
 import { PlacedMember } from './placed-member.js';
 
 class QueuedMember extends PlacedMember {

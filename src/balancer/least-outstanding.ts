@@ -1,8 +1,7 @@
 import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { loadOf } from './load.js';
-import { Members } from './members.js';
+import { loadOf, Members } from './members.js';
 import { PlacedMember } from './placed-member.js';
 
 /** Options of {@link LeastOutstanding}. */

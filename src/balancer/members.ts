@@ -143,3 +143,46 @@ export abstract class Members<M extends Member, Context = void> implements Balan
     this.#active = undefined;
   }
 }
+
+/** A node whose requests are counted. */
+export class CountedMember extends Member {
+  lease(): Lease {
+    return countedLease(this);
+  }
+}
+
+/** Counts a request until it is done. */
+function countedLease(member: CountedMember): Lease {
+  member.inFlight++;
+  // All that a lease keeps: where thousands are held, what it costs is memory that is not in the caches of the processor.
+  let open: CountedMember | undefined = member;
+  const done = (): void => {
+    if (open === undefined) return;
+    const ended = open;
+    open = undefined;
+    ended.ended();
+  };
+  return { node: member.node, done };
+}
+
+/** A node whose leases are one and the same, since nothing is learned from their end. */
+export class UncountedMember extends Member {
+  readonly #lease: Lease;
+
+  constructor(node: string, order: number) {
+    super(node, order);
+    this.#lease = Object.freeze({ node, done: () => {} });
+  }
+
+  lease(): Lease {
+    return this.#lease;
+  }
+}
+
+/**
+ * How loaded a node would be with one request more, relative to its weight, as HAProxy counts it: one that is idle has a
+ * load of 0, whatever its weight, so that under little load not all goes to the heaviest.
+ */
+export function loadOf({ inFlight, weight }: CountedMember): number {
+  return inFlight === 0 ? 0 : (inFlight + 1) / weight;
+}

@@ -2,8 +2,7 @@ import { checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { ipBytes } from './keys/ip-bytes.js';
-import { Members } from './members.js';
-import { UncountedMember } from './uncounted-member.js';
+import { Members, UncountedMember } from './members.js';
 
 /** Options of {@link NginxIpHash}. */
 export interface NginxIpHashOptions<Context> {

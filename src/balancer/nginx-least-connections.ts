@@ -1,6 +1,5 @@
 import type { Lease, Nodes } from './balancer.js';
-import { CountedMember } from './counted-member.js';
-import { Members } from './members.js';
+import { CountedMember, Members } from './members.js';
 
 class SmoothMember extends CountedMember {
   /** Its current weight. */

@@ -5,7 +5,7 @@
  */
 import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
 import { checkOptionKeys, InvalidOptionError, isBytes } from '../core/index.js';
-import type { Signer } from './layers/sessions/signer.js';
+import type { Signer } from './layers/sessions/cookie-token.js';
 
 /** Options of {@link hmacSigner}. */
 export interface HmacSignerOptions {

@@ -1,5 +1,5 @@
 import type { Lease } from './balancer.js';
-import { CountedMember } from './counted-member.js';
+import { CountedMember } from './members.js';
 
 /** Keeps nodes in an order by load. */
 export interface ByLoad {

@@ -1,9 +1,8 @@
 import { checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import type { Member } from './members.js';
+import { UncountedMember, type Member } from './members.js';
 import { Members } from './members.js';
-import { UncountedMember } from './uncounted-member.js';
 
 /** Options of {@link RoundRobin}. */
 export interface RoundRobinOptions {

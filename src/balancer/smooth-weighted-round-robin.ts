@@ -1,6 +1,5 @@
 import type { Lease, Nodes } from './balancer.js';
-import { Members } from './members.js';
-import { UncountedMember } from './uncounted-member.js';
+import { Members, UncountedMember } from './members.js';
 
 /**
  * Weighted round robin that spreads the picks of a heavy server, as nginx: 5/1/1 gives `aabacaa`, 4/3/2 gives `abcabacba`.

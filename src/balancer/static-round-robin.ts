@@ -1,8 +1,7 @@
 import { checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, checkNode, draw } from './checks.js';
-import { Members } from './members.js';
-import { UncountedMember } from './uncounted-member.js';
+import { Members, UncountedMember } from './members.js';
 
 const MAX_NODES = 4096;
 const MAX_WEIGHT = 256;

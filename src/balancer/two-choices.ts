@@ -1,6 +1,5 @@
 import { checkFunction, draw } from './checks.js';
-import type { CountedMember } from './counted-member.js';
-import { Members } from './members.js';
+import { Members, type CountedMember } from './members.js';
 
 /** What strategies share that choose the better one of two nodes at random. */
 export abstract class TwoChoices<M extends CountedMember> extends Members<M> {

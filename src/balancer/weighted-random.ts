@@ -1,8 +1,7 @@
 import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { Members } from './members.js';
-import { UncountedMember } from './uncounted-member.js';
+import { Members, UncountedMember } from './members.js';
 
 /** Options of {@link WeightedRandom}. */
 export interface WeightedRandomOptions {

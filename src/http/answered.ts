@@ -133,15 +133,7 @@ function listening(original: Response, answers: AnswerWatch): object {
   const prototype = {
     get body(): ReadableStream | null {
       const response = this as unknown as Answered;
-      if (response[SUBSTITUTE] !== undefined) return response[SUBSTITUTE].body;
-      const attempt = reading(response);
-      response[SUBSTITUTE] = substituteFor(response, original, {
-        read: () => answers.awaitReader(attempt),
-        end(failure) {
-          answers.forget(attempt);
-          attempt.end(failure);
-        },
-      });
+      response[SUBSTITUTE] ??= substituteFor(response, original, answers);
       return response[SUBSTITUTE].body;
     },
     get bodyUsed(): boolean {
@@ -173,22 +165,19 @@ function listening(original: Response, answers: AnswerWatch): object {
   return Object.setPrototypeOf(prototype, original) as object;
 }
 
-/** Whoever reads a stream. */
-interface Listener {
-  /** Some of it was read. */
-  read(): void;
-  /** There is no more, or it broke off. */
-  end(failure?: { readonly error: unknown }): void;
-}
-
 /** A response with the same body, whose stream is heard of. */
-function substituteFor(response: Response, original: Response, listener: Listener): Response {
+function substituteFor(response: Answered, original: Response, answers: AnswerWatch): Response {
+  const attempt = reading(response);
+  const end = (failure?: { readonly error: unknown }): void => {
+    answers.forget(attempt);
+    attempt.end(failure);
+  };
   const reader = (Reflect.get(original, 'body', response) as ReadableStream<Uint8Array<ArrayBuffer>>).getReader();
   const stream = new ReadableStream({
     type: 'bytes',
     start(controller) {
       reader.closed.catch((error: unknown) => {
-        listener.end({ error });
+        end({ error });
         controller.error(error);
       });
     },
@@ -196,15 +185,15 @@ function substituteFor(response: Response, original: Response, listener: Listene
       let next = await reader.read();
       while (next.value?.byteLength === 0) next = await reader.read(); // a stream of bytes takes no empty pieces
       if (!next.done) {
-        listener.read();
+        answers.awaitReader(attempt);
         return controller.enqueue(next.value);
       }
-      listener.end();
+      end();
       controller.close();
       controller.byobRequest?.respond(0); // or who reads into a buffer would wait for ever
     },
     async cancel(reason) {
-      listener.end();
+      end();
       await reader.cancel(reason);
     },
   });

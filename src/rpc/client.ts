@@ -1,6 +1,6 @@
 import type { RetryBudget } from '../balancer/layers.js';
 import { budgetOf } from '../balancer/layers/attempts.js';
-import { TwoChoicesByWeight } from '../balancer/two-choices-by-weight.js';
+import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
 import {
   checkClock,
   checkList,
@@ -100,18 +100,10 @@ export class RpcClient implements AsyncDisposable {
     }
     this.#endpoint.addClient(this);
     const onNoServer = this.#servers.takeAll;
-    const attempts = new Attempts({
-      endpoint: this.#endpoint,
-      balancer,
-      budget,
-      clock,
-      random,
-      maxAttempts,
-      hedgeMs,
-      negotiation,
-      onNoServer,
-    });
-    this.#settings = { middleware, timeoutMs, send: this.#servers.explaining(attempts.send) };
+    const endpoint = this.#endpoint;
+    const shared = { endpoint, balancer, budget, clock, random, maxAttempts, hedgeMs, negotiation, onNoServer };
+    const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
+    this.#settings = { middleware, timeoutMs, send: this.#servers.explaining(send) };
   }
 
   /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */

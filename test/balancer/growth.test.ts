@@ -3,8 +3,7 @@ import { isQuorateError, OverloadedError } from 'quorate/core';
 import { ConsistentHashing, LeastConnections, NoNodeError, type Balancer, type Lease } from 'quorate/balancer';
 import { CookieSessions, PreferLocal, TwoLevels } from 'quorate/balancer/layers';
 import { RendezvousHash } from 'quorate/hashing';
-import { Members } from '../../src/balancer/members.js';
-import { UncountedMember } from '../../src/balancer/uncounted-member.js';
+import { Members, UncountedMember } from '../../src/balancer/members.js';
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i}`);
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { LatencyQuantile, PeakEwma, type Balancer } from 'quorate/balancer';
 import { VirtualClock } from 'quorate/testing';
-import { learnQuantile } from '../../src/balancer/quantile-estimate.js';
+import { learnQuantile } from '../../src/balancer/latency-quantile.js';
 import { latencySuite } from './latency-suite.js';
 
 latencySuite(

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Lease } from 'quorate/balancer';
-import { Members, type Member } from '../../src/balancer/members.js';
-import { UncountedMember } from '../../src/balancer/uncounted-member.js';
+import { Members, UncountedMember, type Member } from '../../src/balancer/members.js';
 
 /** Picks the first, and counts how often it had to think. */
 class Counting extends Members<UncountedMember> {

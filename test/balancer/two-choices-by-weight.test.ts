@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { PowerOfTwoChoices, type Balancer } from '../../src/balancer/index.js';
-import { TwoChoicesByWeight } from '../../src/balancer/two-choices-by-weight.js';
+import { TwoChoicesByWeight } from '../../src/balancer/power-of-two-choices.js';
 import { seededRandom } from '../../src/core/index.js';
 import { balancerSuite } from './balancer-suite.js';
 import { noise } from './two-choices.js';

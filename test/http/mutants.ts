@@ -164,9 +164,9 @@ export const httpMutants: readonly Mutant[] = [
   {
     name: 'servers see the cookie of the proxy',
     suite: proxying,
-    file: 'http/node/exchange.ts',
-    find: 'cookie: this.session?.forward,',
-    replace: 'cookie: undefined,',
+    file: 'http/node/proxied.ts',
+    find: 'this.session?.forward]',
+    replace: 'undefined]',
   },
   {
     name: 'of several cookies of a server the client gets the last',

@@ -23,7 +23,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       "meaningOf(error).fault !== 'server'",
       "meaningOf(error).fault === 'caller'",
     ],
-    ['a retry may go to the server that failed', 'attempts.ts', '      nodes.note(lease.node);\n', ''],
+    ['a retry may go to the server that failed', 'attempts.ts', '        nodes.note(this.#lease.node);\n', ''],
     ['rounds of all servers have no pause', 'attempts.ts', 'backoffMs: 10,', 'backoffMs: 0,'],
   ],
   'what-the-caller-got': [

@@ -1,7 +1,15 @@
-import { InvalidOptionError, isQuorateError, type Clock } from '../../core/index.js';
+import {
+  checkClock,
+  checkFunction,
+  checkNumber,
+  InvalidOptionError,
+  isQuorateError,
+  type Clock,
+} from '../../core/index.js';
 import { isOutOfTime, isOwnFault, RetryBudget } from '../../resilience/index.js';
-import { backOffMs, noteError, pause, type BackOff } from '../../waiting/index.js';
+import { backOffMs, checkSignal, noteError, pause, type BackOff } from '../../waiting/index.js';
 import type { Balancer, Lease, RequestResult } from '../balancer.js';
+import { checkBalancer } from '../checks.js';
 import { withAllInside, type Layer } from './layer.js';
 import type { OutlierEjection } from './outlier-ejection.js';
 import { pickExcept } from './pick-except.js';
@@ -55,6 +63,24 @@ export function budgetOf(balancer: object, clock: Clock, budget?: RetryBudget): 
     throw new InvalidOptionError('budget', budget, 'a RetryBudget, one for all requests to the same servers');
   if (budget === undefined) budgets.set(balancer, found);
   return found;
+}
+
+/** Checks what `retrying` and `hedged` have in common, and pays the request into the budget. */
+export function beginAttempts<Context>(
+  balancer: object,
+  context: Context,
+  send: Send<unknown>,
+  options: Partial<AttemptRules>,
+  defaultAttempts: number,
+): AttemptNodes<Context> {
+  const clock = checkClock(options.clock);
+  const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
+  checkBalancer('balancer', balancer, 'pick');
+  checkFunction('send', send);
+  const budget = budgetOf(balancer, clock, options.budget);
+  const signal = checkSignal(options.signal);
+  budget.deposit();
+  return new AttemptNodes(balancer as Balancer<Context>, context, { budget, maxAttempts, clock, signal });
 }
 
 export const ANSWERED: RequestResult = { failed: false, aborted: false };

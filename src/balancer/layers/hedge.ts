@@ -1,24 +1,15 @@
-import {
-  checkClock,
-  checkFunction,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  type Cancel,
-  type Clock,
-} from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, type Cancel, type Clock } from '../../core/index.js';
 import { isSameEverywhere, type RetryBudget } from '../../resilience/index.js';
-import { checkSignal, deferred, watchLimit } from '../../waiting/index.js';
+import { deferred, watchLimit } from '../../waiting/index.js';
 import type { Balancer, Lease } from '../balancer.js';
-import { checkBalancer } from '../checks.js';
 import type { HttpRequest } from '../keys/http-request.js';
 import {
   ABORTED,
   ANSWERED,
   attemptOf,
-  AttemptNodes,
-  budgetOf,
+  beginAttempts,
   withContext,
+  type AttemptNodes,
   type CookieSend,
   type Send,
 } from './attempts.js';
@@ -77,15 +68,9 @@ export async function hedged<Context, T>(
   const [context, send, options] = withContext(call) as [Context, Send<T>, HedgeOptions];
   checkOptions('options', options, 'an object with a delayMs');
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
-  const clock = checkClock(options.clock);
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
-  const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 2, { min: 1 });
-  checkBalancer('balancer', balancer, 'pick');
-  checkFunction('send', send);
-  const budget = budgetOf(balancer, clock, options.budget);
-  const signal = checkSignal(options.signal);
-  budget.deposit();
-  const nodes = new AttemptNodes(balancer as Balancer<Context>, context, { budget, maxAttempts, clock, signal });
+  const nodes = beginAttempts(balancer, context, send, options, 2);
+  const { maxAttempts } = nodes.rules;
   return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
 }
 

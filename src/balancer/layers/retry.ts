@@ -1,10 +1,9 @@
-import { checkClock, checkFunction, checkNumber, checkOptionKeys, checkOptions, type Clock } from '../../core/index.js';
+import { checkNumber, checkOptionKeys, checkOptions, type Clock } from '../../core/index.js';
 import { isSafeToRepeat, type RepeatRules, type RetryBudget } from '../../resilience/index.js';
-import { checkSignal, whileHeld } from '../../waiting/index.js';
+import { whileHeld } from '../../waiting/index.js';
 import type { Balancer } from '../balancer.js';
-import { checkBalancer } from '../checks.js';
 import type { HttpRequest } from '../keys/http-request.js';
-import { attemptOf, AttemptNodes, budgetOf, withContext, type CookieSend, type Send } from './attempts.js';
+import { attemptOf, beginAttempts, withContext, type CookieSend, type Send } from './attempts.js';
 import type { CookieSessions } from './sessions/cookie-sessions.js';
 
 /** Options of {@link retrying}. */
@@ -69,17 +68,11 @@ export async function retrying<Context, T>(
 ): Promise<T> {
   const [context, send, options = {}] = withContext(call) as [Context, Send<T>, RetryOptions?];
   checkOptionKeys('retrying', checkOptions('options', options), KEYS);
-  const clock = checkClock(options.clock);
   const { onRetry, random, isRetryable = () => true } = options;
-  const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = checkNumber('maxBackoffMs', options.maxBackoffMs ?? 1000, { min: 0, integer: false });
-  checkBalancer('balancer', balancer, 'pick');
-  checkFunction('send', send);
-  const budget = budgetOf(balancer, clock, options.budget);
-  const signal = checkSignal(options.signal);
-  budget.deposit();
-  const nodes = new AttemptNodes(balancer as Balancer<Context>, context, { budget, maxAttempts, clock, signal });
+  const nodes = beginAttempts(balancer, context, send, options, 3);
+  const { clock, signal } = nodes.rules;
   const answer = nodes.run({
     send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
     mayRepeat: (error) => isSafeToRepeat(error, options) && isRetryable(error),

@@ -5,9 +5,8 @@ import { MalformedError, QuorateError } from '../../core/index.js';
 import type { Turn } from '../server.js';
 import type { ConnectionUser } from './connection.js';
 import { Proxied, type ExchangeParts } from './proxied.js';
-import { requestBody, requestHead, type RequestBody } from './request-head.js';
+import { requestBody, trailerLines, trailerPairs, type RequestBody } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
-import { trailerLines, trailerPairs } from './trailers.js';
 import { writeEarlyHints, writeResponseHead } from './write-response-head.js';
 
 /** Bodies up to this size are written together with the head, as a text, which costs less than two pieces. */
@@ -47,15 +46,8 @@ export class Exchange extends Proxied implements ConnectionUser {
   }
 
   protected send(turn: Turn): void {
-    const { connections, clientOf, preserveHost, forwarded } = this.parts;
-    const head = requestHead(this.request, this.#body, {
-      client: clientOf(this.request),
-      host: turn.server.host,
-      preserveHost,
-      forwarded,
-      cookie: this.session?.forward,
-    });
-    const connection = connections.take(turn.server);
+    const head = this.headFor(turn, this.#body);
+    const connection = this.parts.connections.take(turn.server);
     this.turn = turn;
     this.connection = connection;
     this.awaitAnswer();

@@ -11,6 +11,7 @@ import type { Turn } from '../server.js';
 import type { Client } from './client.js';
 import type { Connection } from './connection.js';
 import type { Connections } from './connections.js';
+import { requestHead, type RequestBody } from './request-head.js';
 
 /** A request that has come, with what both kinds share: its time limit, and its attempts. */
 export abstract class Proxied implements Repeatable {
@@ -67,6 +68,13 @@ export abstract class Proxied implements Repeatable {
       turn.done(ABORTED);
       throw error;
     }
+  }
+
+  /** The head of the request as it goes to the server of a turn. @throws MalformedError */
+  protected headFor({ server }: Turn, body: RequestBody, upgrade?: string): string {
+    const { clientOf, preserveHost, forwarded } = this.parts;
+    const [client, cookie] = [clientOf(this.request), this.session?.forward];
+    return requestHead(this.request, body, { client, host: server.host, preserveHost, forwarded, cookie, upgrade });
   }
 
   protected get attempts(): Attempts {

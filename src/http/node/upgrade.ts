@@ -6,7 +6,7 @@ import { MalformedError } from '../../core/index.js';
 import type { Turn } from '../server.js';
 import type { ConnectionUser } from './connection.js';
 import { Proxied, type ExchangeParts } from './proxied.js';
-import { requestBody, requestHead } from './request-head.js';
+import { requestBody } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
 import { checkHead, withSetCookies } from './write-response-head.js';
 
@@ -62,18 +62,11 @@ export class Upgrade extends Proxied implements ConnectionUser {
   }
 
   protected send(turn: Turn): void {
-    const { connections, clientOf, preserveHost, forwarded } = this.parts;
-    const { upgrade = '' } = this.request.headers;
-    const head = requestHead(this.request, undefined, {
-      client: clientOf(this.request),
-      host: turn.server.host,
-      preserveHost,
-      forwarded,
-      cookie: this.session?.forward,
-      upgrade: /\bh2c\b/i.test(upgrade) ? undefined : upgrade, // requests in a tunnel of HTTP/2 would pass unchecked
-    });
+    const { upgrade = '' } = this.headers;
+    // Requests in a tunnel of HTTP/2 would pass unchecked.
+    const head = this.headFor(turn, undefined, /\bh2c\b/i.test(upgrade) ? undefined : upgrade);
     this.turn = turn;
-    this.connection = connections.open(turn.server);
+    this.connection = this.parts.connections.open(turn.server);
     this.awaitAnswer();
     this.connection.begin(this.method, head, this);
   }

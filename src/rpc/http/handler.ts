@@ -95,7 +95,9 @@ async function answer(server: RpcServer, request: Request, prefix: string, maxBo
   };
   const answered = server.answerBy(deliver, path, input, call) as Response | Promise<Response>;
   if (timeoutMs === Infinity || !isPromise(answered)) return answered;
-  return withLimit({ clock, timeoutMs, what: 'the call' }, (signal) => ((limit = signal), answered));
+  const waiting = { clock, timeoutMs, signal: request.signal, what: 'the call' };
+  answered.catch(() => {}); // the server has reported it; nobody awaits it if the client has left already
+  return withLimit(waiting, (signal) => ((limit = signal), answered));
 }
 
 /** `service/method`. */

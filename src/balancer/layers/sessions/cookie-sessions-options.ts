@@ -1,6 +1,6 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../../core/index.js';
 import { checkToken } from '../../keys/http-request.js';
-import type { Signer } from './signer.js';
+import type { Signer } from './cookie-token.js';
 import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.js';
 
 /**

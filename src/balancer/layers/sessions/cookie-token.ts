@@ -1,5 +1,4 @@
 import { InvalidOptionError } from '../../../core/index.js';
-import type { Signer } from './signer.js';
 
 /** What a cookie says of a session. */
 export interface CookieToken {
@@ -107,4 +106,14 @@ export function splitPrefix(value: string): { readonly token: string; readonly r
   if (at === -1) return undefined;
   const quote = value.startsWith('"') ? 1 : 0;
   return { token: value.slice(quote, at), rest: value.slice(0, quote) + value.slice(at + 1) };
+}
+
+/**
+ * Signs cookies, so that clients cannot invent them: `hmacSigner` of `quorate/balancer/node`, or one of another platform.
+ */
+export interface Signer {
+  /** The signature of a text, in characters that cookies may have, except `|` and `~`. */
+  sign(text: string): string;
+  /** Whether a signature belongs to the text. Must take the same time wherever they differ, and never throw. */
+  verify(text: string, signature: string): boolean;
 }
