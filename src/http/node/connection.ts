@@ -36,7 +36,7 @@ const CLOSED_BY_PEER: ReadonlySet<string | undefined> = new Set(['EPIPE', 'ECONN
 
 /**
  * A connection to a server, for one request after another. `node:http` has such connections, too, but a request by them costs twice as
- * much as all the rest of a proxy: see `docs/decisions/0018-http-client-of-the-proxy.md`.
+ * much as all the rest of a proxy.
  */
 export class Connection implements ResponseListener {
   readonly socket: Socket;
