@@ -5,8 +5,17 @@ import { doubtsAbout, parseCommand } from './arguments.js';
 import { helpOf } from './help.js';
 import { JournalCommands } from './journal.js';
 import { UsageError, type Streams } from './shell.js';
-import { isStoreCommand, LOCK_OPTIONS, parseStoreCommand, START_OPTIONS } from './store/arguments.js';
-import { runStoreCommand } from './store/run.js';
+import {
+  isStoreCommand,
+  LOCK_OPTIONS,
+  parseStoreCommand,
+  START_OPTIONS,
+  type StoreCommand,
+} from './store/arguments.js';
+import { printStatus, runMember } from './store/cluster.js';
+import { connectTo } from './store/connect.js';
+import { runKeyCommand } from './store/keys.js';
+import { runLocked } from './store/locked-command.js';
 import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
 import { runSuperviseCommand } from './supervise/run.js';
 import { parseTransactionCommand, TRANSACTION_OPTIONS } from './transactions/arguments.js';
@@ -87,4 +96,31 @@ function describe(error: unknown): { code: string; message: string; path: string
     path: typeof path === 'string' ? path : null,
     offset: typeof offset === 'number' ? offset : null,
   };
+}
+
+/** Runs a command that uses a store. Returns the exit code. */
+async function runStoreCommand(command: StoreCommand, { out, error }: Streams): Promise<number> {
+  if (command.type === 'help') {
+    out(helpOf(command.topic));
+    return 0;
+  }
+  if (command.type === 'start') {
+    await runMember(command, out);
+    return 0;
+  }
+  const store = await connectTo(command.store);
+  try {
+    switch (command.type) {
+      case 'status':
+        await printStatus(store, command.json, out);
+        return 0;
+      case 'lock':
+      case 'elect':
+        return await runLocked(store, command, error);
+      default:
+        return await runKeyCommand(store, command, out);
+    }
+  } finally {
+    await store.close();
+  }
 }

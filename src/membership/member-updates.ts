@@ -1,5 +1,5 @@
 import { nextRandom, type NodeId } from '../core/index.js';
-import { changesOf } from './change-of.js';
+import type { MemberChange } from './commands.js';
 import type { Dissemination } from './dissemination.js';
 import type { Group } from './group.js';
 import { hasStart, isLiving, supersedes, withState, type Member } from './member.js';
@@ -151,4 +151,29 @@ export class Beliefs {
     const { size, options } = this.#group;
     return member.state === 'suspect' ? suspicionOf(suspicionTimes(size, options), now, [accuser!]) : null;
   }
+}
+
+/** What is to be told of a member, which was `before` and is `now`. */
+function changesOf(before: Member, now: Member): MemberChange['type'][] {
+  const change = changeOfState(before, now);
+  // News of a run that was suspected, or is now, may say more than that.
+  const isSameRun = before.run === now.run && before.state !== 'left' && isLiving(now);
+  const isUpdated = isSameRun && !(before.address === now.address && sameMetadata(before, now));
+  if (change === null) return isUpdated ? ['updated'] : [];
+  return isUpdated ? [change, 'updated'] : [change];
+}
+
+function changeOfState(before: Member, now: Member): MemberChange['type'] | null {
+  if (now.state === 'left') return before.state === 'left' ? null : 'left';
+  if (now.state === 'failed') return isLiving(before) ? 'failed' : null;
+  if (before.state === 'left') return 'joined';
+  if (before.run !== now.run) return 'restarted';
+  if (now.state === 'suspect') return before.state === 'suspect' ? null : 'suspected';
+  return before.state === 'alive' ? null : 'recovered';
+}
+
+function sameMetadata({ metadata: a }: Member, { metadata: b }: Member): boolean {
+  if (a === b) return true;
+  const names = Object.keys(a);
+  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
 }

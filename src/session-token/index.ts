@@ -4,11 +4,7 @@
  *
  * @module session-token
  */
-export { ReplicaBehindError } from './errors.js';
-export { positionsOf } from './member.js';
-export type { AppliedLogMember } from './member.js';
-export { SessionReplica } from './replica.js';
-export type { SessionAnswer, SessionReplicaOptions } from './replica.js';
-export { Session } from './session.js';
-export { comparePositions, formatToken, joinTokens, parseToken, splitToken } from './token.js';
+export { positionsOf, ReplicaBehindError, SessionReplica } from './replica.js';
+export type { AppliedLogMember, SessionAnswer, SessionReplicaOptions } from './replica.js';
+export { comparePositions, formatToken, joinTokens, parseToken, Session, splitToken } from './token.js';
 export type { Position, SessionToken } from './token.js';

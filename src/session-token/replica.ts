@@ -7,11 +7,11 @@ import {
   ClosedError,
   isPlain,
   OverloadedError,
+  QuorateError,
   type Clock,
   type Outcome,
 } from '../core/index.js';
 import { checkSignal, deferred, waitAtMost } from '../waiting/index.js';
-import { ReplicaBehindError, sessionLostError, tokenTooLargeError } from './errors.js';
 import {
   comparePositions,
   formatToken,
@@ -247,3 +247,73 @@ export class SessionReplica {
     for (const check of this.#waiting) check();
   }
 }
+
+/**
+ * A replica has not seen yet what the session has. Code `replica-behind`, outcome `failed`: the call was not made. Ask another replica,
+ * or the one that takes the writes.
+ */
+export class ReplicaBehindError extends QuorateError {
+  static override get name(): string {
+    return 'ReplicaBehindError';
+  }
+
+  /** The shard that is behind. */
+  readonly shard: string;
+  /** How far the replica is. */
+  readonly position: Position;
+  /** What the session has seen. */
+  readonly needed: Position;
+
+  constructor(shard: string, position: Position, needed: Position, timeoutMs: number) {
+    const [has, needs] = [position, needed].map(({ epoch, index }) => `index ${index} of epoch ${epoch}`);
+    const problem = `shard ${JSON.stringify(shard)} is at ${has} here after ${timeoutMs} ms, and the session has seen ${needs}`;
+    super('replica-behind', `${problem}; ask another replica, or the one that takes the writes`);
+    this.shard = shard;
+    this.position = position;
+    this.needed = needed;
+  }
+}
+
+/** What the session has seen was lost, and no replica will ever have it. Code `session-lost`. */
+function sessionLostError(shard: string, { epoch, index }: Position, end: number): QuorateError {
+  const problem = `the session has seen index ${index} of epoch ${epoch} of shard ${JSON.stringify(shard)}, which ended at ${end}`;
+  return new QuorateError('session-lost', `${problem}: the rest was lost; begin a new session with an empty token`);
+}
+
+/** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */
+function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
+  const remedy =
+    'use fewer shards; with merged values, write the values of earlier runs again, so that these runs are forgotten';
+  return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });
+}
+
+/** What {@link positionsOf} needs of a member: those of `quorate/state` have it. */
+export interface AppliedLogMember {
+  /** Says how far it is. */
+  readonly status: () => { readonly appliedIndex: number };
+  /** Tells a listener each time that it went on; what it returns ends that. */
+  readonly onApplied: (listener: () => void) => () => void;
+  /** Makes a call, and resolves once the member has applied what it changed. Without it calls must change nothing by other members. */
+  readonly applied?: NonNullable<SessionReplicaOptions['settle']>;
+}
+
+/**
+ * The positions of a member of a replicated state, for {@link SessionReplica}: `new SessionReplica(positionsOf(member))`.
+ *
+ * @param shard - names the state, where sessions use several
+ * @param epoch - raise it on all members when the state is founded again from a backup
+ */
+export function positionsOf(
+  member: AppliedLogMember,
+  shard = 'state',
+  epoch = 0,
+): Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'settle'> {
+  checkFunction('member.onApplied', checkOptions('member', member, MEMBER).onApplied, `that of ${MEMBER}`);
+  return {
+    positions: () => ({ [shard]: { epoch, index: member.status().appliedIndex } }),
+    onChange: (listener) => member.onApplied(listener),
+    settle: (call) => (member.applied === undefined ? Promise.resolve(call()) : member.applied(call)),
+  };
+}
+
+const MEMBER = 'a member of a replicated state, as openMember resolves with';

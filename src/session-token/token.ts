@@ -1,4 +1,12 @@
-import { checkList, checkRecord, InvalidOptionError, isCount, MalformedError, wellFormed } from '../core/index.js';
+import {
+  checkList,
+  checkRecord,
+  InvalidOptionError,
+  isCount,
+  MalformedError,
+  OverloadedError,
+  wellFormed,
+} from '../core/index.js';
 
 /** How far a shard had come: a place in the order of its changes. */
 export interface Position {
@@ -116,7 +124,7 @@ export function withRetired(text: string, retired: readonly string[], maxBytes: 
 }
 
 /** The retired shards in a text that {@link parseToken} takes. */
-export function retiredIn(text: string): string[] {
+function retiredIn(text: string): string[] {
   return partsOf(text)
     .filter((part) => part.endsWith(RETIRED))
     .map((part) => parseShard(part)[0]);
@@ -148,4 +156,31 @@ function malformed(): MalformedError {
 
 function isPosition(value: Position | undefined): boolean {
   return typeof value === 'object' && isCount((value as Position | null)?.epoch) && isCount(value.index);
+}
+
+/**
+ * The client's end: what one user, browser or job has seen so far. Send `token` with each call, reads and writes, and give each token
+ * that comes back to `receive`, also that of an error which the service itself answered, such as "not found".
+ */
+export class Session {
+  #seen: SessionToken = {};
+
+  /** What to send: a text for {@link parseToken}; empty before the first answer. */
+  get token(): string {
+    return Object.keys(this.#seen).length === 0 ? '' : formatToken(this.#seen);
+  }
+
+  /**
+   * Takes the token of an answer in. Answers may come in any order: a session never goes back. It drops shards that the answer
+   * calls retired, which no replica would wait for.
+   *
+   * @throws MalformedError for what is not a token
+   * @throws OverloadedError when the session has then seen more than 1000 shards: begin another one
+   */
+  receive(token: string): void {
+    const seen = new Map(Object.entries(joinTokens(this.#seen, parseToken(token))));
+    for (const shard of retiredIn(token)) seen.delete(shard);
+    if (seen.size > MAX_SHARDS) throw new OverloadedError('the shards of a session', MAX_SHARDS);
+    this.#seen = Object.fromEntries(seen);
+  }
 }

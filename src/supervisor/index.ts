@@ -19,6 +19,5 @@ export type { Notice } from './notify.js';
 export type { GrowingWaitsOptions } from './restarts/growing-waits.js';
 export type { IntensityOptions } from './restarts/intensity.js';
 export type { Exit, ProgramState, RestartKind, RestartStrategy } from './restarts/supervision.js';
-export type { Measure } from './rollout/judge.js';
-export type { RolloutOptions, RolloutRecord } from './rollout/rollout.js';
+export type { Measure, RolloutOptions, RolloutRecord } from './rollout/rollout.js';
 export type { Gate, RolloutStatus } from './rollout/upgrades.js';

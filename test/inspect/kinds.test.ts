@@ -29,6 +29,7 @@ async function statusOf(
   return json.parts[part] as Awaited<ReturnType<typeof statusOf>>;
 }
 
+const HASTY = { electionTimeoutMs: 50, heartbeatIntervalMs: 10 };
 const stateMachine = {
   apply: (commands: readonly unknown[]) => commands.map(() => null),
   snapshot: () => [],
@@ -50,7 +51,7 @@ it.each([
 
 it('shows a member of a store as a log, and asks the others by its transport', async () => {
   const transport = new MemoryNetwork().transport('a');
-  const store = await openStoreReplica({ transport, journal: new MemoryJournal(), members: { a: null } });
+  const store = await openStoreReplica({ transport, journal: new MemoryJournal(), members: { a: null }, ...HASTY });
   onTestFinished(() => store.close());
   await store.ready();
   const inspection = open({ store, locks: coordinationPart(store) });
@@ -139,7 +140,7 @@ it('shows policies such as a circuit breaker by their status', async () => {
 it('tells of a node that fails, and the error is uncaught all the same where nobody else listens', async () => {
   const journal = new MemoryJournal();
   const transport = new MemoryNetwork().transport('a');
-  const node = await RaftNode.open({ transport, journal, stateMachine, members: { a: null } });
+  const node = await RaftNode.open({ transport, journal, stateMachine, members: { a: null }, ...HASTY });
   const inspection = open({ node });
   const uncaught = process.listeners('uncaughtException');
   process.removeAllListeners('uncaughtException');

@@ -100,7 +100,7 @@ export const membershipMutants: readonly Mutant[] = [
   {
     name: 'new metadata is not told when it comes with the answer to a suspicion',
     suite: rules,
-    file: 'membership/change-of.ts',
+    file: 'membership/member-updates.ts',
     find: "before.state !== 'left' && isLiving(now)",
     replace: "before.state === 'alive' && now.state === 'alive'",
   },

@@ -186,7 +186,8 @@ describe('a member on TCP with a file journal', () => {
   it('has bytes by peer, and the time of each sync; promtool has nothing against the text', async () => {
     const ports = await freePorts(2);
     const members = { a: `127.0.0.1:${ports[0]}`, b: `127.0.0.1:${ports[1]}` };
-    const open = (id: string) => openStore({ id, members, directory: join(folder, id) });
+    const open = (id: string) =>
+      openStore({ id, members, directory: join(folder, id), electionTimeoutMs: 150, heartbeatIntervalMs: 30 });
     const [a, b] = await Promise.all(['a', 'b'].map(open));
     try {
       await a!.put('key', 'value'.repeat(100));

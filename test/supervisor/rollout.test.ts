@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { judge, type Measure } from '../../src/supervisor/rollout/judge.js';
 import {
   checkRollout,
   howManyAtOnce,
+  judge,
   moreMayFail,
   Rollout,
+  type Measure,
   type RolloutMember,
   type RolloutOptions,
 } from '../../src/supervisor/rollout/rollout.js';

@@ -6,15 +6,17 @@ import {
   type Agent,
   type FleetMember,
   type FleetPlan,
+  type FoundStatus,
+  type ProgramStatus,
   type RolloutStatus,
 } from '../../supervisor/index.js';
 import { pause, pauseInBackground } from '../../waiting/index.js';
 import { helpOf } from '../help.js';
 import type { Streams } from '../shell.js';
+import { table } from '../text.js';
 import type { SuperviseCommand } from './arguments.js';
 import { readConfig, readJsonFile, type Configuration } from './config.js';
 import { fleetText, openFleet, type OpenFleet } from './fleet.js';
-import { agentText, rolloutText } from './text.js';
 
 /** How often to look how an upgrade is, in milliseconds. */
 const LOOK_MS = 200;
@@ -168,4 +170,46 @@ async function follow(deployer: Deployer, wanted: RolloutStatus['phase'], say: S
     if (rollout.phase === 'done' || rollout.phase === 'reverted') return rollout.phase === wanted ? 0 : 1;
     await pause(systemClock, LOOK_MS);
   }
+}
+
+/** How an upgrade is, in a line. */
+function rolloutText(rollout: RolloutStatus, running: boolean): string {
+  const { to, phase, reason, waitsFor, stuck } = rollout;
+  const waits = waitsFor === null ? '' : `; ${stuck ? 'STUCK, ' : ''}waits for ${waitsFor}`;
+  const stands = running ? waits : '; it stands still, since no agent runs';
+  switch (phase) {
+    case 'forward':
+      return `upgrade to ${to}${stands}`;
+    case 'back':
+      return `upgrade to ${to} goes back: ${reason}${stands}`;
+    case 'done':
+      return `all programs run ${to}`;
+    case 'reverted':
+      return `the upgrade to ${to} is undone: ${reason}`;
+  }
+}
+
+/** How an agent and its programs are. */
+function agentText({ running, pid, programs, problem }: FoundStatus): string {
+  const rows = programs.map((program) => [
+    program.name,
+    running ? program.state : 'unknown',
+    program.version ?? '',
+    program.pid === null ? '' : `pid ${program.pid}`,
+    endsText(program),
+    program.says,
+  ]);
+  const agent = running ? `the agent runs as process ${pid}` : 'NO AGENT RUNS: start it with quorate supervise';
+  return [
+    ...(rows.length === 0 ? [] : [table(rows).trimEnd()]),
+    agent,
+    ...(problem === null ? [] : [`PROBLEM ${problem}`]),
+  ].join('\n');
+}
+
+function endsText({ ends, lastEnd }: ProgramStatus): string {
+  if (ends === 0 || lastEnd === null) return '';
+  const { error, signal, code } = lastEnd;
+  const how = error ?? signal ?? (code === null ? 'unknown' : `code ${code}`);
+  return ends === 1 ? `ended: ${how}` : `ended ${ends} times in a row: ${how}`;
 }

@@ -1,7 +1,6 @@
 import { describeValue, QuorateError, reasonOf, type Clock, type Report } from '../../core/index.js';
 import { withLimit } from '../../waiting/index.js';
-import type { Measure } from './judge.js';
-import { Rollout, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
+import { Rollout, type Measure, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
 
 /** What a gate says of a new version. One that throws has failed itself, and five times in a row count as `bad`. */
 export type Gate = (version: string, signal: AbortSignal) => Measure | Promise<Measure>;

@@ -1,9 +1,8 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { QuorateError } from '../../core/index.js';
-import { isArgumentOfAny, parseStat, type ProcessId } from './processes.js';
-import { throughShell } from './variables.js';
+import { isArgumentOfAny, parseStat, readOrNothing, type ProcessId } from './processes.js';
 
 /** What a process needs to start. */
 export interface Launch {
@@ -99,16 +98,39 @@ export function claimOf(directory: string): ProcessId | null | 'undecided' {
 
 /** Which process has made the file of a run; `null` as long as none has. */
 export function startedAs(directory: string): ProcessId | null {
-  const text = readText(join(directory, CLAIM));
+  const text = readOrNothing(join(directory, CLAIM));
   const space = text.indexOf(' ');
   const facts = text.endsWith('\n') ? parseStat(text.slice(space + 1)) : null;
   return facts && { pid: facts.pid, startTicks: facts.startTicks, boot: text.slice(0, space) };
 }
 
-function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
+const ENV = '/usr/bin/env';
+const SHELL_NAME = /^[a-z_]\w*$/i;
+
+/** Whether `env` knows `-S`, as that of GNU does. */
+let canSplit: boolean | undefined;
+
+/**
+ * What a shell must run so that a program gets all its variables. Some shells, such as dash, drop those with names like `db.url`. They pass the
+ * shell under other names, and `env` gives them their own again. Values stay out of the arguments, which all users can read.
+ */
+function throughShell(
+  program: string,
+  env: NodeJS.ProcessEnv,
+): { readonly command: readonly string[]; readonly env: NodeJS.ProcessEnv } {
+  const names = Object.keys(env).filter((name) => /^[^=]+$/.test(name) && !SHELL_NAME.test(name));
+  if (names.length === 0 || !(canSplit ||= spawnSync(ENV, ['-S', '/bin/sh -c :']).status === 0))
+    return { command: [program], env };
+  const carrier = (i: number): string => `QUORATE_VARIABLE_${i}`;
+  const words = [
+    ...names.map((_, i) => `-u ${carrier(i)}`),
+    '--',
+    ...names.map((name, i) => `'${name.replace(/['\\]/g, '\\$&')}'=\${${carrier(i)}}`),
+  ];
+  // `env` would take a path with = for one more variable.
+  const start = program.includes('=') ? ['/usr/bin/nice', '-n', '0', program] : [program];
+  return {
+    command: [ENV, '-S', words.join(' '), ...start],
+    env: { ...env, ...Object.fromEntries(names.map((name, i) => [carrier(i), env[name]])) },
+  };
 }

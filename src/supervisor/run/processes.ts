@@ -33,11 +33,7 @@ export function processIdOf(pid: number): ProcessId | null {
 
 /** What is known of a process; `null` when there is none. */
 export function readProcess(pid: number): ProcessFacts | null {
-  try {
-    return parseStat(readFileSync(`/proc/${pid}/stat`, 'utf8'));
-  } catch {
-    return null; // it has ended, perhaps while it was read
-  }
+  return parseStat(readOrNothing(`/proc/${pid}/stat`));
 }
 
 /** Reads a line of `/proc/PID/stat`: the name of the program stands in parentheses, and may contain some itself. */
@@ -83,7 +79,8 @@ export function isArgumentOfAny(argument: string): boolean {
   return pids().some((pid) => `\0${readOrNothing(`/proc/${pid}/cmdline`)}`.includes(`\0${argument}\0`));
 }
 
-function readOrNothing(path: string): string {
+/** The text of a file; nothing if it cannot be read. */
+export function readOrNothing(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

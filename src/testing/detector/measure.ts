@@ -1,6 +1,5 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { FailureDetector } from '../../detector/index.js';
-import { BATCHES, ratioOf, sum, type Estimate } from './estimate.js';
 import { arrivalOrder, type HeartbeatTrace } from './trace.js';
 
 /** Options of {@link measureDetector}. */
@@ -202,4 +201,36 @@ function suspectedFrom(detector: FailureDetector, before: number, at: number, se
   if (Number.isNaN(deadline)) throw new InvalidOptionError('detector', deadline, 'one whose deadline is a time');
   if (before < at) return deadline > at ? deadline : before;
   return Math.max(deadline, at);
+}
+
+/** A figure from a trace, and how far it may be from the true one. */
+export interface Estimate {
+  readonly value: number;
+  /** Its standard error; NaN where nothing can be said. */
+  readonly standardError: number;
+}
+
+/** How many parts a trace is cut into: enough that the error is known to 7 %, and each is long. */
+const BATCHES = 100;
+
+/**
+ * The ratio of two sums, and its error by batch means: sums of long parts of a trace hardly depend on each other, whatever
+ * neighbouring events do.
+ *
+ * @param denominators - of each part, or of all together when it is the same for each
+ */
+function ratioOf(numerators: Float64Array, denominators: Float64Array | number): Estimate {
+  const even = typeof denominators === 'number';
+  const denominator = even ? denominators : sum(denominators);
+  const value = sum(numerators) / denominator;
+  const squares = numerators.reduce((total, each, i) => {
+    const share = even ? denominator / BATCHES : denominators[i]!;
+    return total + (each - value * share) ** 2;
+  }, 0);
+  return { value, standardError: Math.sqrt((squares * BATCHES) / (BATCHES - 1)) / denominator };
+}
+
+/** The sum of the numbers. */
+function sum(values: Float64Array): number {
+  return values.reduce((total, each) => total + each, 0);
 }

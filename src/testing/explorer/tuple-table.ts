@@ -1,7 +1,7 @@
 const EMPTY = 0xffff_ffff;
 
 /** Mixes the words of a tuple into 32 bits: the inner loop of MurmurHash3 by Appleby, with its finalizer. */
-export function hashWords(words: Uint32Array | Int32Array, from: number, length: number, seed: number): number {
+export function hashWords(words: Uint32Array, from: number, length: number, seed: number): number {
   let hash = seed;
   for (let i = from; i < from + length; i++) {
     let word = Math.imul(words[i]!, 0xcc9e_2d51);
@@ -31,9 +31,9 @@ export function grown(array: Uint32Array<ArrayBuffer>, least: number): Uint32Arr
  */
 export class TupleTable {
   /** The words of all tuples, one after the other. Replaced when it grows: do not hold on to it. */
-  words = new Uint32Array(1024);
-  #starts = new Uint32Array(256);
-  #slots = new Uint32Array(512).fill(EMPTY);
+  words = new Uint32Array(256);
+  #starts = new Uint32Array(32);
+  #slots = new Uint32Array(32).fill(EMPTY);
   #size = 0;
 
   /** How many tuples it holds. */

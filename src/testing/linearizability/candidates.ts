@@ -24,7 +24,7 @@ export class Candidates {
   readonly #isOpen: Uint8Array;
   readonly #known: number;
   readonly #open: number;
-  readonly #scratch: Int32Array;
+  readonly #scratch: Uint32Array;
 
   constructor(operations: readonly Interval[]) {
     const entries = 2 * operations.length;
@@ -34,7 +34,7 @@ export class Candidates {
     this.#previous = new Int32Array(entries + 2);
     this.#rank = new Int32Array(entries);
     this.#isOpen = Uint8Array.from(operations, ({ returnedAt }) => (returnedAt === Infinity ? 1 : 0));
-    this.#scratch = new Int32Array(operations.length + 2);
+    this.#scratch = new Uint32Array(operations.length + 2);
     this.#link(inOrder(operations));
   }
 
@@ -89,7 +89,7 @@ export class Candidates {
    * the others. So this stands for the usual bit set, and its length depends on how many operations overlap and not on
    * how long the history is. The array is valid until the next call.
    */
-  configuration(state: number, firstReturn: number): { readonly words: Int32Array; readonly length: number } {
+  configuration(state: number, firstReturn: number): { readonly words: Uint32Array; readonly length: number } {
     const words = this.#scratch;
     words[0] = state;
     words[1] = firstReturn;

@@ -1,9 +1,9 @@
+import { TupleTable } from '../explorer/tuple-table.js';
 import { Candidates, NONE, type Interval } from './candidates.js';
 import type { Hindsight, SequentialModel } from './model.js';
 import { Precedence } from './precedence.js';
 import { IMPOSSIBLE, States, type Step } from './states.js';
 import { twinsOf } from './twins.js';
-import { Visited } from './visited.js';
 
 /** An operation of a partition. */
 export interface Placeable<Input, Output> extends Interval, Step<Input, Output> {
@@ -44,7 +44,8 @@ export class Search<State, Input, Output> {
   readonly #candidates: Candidates;
   readonly #precedence: Precedence;
   readonly #states: States<State, Input, Output>;
-  readonly #visited = new Visited();
+  /** The configurations that the search has been in. */
+  readonly #visited = new TupleTable();
   /** What is placed, in order; beside it the state and the first return before each. */
   readonly #placed: number[] = [];
   readonly #statesBefore: number[] = [];
@@ -160,7 +161,8 @@ export class Search<State, Input, Output> {
   #isNew(state: number, firstReturn: number): boolean {
     const { words, length } = this.#candidates.configuration(state, firstReturn);
     this.#steps += Math.floor(length / OPEN_PER_STEP);
-    return this.#visited.add(words, length);
+    const { size } = this.#visited;
+    return this.#visited.add(words, length) === size;
   }
 
   #place(operation: number, state: number, firstReturn: number): void {

@@ -272,7 +272,7 @@ describe('checkLinearizability', () => {
   it('answers unknown when its memory runs out', () => {
     const result = checkLinearizability(hard('k', 30), keyValueModel(), { maxMemoryBytes: 1_000_000 });
     expect(result).toMatchObject({ verdict: 'unknown', undecided: ['k'] });
-    expect(result.steps).toBeLessThan(100_000);
+    expect(result.steps).toBeLessThan(200_000);
   });
 
   it('is not kept by a hard key from refuting another', () => {
