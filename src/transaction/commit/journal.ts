@@ -1,5 +1,5 @@
 import { messagePackCodec } from '../../codec/index.js';
-import { MalformedError, type Journal, type JournalRecord } from '../../core/index.js';
+import { MalformedError, type Journal, type JournalRecord, type Report } from '../../core/index.js';
 import { blocksIn, recordChunks, RecordCheckpoints, replayGroup } from '../../host/internal.js';
 import type { CommitProtocol } from './protocol.js';
 import { parseSettlement, Settlements, type Settlement, type SettlementRecord } from './settlements.js';
@@ -29,6 +29,7 @@ export class CommitJournal<Write, State> {
     group: string,
     protocol: CommitProtocol<unknown, Write, State>,
     state: State,
+    report: Report,
   ): Promise<CommitJournal<Write, State>> {
     const settlements = new Settlements();
     const replay = (data: Uint8Array): void => {
@@ -47,7 +48,7 @@ export class CommitJournal<Write, State> {
         for await (const block of blocksIn(chunks, 'a checkpoint of transactions')) replay(block);
       },
     );
-    return new CommitJournal(journal, group, protocol, state, settlements);
+    return new CommitJournal(journal, group, protocol, state, settlements, report);
   }
 
   private constructor(
@@ -56,6 +57,7 @@ export class CommitJournal<Write, State> {
     protocol: CommitProtocol<unknown, Write, State>,
     state: State,
     settlements: Settlements,
+    report: Report,
   ) {
     this.settlements = settlements;
     this.#journal = journal;
@@ -63,7 +65,7 @@ export class CommitJournal<Write, State> {
     this.#protocol = protocol;
     this.#state = state;
     const chunks = (): AsyncIterable<Uint8Array> => recordChunks(this.#presentRecords());
-    this.#checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_EVERY_BYTES, chunks });
+    this.#checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_EVERY_BYTES, chunks, report });
   }
 
   /** Makes records durable, which the state has already. */

@@ -1,13 +1,6 @@
-import {
-  checkNumber,
-  checkOptionKeys,
-  reporter,
-  type NodeId,
-  type Report,
-  type ReportOptions,
-} from '../../core/index.js';
+import { checkNumber, checkOptionKeys, type NodeId, type ReportOptions } from '../../core/index.js';
 import { setAddresses, type NodeOptions } from '../../host/index.js';
-import { checkMethods, resolveNodeOptions } from '../../host/internal.js';
+import { checkMethods, checkReporting, resolveNodeOptions } from '../../host/internal.js';
 import type { Participant } from './participant.js';
 import type { AnyCommitProtocol } from './protocol.js';
 import { twoPhaseCommit } from './two-phase/protocol.js';
@@ -37,9 +30,8 @@ export interface CommitNodeOptions extends NodeOptions, ReportOptions {
 }
 
 /** {@link CommitNodeOptions}, checked and complete. */
-export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'members' | keyof ReportOptions>> & {
-  readonly report: Report;
-};
+export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'members' | keyof ReportOptions>> &
+  ReportOptions;
 
 const KEYS = 'transport journal clock group participant protocol members callTimeoutMs onError log';
 
@@ -59,7 +51,7 @@ export function resolveCommitNodeOptions(options: CommitNodeOptions): ResolvedCo
   const methods = ['prepare', 'commit', 'abort'];
   checkMethods('participant', participant, methods, `an object with the methods ${methods.join(', ')}`);
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, integer: false });
-  const report = reporter(options, 'a commit node has a problem');
+  const reporting = checkReporting(options);
   setAddresses(node.transport, members);
-  return { ...node, protocol, participant, callTimeoutMs, report };
+  return { ...node, protocol, participant, callTimeoutMs, ...reporting };
 }

@@ -3,8 +3,10 @@ import {
   ClosedError,
   OverloadedError,
   QuorateError,
+  reporter,
   systemSeed,
   type NodeId,
+  type Report,
 } from '../../core/index.js';
 import { whileHeld } from '../../waiting/index.js';
 import {
@@ -39,7 +41,7 @@ export interface CommitNodeEvents {
   heuristic: [report: HeuristicReport];
   /** The participant here threw, or the log of decisions fails. Without a listener, `onError` or `log` gets it. */
   problem: [problem: CommitProblem];
-  /** The node has ended, since its journal failed. Open another one on the journal. Without a listener the error is uncaught. */
+  /** Its journal failed. Open it again. Without a listener or `onError` the error is uncaught. */
   failed: [error: unknown];
 }
 
@@ -76,6 +78,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #resource: Resource;
   readonly #recorder: Recorder | null;
   readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
+  readonly #report: Report;
   #stopping = false;
 
   /**
@@ -88,7 +91,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const resolved = resolveCommitNodeOptions(options);
     const { transport, group, participant, protocol } = resolved;
     const state = protocol.initialState(transport.id);
-    const journal = await CommitJournal.recover(resolved.journal, group, protocol, state);
+    const report = reporter(resolved, 'a checkpoint of the journal failed');
+    const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report);
     const found = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
     return new CommitNode({ options: resolved, journal, state, found });
   }
@@ -99,10 +103,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#options = options;
     this.#state = state;
     this.#journal = journal;
+    this.#report = reporter(options, 'a commit node has a problem');
     this.#calls = new OpenCalls(clock, 'the commit', callTimeoutMs);
     const report: ReportProblem = (transaction, error) =>
       tell(() => {
-        if (!this.emit('problem', { transaction, message: error.message })) options.report(error);
+        if (!this.emit('problem', { transaction, message: error.message })) this.#report(error);
       });
     const answer = (command: CommitCommand): void => this.#driver.command(command);
     this.#resource = new Resource(participant, journal, clock, answer, report);
@@ -119,10 +124,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       store: (writes) => journal.append(writes),
       deliver: (output) => this.#deliver(output),
       ended: (reason) => this.#ended(reason),
-      failed: (error) => tellFailure(error, () => this.emit('failed', error)),
+      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
     });
     try {
-      this.#operators = serveOperators(this, transport, group, clock);
+      this.#operators = serveOperators(this, options);
     } catch (error) {
       this.#driver.close();
       throw error;
@@ -234,7 +239,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
         return this.#recorder?.forget(output.transaction);
       case 'heuristic':
         return tell(() => {
-          if (!this.emit('heuristic', output.report)) this.#options.report(heuristicError(output.report));
+          if (!this.emit('heuristic', output.report)) this.#report(heuristicError(output.report));
         });
     }
   }

@@ -1,6 +1,7 @@
 import {
   checkOptionKeys,
   isQuorateError,
+  pickOptions,
   systemClock,
   type Channel,
   type Clock,
@@ -9,6 +10,7 @@ import {
 } from '../../core/index.js';
 import { openRequests, type Requests } from '../../host/index.js';
 import { retryTemporary } from '../../waiting/index.js';
+import type { ResolvedCommitNodeOptions } from './node-options.js';
 import type { CommitNode, CommitNodeStatus } from './node.js';
 import type { CommitDecision } from './participant.js';
 import type { WaitingTransaction } from './protocol.js';
@@ -39,7 +41,7 @@ const BACK_OFF = { backoffMs: 50, maxBackoffMs: 200 };
 const channelOf = (transport: Transport, group: string): Channel => transport.channel(`${group}/operator`);
 
 /** Lets a {@link CommitOperator} see and settle what a node has. Whoever may take part in the protocol may do that, too. */
-export function serveOperators(node: CommitNode, transport: Transport, group: string, clock: Clock): Requests {
+export function serveOperators(node: CommitNode, options: ResolvedCommitNodeOptions): Requests {
   const handler = async (body: unknown): Promise<unknown> => {
     const { type, transaction, decision, reason } = Object(body) as Readonly<Record<string, unknown>>;
     if (type === 'settle') {
@@ -50,7 +52,10 @@ export function serveOperators(node: CommitNode, transport: Transport, group: st
     const all = { inDoubt, stuck, waiting, settlements: node.settlements().toReversed() };
     return Object.fromEntries(Object.entries(all).map(([name, list]) => [name, list.slice(0, MAX_SHOWN)]));
   };
-  return openRequests(channelOf(transport, group), { handler, clock });
+  return openRequests(channelOf(options.transport, options.group), {
+    ...pickOptions(options, 'clock onError log'),
+    handler,
+  });
 }
 
 /** Sees and settles transactions of `CommitNode`s from another process, over a transport that reaches them. */

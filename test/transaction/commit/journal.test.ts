@@ -17,7 +17,10 @@ const protocols: [string, AnyCommitProtocol][] = [
 
 async function recover(journal: MemoryJournal, protocol: AnyCommitProtocol, id: string) {
   const state = protocol.initialState(id);
-  return { state, opened: await CommitJournal.recover(journal, protocol.name, protocol, state) };
+  return {
+    state,
+    opened: await CommitJournal.recover(journal, protocol.name, protocol, state, () => expect.unreachable()),
+  };
 }
 
 /** Leaves transactions at each of their stages: one begins every half millisecond, and messages take one. */

@@ -137,3 +137,11 @@ it('an operator asks until a node is connected, and gives up after timeoutMs', a
   const settling = operator.settle('a', 't', 'aborted', 'ann');
   await expect(cluster.within(100, settling)).rejects.toMatchObject({ code: 'not-in-doubt' });
 });
+
+it('a node whose journal fails gives the error to onError, and ends its calls', async () => {
+  const [cluster, onError, error] = [new Cluster(), vi.fn(), new Error('the disk is gone')];
+  const a = await cluster.open('a', { onError });
+  vi.spyOn(cluster.journals.a!, 'append').mockRejectedValue(error);
+  await expect(cluster.within(100, a.commit('t', ['a']))).rejects.toMatchObject({ code: 'node-failed' });
+  expect(onError.mock.calls).toEqual([[error]]);
+});
