@@ -15,6 +15,7 @@ import {
 import { VirtualClock } from '../../src/testing/index.js';
 import { processHolds } from '../../src/waiting/process-hold.js';
 import { startDatabase } from './databases.js';
+import { cut, intercept } from './intercept.js';
 
 it('commits on a connection that had found the database busy', async () => {
   const host = await startDatabase('sqlite');
@@ -93,4 +94,38 @@ it.each([
 it('refuses statements after the end of their transaction', async () => {
   const query = await sqliteDatabase(new Sqlite(':memory:')).transaction((given) => ({ given }));
   await expect(query.given('SELECT 1')).rejects.toMatchObject({ code: 'transaction-over' });
+});
+
+it('confirms a branch in a database once, and refuses work that comes after its cancel', async () => {
+  const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
+  await fence.createTable();
+  const log: string[] = [];
+  const note = (what: string) => () => log.push(what);
+  const branch = inDatabase(fence, { run: note('run'), confirm: note('confirm'), cancel: note('cancel') });
+  const of = (transaction: string) => ({ transaction, branch: 'a', signal: new AbortController().signal });
+  for (const call of [branch.run, branch.run, branch.confirm!, branch.confirm!]) await call(of('t1'));
+  await branch.cancel!(of('t2'));
+  await expect(branch.run(of('t2'))).rejects.toMatchObject({ code: 'final' });
+  expect(log).toEqual(['run', 'confirm']);
+});
+
+it('a fence throws the error of its work when it has found that a lost COMMIT did not arrive', async () => {
+  const plain = sqliteDatabase(new Sqlite(':memory:'));
+  await new BranchFence(plain).createTable();
+  const fence = new BranchFence(intercept(plain, (text, run) => (text === 'COMMIT' ? Promise.reject(cut()) : run())));
+  let runs = 0;
+  const work = () => (runs++ === 0 ? 'done' : Promise.reject(new Error('no money')));
+  await expect(fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, work)).rejects.toThrow('no money');
+});
+
+it('a table of transactions stores the other writes of a batch when the database refuses one', async () => {
+  const store = new TransactionTable(sqliteDatabase(new Sqlite(':memory:')));
+  await store.createTables();
+  const rule = "BEFORE INSERT ON quorate_transactions WHEN NEW.id = 'c' BEGIN SELECT RAISE(ABORT, 'no'); END";
+  await store.database.connection((query) => query(`CREATE TRIGGER refuse ${rule}`));
+  const ends = await Promise.allSettled(
+    [...'abcde'].map((id) => store.create({ id, name: 'n', input: '', dueInMs: 0 })),
+  );
+  expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true, true]);
+  expect((await store.list()).map(({ id }) => id)).toEqual([...'abde']);
 });

@@ -7,6 +7,8 @@ import {
   type AnyCommitProtocol,
 } from '../../../src/transaction/commit.js';
 import { CommitJournal } from '../../../src/transaction/commit/journal.js';
+import { committedBefore } from '../../../src/transaction/commit/two-phase/state.js';
+import { remembers } from '../../../src/transaction/paxos-commit/state.js';
 import { Cluster } from './cluster.js';
 
 const protocols: [string, AnyCommitProtocol][] = [
@@ -75,4 +77,19 @@ it('a checkpoint of many blocks brings back transactions in doubt, and what oper
   await journal.close();
   const again = await recover(new MemoryJournal({ store }), protocol, 'a');
   expect([again.state, again.opened.settlements.all]).toEqual([state, opened.settlements.all]);
+});
+
+it('the last 10,000 commits are remembered, also through a checkpoint, and much older ones are not', () => {
+  const [twoPhase, paxos] = [twoPhaseCommit(), paxosCommit({ acceptors: ['a'] })];
+  const [first, second] = [twoPhase.initialState('a'), paxos.initialState('a')];
+  for (let i = 0; i < 20_005; i++) {
+    twoPhase.replay(first, { type: 'ended', transaction: `t${i}`, attempt: 1 });
+    paxos.replay(second, { type: 'forgotten', transaction: `t${i}`, isCommitted: true });
+  }
+  const [third, fourth] = [twoPhase.initialState('a'), paxos.initialState('a')];
+  for (const record of twoPhase.recordsOf(first)) twoPhase.replay(third, record);
+  for (const record of paxos.recordsOf(second)) paxos.replay(fourth, record);
+  const names = ['t0', 't10005', 't20004'];
+  expect(names.map((name) => committedBefore(third, name))).toEqual([undefined, 1, 1]);
+  expect(names.map((name) => remembers(fourth, name))).toEqual([false, true, true]);
 });

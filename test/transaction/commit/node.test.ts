@@ -47,6 +47,16 @@ describe.each(protocols)('a node of %s', (_, protocolOf) => {
     await expect(cluster.within(10, a.commit('t2', ['b']))).rejects.toMatchObject({ code: 'overloaded' });
   });
 
+  it('does not commit at a participant that is at its limit', async () => {
+    const [cluster, protocol] = [new Cluster(), protocolOf()];
+    const a = await cluster.open('a', { protocol });
+    await cluster.open('b', { protocol: protocolOf({ maxTransactions: 1 }) });
+    await cluster.open('c', { protocol, participant: slow });
+    expect(await cluster.within(10, a.commit('t1', ['b', 'c']))).toBe('open');
+    await cluster.within(100, a.commit('t2', ['b']));
+    expect(cluster.ledgers.b!.calls).not.toContain('prepare t2');
+  });
+
   it('aborts where it has no participant', async () => {
     const [{ clock, network }, protocol] = [new Cluster(), protocolOf()];
     const a = await CommitNode.open({

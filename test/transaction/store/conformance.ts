@@ -190,6 +190,14 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
       expect(left.map((one) => one?.state ?? null)).toEqual([null, null, null, 'open']);
     });
 
+    it('deletes the results of steps with their transaction, so that its id begins anew', async () => {
+      await create();
+      await store.update(id, 1, { state: 'committed', steps: [{ name: 'pay', value: '{}' }] });
+      while ((await store.clean(0)) > 0);
+      expect(await create()).toBeNull();
+      expect(await store.get(id)).toMatchObject({ state: 'open', steps: [] });
+    });
+
     it.each(['', 'x'.repeat(129), 'space ', 'NUL \0', 'half \ud83d'])('refuses the id %j', async (wrong) => {
       await expect(create(wrong)).rejects.toMatchObject({ code: 'invalid-option' });
     });
