@@ -53,7 +53,7 @@ describe('Raft in simulation', () => {
     `);
   });
 
-  it('names the seed and the step, and shrinks what it takes, when something fails', () => {
+  it.runIf(isThorough)('names the seed and the step, and shrinks what it takes, when something fails', () => {
     const broken: RaftModule = {
       ...raft,
       replay: (state, record) => {
@@ -65,7 +65,7 @@ describe('Raft in simulation', () => {
     expect(message).toMatch(new RegExp(`^seed ${seed}, step \\d+: `));
     expect(() => runScenario(scenarioOf({ seed }), broken)).toThrow(message);
     const whole = scenarioOf({ seed });
-    const { scenario } = shrinkScenario(whole, broken, budget(40, 300));
+    const { scenario } = shrinkScenario(whole, broken, 300);
     expect(partsOf(scenario)).toBeLessThan(partsOf(whole) / 2);
     expect(() => runScenario(scenario, broken)).toThrow();
   });

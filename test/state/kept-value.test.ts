@@ -8,7 +8,7 @@ describe('keptValue', () => {
     const lengths = Array.from({ length: 300 }, (_, i) => 4 * i);
     const kept = lengths.map((length, i) => keptValue(new Uint8Array(length).fill(i)));
     for (const [i, bytes] of kept.entries()) {
-      expect(bytes).toEqual(new Uint8Array(lengths[i]!).fill(i));
+      expect(Buffer.compare(bytes, new Uint8Array(lengths[i]!).fill(i))).toBe(0);
       expect(bytes.buffer.byteLength).toBeLessThanOrEqual(Math.max(1024, bytes.length));
     }
   });

@@ -1,13 +1,14 @@
 import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/core/index.js';
 import { ServedRequests } from '../../../src/host/requests/served-requests.js';
+import { budget } from '../../budget.js';
 
 it('finds each request by requester, run and id, as a map of texts does', () => {
   const random = seededRandom(7);
   const draw = (n = 1) => Math.floor(random() * n);
   const requests = new ServedRequests();
   const twin = new Map();
-  for (let i = 0; i < 20_000; i++) {
+  for (let i = 0; i < budget(3000, 20_000); i++) {
     const [from, run, id] = [`node-${draw(3)}`, draw(4), draw(8)]; // small numbers: many have the same sum
     const key = `${from} ${run} ${id}`;
     const found = requests.get(requests.requester(from), run, id);

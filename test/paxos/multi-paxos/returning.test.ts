@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { NodeId } from '../../../src/core/index.js';
 import * as paxos from '../../../src/paxos/core.js';
 import { calmConditions, simulate, type TimedFault } from '../../../src/testing/index.js';
+import { budget } from '../../budget.js';
 import { MultiPaxosCluster, Seen } from './cluster.js';
 
 const nodes: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
@@ -42,6 +43,6 @@ function isDeposed(seed: number): boolean {
 }
 
 it('a minority that was cut off for a while deposes no leader of Multi-Paxos when it is back', () => {
-  const seeds = Array.from({ length: 40 }, (_, i) => i + 1);
+  const seeds = Array.from({ length: budget(12, 40) }, (_, i) => i + 1);
   expect(seeds.filter(isDeposed)).toEqual([]);
 });
