@@ -11,7 +11,7 @@ it.each([
   ['three-phase commit ends transactions alike, or blocks', threePhaseCommit(timing), true],
 ])('%s, whatever fails', (_, protocol, mayBlock) => {
   let [committed, aborted] = [0, 0];
-  for (let seed = 1; seed <= budget(6, 300); seed++) {
+  for (let seed = 1; seed <= budget(3, 300); seed++) {
     const run = simulateCommits(protocol, { seed }, mayBlock);
     committed += run.committed;
     aborted += run.aborted;

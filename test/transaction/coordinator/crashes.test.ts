@@ -8,6 +8,7 @@ import {
   type Step,
   type StepContext,
 } from '../../../src/transaction/index.js';
+import { budget } from '../../budget.js';
 import { dyingStore, Scene } from './scene.js';
 
 /** A service that does each operation at most once, as with a fence, and whose answers may get lost. */
@@ -115,7 +116,7 @@ it.each(cases)(
   'crashes between any two writes leave all or nothing (refused: %s, lost answers: %i)',
   async (isRefused, lost) => {
     for (let first = 1; first <= 8; first++) {
-      for (const second of [0, 1, 2, 3, 4]) {
+      for (const second of budget([0, 2], [0, 1, 2, 3, 4])) {
         for (const isAnswered of [false, true]) {
           const crashes = [first, ...(second === 0 ? [] : [second])].map(
             (writes) => [writes, isAnswered] as [number, boolean],

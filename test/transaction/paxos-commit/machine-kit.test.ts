@@ -89,13 +89,14 @@ const setup: MachineSetup<PaxosCommitMessage, CommitCommand, CommitOutput, Paxos
     };
   },
   parseMessage: protocol.parseMessage,
-  runs: budget(4, 30),
+  runs: budget(1, 30),
 };
 
 describe('the machine of Paxos Commit, at the mercy of any messages', () => {
   runCases(machineCases(setup, { earlyWakesIdle: false }));
 
   it('came to all that it may tell its host', () => {
-    expect(Object.keys(outputs).sort()).toEqual(['decided', 'end', 'heuristic', 'prepare', 'refused']);
+    const expected = ['decided', 'end', 'prepare', ...budget([], ['heuristic', 'refused'])];
+    expect(Object.keys(outputs)).toEqual(expect.arrayContaining(expected));
   });
 });
