@@ -94,7 +94,7 @@ export class Loads<Key, Value> {
     return load;
   }
 
-  /** Waits for a load that was joined, and keeps the process alive. @throws what the load throws; the reason of the signal */
+  /** Waits for a load that was joined, and keeps the process alive. @throws its error; the reason of the signal */
   wait(load: Load<Key, Value>, signal: AbortSignal | undefined): Promise<Value | undefined> {
     return new Promise((resolve, reject) => {
       const leave = (reason: unknown): void => {

@@ -28,7 +28,7 @@ import { isSame } from './tree.js';
 /** A day: platforms have no timers beyond 24. */
 const LONGEST_MS = 86_400_000;
 
-/** Options of {@link openConfig}. It reports changed settings that are refused, and sources whose changes can be missed. */
+/** Options of {@link openConfig}. It reports refused changes, and sources that it cannot watch. */
 export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> extends ReportOptions {
   /** What the settings must be: a schema of zod, valibot, arktype or another library that follows Standard Schema. */
   readonly schema: Schema;

@@ -8,7 +8,7 @@ export function isSameEverywhere(error: unknown): boolean {
   return meaningOf(error).kind === 'wrong-call';
 }
 
-/** Whether the error says nothing about the server: the call is wrong, or this process has reached a limit of its own. */
+/** Whether the error says nothing about the server: the call is wrong, or this process is at one of its limits. */
 export function isOwnFault(error: unknown): boolean {
   return meaningOf(error).fault === 'caller';
 }

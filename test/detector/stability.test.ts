@@ -48,6 +48,16 @@ describe(`after ${COUNT} heartbeats (seed ${SEED})`, () => {
   });
 });
 
+it('keeps no rounding error of a huge interval that has left the window', () => {
+  const list = intervals(3 * WINDOW, 0);
+  const [plain, paused] = [list, [2 ** 40, ...list]].map((all) => {
+    const detector = new LogisticPhi({ windowSize: WINDOW, minStandardDeviationMs: 0.001 });
+    const at = play(detector, all);
+    return detector.deadline() - at;
+  });
+  expect(paused).toBeCloseTo(plain!, 2);
+});
+
 describe('heartbeats every 10 ms', () => {
   it.each<[string, FailureDetector]>([
     ['ChenNfdE', new ChenNfdE({ intervalMs: 10, marginMs: 20 })],

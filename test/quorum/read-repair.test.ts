@@ -81,6 +81,12 @@ describe('readRepair', () => {
     expect(clock.armed).toBe(0);
   });
 
+  it('writes back also when all who answered agree, if they are no write quorum', async () => {
+    const systems = readWriteCounts(['a', 'b', 'c'], { read: 1, write: 3 });
+    const { written } = await run({ a: [2, 1, 1], b: [1, 50, 1], c: [1, 50, 1] }, systems);
+    expect(written.map(([member, version]) => `${member} ${version}`)).toEqual(['b 2', 'c 2']);
+  });
+
   it('writes to others when those do not suffice, or fail, or are slow', async () => {
     const systems = readWriteCounts(['a', 'b', 'c', 'd'], { read: 2, write: 3 });
     const few = await run({ a: [3, 1, 4], b: [7, 5, 1], c: [3, 9, 6], d: [3, 9, 1] }, systems);

@@ -16,7 +16,7 @@ export interface DeletesOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Sees to it that every member forgets what was deleted: one that does not confirm is asked again within a second while it is a member. */
+/** Makes every member forget what was deleted. A member that does not confirm is asked again within a second. */
 export class Deletes {
   readonly #options: DeletesOptions;
   /** What members have not confirmed; `null` stands for all keys. */

@@ -1,4 +1,4 @@
-import { followEndpoints } from '../../balancer/layers.js';
+import { followEndpoints, sourceReporter } from '../../balancer/endpoints/follow-endpoints.js';
 import {
   checkClock,
   checkFunction,
@@ -13,6 +13,7 @@ import {
   QuorateError,
   reporter,
   type NodeId,
+  type Report,
   type ReportOptions,
   type Transport,
 } from '../../core/index.js';
@@ -30,7 +31,7 @@ import {
 } from '../options.js';
 import { Deletes } from './deletes.js';
 
-/** Options of {@link FleetCache}. Those of `Cache` hold for the keys that this member owns. Absent owners are reported. */
+/** Options of {@link FleetCache}. Those of `Cache` hold for the keys that this member owns. */
 export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
   /** Loads a value: plain data, which the transport can send. */
   readonly load: Loader<string, Value>;
@@ -79,8 +80,8 @@ const HOT_SHARE = 1 / 8;
  * A cache that several processes share. Each key belongs to one of them by consistent hashing: all others ask it, and keep its answer for a
  * moment. So the fleet loads a key once, and has room for as many keys as all members together.
  *
- * A member that cannot reach the owner loads the value by itself. A delete reaches every member. Not for values that must never be out of date:
- * a member that is cut off serves what it has until `ttlMs` is over.
+ * A member that cannot reach the owner reports that, and loads the value by itself. A delete reaches every member.
+ * Not for values that must never be out of date: a member that is cut off serves what it has until `ttlMs` is over.
  *
  * Costs a request between members for each key that this one neither owns nor has asked for lately.
  */
@@ -129,7 +130,7 @@ export class FleetCache<Value> implements AsyncDisposable {
       tell: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
       isMember: (id) => this.#ring.nodes.includes(id),
     });
-    if (isSource(members)) void this.#follow(members);
+    if (isSource(members)) void this.#follow(members, sourceReporter(options, members));
   }
 
   /**
@@ -230,12 +231,12 @@ export class FleetCache<Value> implements AsyncDisposable {
     }
   }
 
-  async #follow(members: Parameters<typeof followEndpoints>[1]): Promise<void> {
+  async #follow(members: Parameters<typeof followEndpoints>[1], onError: Report): Promise<void> {
     const { signal } = this.#following;
     try {
-      await followEndpoints(this.#ring, members, { signal, onError: this.#onError });
+      await followEndpoints(this.#ring, members, { signal, onError });
     } catch (error) {
-      this.#onError(error);
+      if (!signal.aborted) onError(error);
     }
   }
 }

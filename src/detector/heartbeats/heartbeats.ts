@@ -70,13 +70,13 @@ export interface HeartbeatsEvents {
   /** This process itself stood still. Nobody is suspected for what was missed meanwhile. */
   paused: [pause: Paused];
   /**
-   * Heartbeats have ended, because something threw that must not, such as the option `detector`. Code `heartbeats-failed`.
+   * Heartbeats have ended, because something threw, such as the option `detector`. Code `heartbeats-failed`.
    * Without a listener for this event or for `error`, and without `onError`, it is an uncaught error.
    */
   failed: [error: QuorateError];
   /**
-   * With code `overloaded`: a peer is neither watched nor beaten to, because `maxPeers` are. Without a listener, `onError`
-   * or `log` gets it. The error of `failed` comes here too.
+   * With code `overloaded`: a peer is neither watched nor beaten to, because `maxPeers` are. Without a listener,
+   * `onError` or `log` gets it. The error of `failed` comes here too.
    */
   error: [error: QuorateError];
 }

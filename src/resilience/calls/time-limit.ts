@@ -58,7 +58,8 @@ export class TimeLimit implements Policy {
   /**
    * Runs a task.
    *
-   * @throws TimeoutError with outcome `unknown`, which names the last error of a `Retry` inside; the reason of the signal; what the task throws
+   * @throws TimeoutError with outcome `unknown`, which names the last error of a `Retry` inside
+   * @throws the reason of the signal; what the task throws
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);

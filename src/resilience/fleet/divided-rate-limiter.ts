@@ -60,8 +60,8 @@ export class DividedRateLimiter implements Policy {
   }
 
   /**
-   * Says how many members there are now. What each key has used up stays so. A registry lists 0 members after an outage:
-   * that is reported, and the last count applies.
+   * Says how many members there are now. What each key has used up stays so. A registry may list 0 members
+   * after an outage: that is reported, and the last count applies.
    *
    * @throws InvalidOptionError
    */

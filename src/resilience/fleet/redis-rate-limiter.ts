@@ -70,7 +70,8 @@ return 0`;
  * are remembered here, and refused without asking.
  *
  * While Redis is away each member allows its share as `DividedRateLimiter`: with `members` right, the fleet allows the limit, and in the
- * window in which Redis goes up to twice of it, since members do not know what it had counted. The start of each outage is reported.
+ * window in which Redis goes up to twice of it, since members do not know what it had counted.
+ * The start of each outage is reported.
  */
 export class RedisRateLimiter implements Policy {
   readonly kind = 'rate-limit';

@@ -46,7 +46,7 @@ export const heartbeatMutants: readonly Mutant[] = [
   },
   {
     name: 'who stands still twice convicts for the time that it slept',
-    suite: 'test/detector/heartbeats/simulation.test.ts',
+    suite: 'test/detector/heartbeats/pause.test.ts',
     file: 'detector/heartbeats/peer.ts',
     find: 'this.silentFrom === -Infinity ? now : this.silentFrom + ms',
     replace: 'this.silentFrom === -Infinity ? now : this.silentFrom',

@@ -220,3 +220,11 @@ describe('a monitor that stood still', () => {
     expect(run.said()).toEqual([]);
   });
 });
+
+it('a monitor that stands still twice convicts nobody for the second time either', () => {
+  const run = paused(60_000, []);
+  run.freeze(60_000);
+  run.step({ type: 'wake' });
+  run.runWith([], 2000);
+  expect(PEERS.map((peer) => run.peer(peer)?.condition)).toEqual(['trusted', 'trusted', 'trusted']);
+});

@@ -1,6 +1,6 @@
 import * as a from '../../../src/quorum/analysis/index.js';
 import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/quorum/index.js';
-import { deferred } from '../../../src/waiting/index.js';
+import { deferred, pause } from '../../../src/waiting/index.js';
 import type { Row, Tables } from '../table.js';
 
 const system = majority(['a', 'b', 'c']);
@@ -31,7 +31,17 @@ export default {
         readRepair({ systems: { read: system, write: system }, read, write: read, compare: () => 0, ...options }),
       ),
       sloppyQuorum: asking((request, options) => sloppyQuorum(request, system, { fallbacks: ['d'], ...options })),
-      Hints: { make: (more) => new Hints(more) },
+      Hints: {
+        make: (more) => new Hints(more),
+        waits: {
+          handOff: {
+            prepare({ clock }) {
+              const hints = new Hints({ entries: [['a', 1]] });
+              return { call: (options) => hints.handOff('a', (_, signal) => pause(clock, Infinity, signal), options) };
+            },
+          },
+        },
+      },
     },
   },
   'quorate/quorum/analysis': {
