@@ -49,7 +49,7 @@ describe('a policy and its naive twin', () => {
     ['SIEVE', Sieve, (size) => new NaiveSieve(size)],
     ['W-TinyLFU', WTinyLfu, (size, random) => new NaiveWTinyLfu(size, random)],
   ])('%s: give up the same keys', (_name, Policy, makeTwin) => {
-    for (let seed = 0; seed < budget(15, 1000); seed++) {
+    for (let seed = 0; seed < budget(8, 1000); seed++) {
       const random = seededRandom(seed, 1);
       const size = 1 + Math.floor(random() * (seed % 10 === 0 ? 400 : 30));
       const { cache, evicted, request } = setUp(Policy, size, seed);

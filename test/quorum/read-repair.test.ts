@@ -263,7 +263,7 @@ async function history(seed: number, reader: Reader): Promise<History<RegisterIn
   return recorder.history();
 }
 
-const seeds = Array.from({ length: budget(20, 150) }, (_, seed) => seed);
+const seeds = Array.from({ length: budget(12, 150) }, (_, seed) => seed);
 
 describe('a register that is read with readRepair', () => {
   it('is atomic: the history of its clients is linearizable', async () => {

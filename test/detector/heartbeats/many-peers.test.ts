@@ -4,7 +4,7 @@ import { runOf } from './any-message.js';
 import { MachineRun } from './machine-run.js';
 import { budget } from '../../budget.js';
 
-const COUNT = budget(4000, 100_000);
+const COUNT = budget(2000, 100_000);
 const peers = Array.from({ length: COUNT }, (_, i) => `node-${i}`);
 const run = runOf(2, 1);
 

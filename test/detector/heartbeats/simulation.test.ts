@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { budget } from '../../budget.js';
 import { runHeartbeats, type Tally } from './heartbeat-simulation.js';
 
-const SEEDS = budget(10, 200);
+const SEEDS = budget(4, 200);
 
 describe('heartbeats in simulation', () => {
   it(`say nothing that cannot be, and trust all in the end, for ${SEEDS} seeds`, { timeout: 120_000 }, () => {

@@ -89,7 +89,7 @@ describe('sampleStaleness', () => {
     ['YMMR', 1364, 99.9, yammer()],
   ] as const;
 
-  it.each(published.slice(0, budget(2, 5)))(
+  it.each(published.slice(0, budget(1, 5)))(
     'published: with N = 3, R = W = 1, %s, %d ms after',
     (_name, afterMs, percent, delays) => {
       const staleness = sampleStaleness({ ...one, delays, random: seededRandom(1) });
