@@ -1,5 +1,5 @@
-import { once } from 'node:events';
-import { expect, it, onTestFinished } from 'vitest';
+import { EventEmitter, once } from 'node:events';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RoundRobin } from '../../src/balancer/index.js';
 import { memoryStore, Mutex, Registry } from '../../src/coordination/index.js';
 import { openStoreReplica } from '../../src/coordination/embedded.js';
@@ -171,4 +171,53 @@ it.each([
   const agent = { status: () => ({ problem: null, ...status }), deploy: () => {} };
   const { json } = await ask(open({ agent }), '/status', { headers: bearer });
   expect(json.parts.agent.verdict).toEqual({ level, verdict });
+});
+
+describe('a log of your own', () => {
+  function logWith(status: object) {
+    const methods = { propose() {}, read: vi.fn(), snapshot() {}, changeMembers: vi.fn(), unheard: vi.fn() };
+    const now = { id: 'a', leader: 'a', members: ['a', 'b'], learners: [], failed: null, ...status };
+    return Object.assign(new EventEmitter(), methods, { status: () => now });
+  }
+
+  it('gets the changes of members that are asked for, and none for a stranger', async () => {
+    const node = logWith({});
+    const inspection = open({ node });
+    await command(inspection, 'node/add-member', { id: 'c', role: 'learner' });
+    await command(inspection, 'node/remove-member', { id: 'b' });
+    expect((await command(inspection, 'node/remove-member', { id: 'z' })).status).toBe(400);
+    expect(node.changeMembers.mock.calls.map(([change]) => change as unknown)).toEqual([
+      { type: 'add', member: { id: 'c', address: null }, as: 'learner' },
+      { type: 'remove', member: 'b' },
+    ]);
+  });
+
+  it('is not ready as a learner', async () => {
+    const { status, text } = await ask(open({ node: logWith({ learners: ['a'] }) }), '/readyz');
+    expect([status, text]).toEqual([503, expect.stringContaining('a is a learner')]);
+  });
+
+  it('still reports a failed snapshot while only the inspection listens', () => {
+    const node = logWith({});
+    open({ node });
+    node.emit('snapshotFailed', 'first');
+    node.on('snapshotFailed', () => {}).emit('snapshotFailed', 'second');
+    expect(node.unheard.mock.calls).toEqual([['first']]);
+  });
+});
+
+it('a part that throws hides no other, and a body that is not JSON runs no command', async () => {
+  const run = vi.fn();
+  const fine = { status: () => 1, commands: { go: { description: 'Goes.', run } } };
+  const inspection = open({ broken: { status: (): unknown => JSON.parse('{') }, fine });
+  const { json } = await ask(inspection, '/status', { headers: bearer });
+  expect(json.parts).toMatchObject({ broken: { error: { code: 'error' } }, fine: { status: 1 } });
+  expect((await ask(inspection, '/status/broken', { headers: bearer })).status).toBe(500);
+  const headers = { ...bearer, 'content-type': 'application/json' };
+  expect((await ask(inspection, '/commands/fine/go', { method: 'POST', headers, body: '{' })).status).toBe(400);
+  expect(run).not.toHaveBeenCalled();
+});
+
+it.each([{ path: '/cluster/' }, { metrics: {} }, { transport: {} }])('refuses the option %j', (options) => {
+  expect(() => inspect({}, options as never)).toThrow(`${Object.keys(options)[0]} is`);
 });

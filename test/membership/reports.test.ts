@@ -128,6 +128,28 @@ describe('a member', () => {
     expect([scene.errors.length, listener.mock.calls.length]).toEqual([1, 1]);
   });
 
+  it('refuses a broadcast while too many wait, and takes one again later', async () => {
+    const scene = new Scene();
+    const [a] = await scene.pair();
+    const flood = async (): Promise<void> => {
+      for (let i = 0; i < 10_000; i++) {
+        a.broadcast('x');
+        if (i % 100 === 0) await scene.clock.run(0);
+      }
+    };
+    await expect(flood()).rejects.toMatchObject({ code: 'overloaded' });
+    await scene.clock.run(120_000);
+    a.broadcast('x');
+  });
+
+  it('counts what is not a message, and reports members beyond maxMembers', async () => {
+    const scene = new Scene();
+    const a = scene.start('a', { maxMembers: 2 });
+    scene.network.transport('stranger').channel('membership').send('a', 'hello');
+    for (const name of ['b', 'c', 'd']) await scene.settled(scene.start(name).join(['a']));
+    expect([a.status().malformed, scene.errors[0]]).toMatchObject([1, { code: 'overloaded' }]);
+  });
+
   it('gives onError the failure that stops it', async () => {
     const scene = new Scene();
     const transport = scene.network.transport('a');

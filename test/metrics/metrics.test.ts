@@ -1,5 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { collector, counter, gauge, Metrics, renderMetrics, type Collector } from '../../src/metrics/index.js';
+import {
+  collector,
+  counter,
+  gauge,
+  histogram,
+  Metrics,
+  renderMetrics,
+  type Collector,
+} from '../../src/metrics/index.js';
 
 const jobs = (count: number): Collector<number> => ({
   read: () => count,
@@ -146,5 +154,19 @@ describe('Metrics refuses', () => {
     (options) => {
       expect(() => new Metrics(options)).toThrow(/must be/);
     },
+  );
+});
+
+it('a name has one type, and a label stands once', () => {
+  const metrics = new Metrics({ labels: { worker: '1' } });
+  metrics.add(
+    collector(() => 1, [gauge('jobs', 'Jobs.', (n) => n)]),
+    { queue: 'a' },
+  );
+  expect(() => metrics.add(collector(() => 1, [histogram('jobs', 'Jobs.', () => null as never)]))).toThrow(
+    'another collector has jobs',
+  );
+  expect(() => metrics.add(collector(() => 1, [counter('runs_total', 'Runs.', ['worker'], () => [])]))).toThrow(
+    'different names',
   );
 });

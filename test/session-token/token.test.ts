@@ -106,3 +106,11 @@ describe('a token as text', () => {
     expect(() => formatToken({ '\ud800': { epoch: 0, index: 1 } })).toThrow('a well-formed Unicode text');
   });
 });
+
+it('formatToken refuses what parseToken would', () => {
+  const shards = (count: number) =>
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [i, { epoch: 0, index: 1 }]));
+  expect(parseToken(formatToken(shards(1000)))).toEqual(shards(1000));
+  expect(() => formatToken(shards(1001))).toThrow('at most 1000 shards');
+  for (const index of [-1, 0.5, 2 ** 53]) expect(() => formatToken({ a: { epoch: 0, index } })).toThrow('token.a');
+});

@@ -91,6 +91,28 @@ describe('an agent that starts no process', () => {
     expect(client.status().rollout?.to).toBe('3');
   });
 
+  it.each<[string, object]>([
+    ['strategy', { strategy: 'some' }],
+    ['version', { versions: '.' }],
+    ['programs is', { programs: { '../a': missing } }],
+    ['a.command', { programs: { a: { command: [] } } }],
+    ['a.restart', { programs: { a: { ...missing, restart: 'always' } } }],
+    ['a.ready', { programs: { a: { ...missing, ready: 'soon' } } }],
+    ['a.env.PORT', { programs: { a: { ...missing, env: { PORT: 80 } } } }],
+  ])('refuses a wrong option: %s', async (name, options) => {
+    await expect(agents.open(options)).rejects.toMatchObject({
+      code: 'invalid-option',
+      message: expect.stringContaining(name),
+    });
+  });
+
+  it('has nothing to deploy without versions, and is not ready once closed', async () => {
+    const agent = await agents.open({});
+    expect(() => agent.deploy('2')).toThrow('have no versions');
+    await agent.close();
+    await expect(agent.ready()).rejects.toMatchObject({ code: 'closed' });
+  });
+
   it('warns of unknown keys in nested options', async () => {
     const warnings = catchWarnings();
     const programs = { web: { ...missing, stopMS: 1 } };

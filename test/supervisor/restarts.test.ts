@@ -216,3 +216,35 @@ describe('a supervision', () => {
     expect(trial.settle()).toBe('+a');
   });
 });
+
+describe('a supervisor that follows another one', () => {
+  it('starts neither what runs nor a job that is done, but what has failed', () => {
+    const supervision = new Supervision({ strategy: 'one', waits: () => 0, resetMs: 1000, giveUp: undefined });
+    supervision.set(
+      ['runs', 'done', 'failed'].map((name) => ({ name, restart: 'transient' })),
+      0,
+    );
+    supervision.adopted('runs', 0);
+    supervision.endedBefore('done', { code: 0, signal: null });
+    supervision.endedBefore('failed', CRASH);
+    expect(supervision.next(0)).toEqual([{ type: 'start', name: 'failed' }]);
+  });
+
+  it('counts from the beginning when an operator restarts a program that was given up', () => {
+    const supervision = new Supervision({
+      strategy: 'one',
+      waits: () => 0,
+      resetMs: 1000,
+      giveUp: { restarts: 1, withinMs: 1000 },
+    });
+    supervision.set([{ name: 'a', restart: 'permanent' }], 0);
+    for (let round = 0; round < 2; round++) {
+      for (let run = 0; run < 2; run++) {
+        expect(supervision.next(0)).toEqual([{ type: 'start', name: 'a' }]);
+        supervision.exited('a', CRASH, 0);
+      }
+      expect([supervision.stateOf('a'), supervision.next(0)]).toEqual(['failed', []]);
+      supervision.restart('a', 0);
+    }
+  });
+});

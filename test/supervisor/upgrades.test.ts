@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Measure } from '../../src/supervisor/index.js';
 import { checkRollout, type RolloutMember } from '../../src/supervisor/rollout/rollout.js';
-import { Upgrades } from '../../src/supervisor/rollout/upgrades.js';
+import { Upgrades, withAbort, withRollout } from '../../src/supervisor/rollout/upgrades.js';
 import { VirtualClock } from '../../src/testing/index.js';
 
 const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
@@ -108,4 +108,11 @@ describe('the answer of a gate', () => {
     await answer('bad');
     expect(await look()).toBe('121');
   });
+});
+
+it('a way back gives way to another version only when it is stuck, and keeps the versions to go back to', () => {
+  const back = { versions: {}, rollout: { to: '2', from: { a: '1' }, phase: 'back', reason: 'bad' } } as const;
+  expect(withAbort(back)).toBe(back);
+  for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is not over');
+  expect(withRollout(back, '3', { a: '2', b: '2' }, true).rollout).toMatchObject({ to: '3', from: { a: '1', b: '2' } });
 });

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, hostname } from 'node:os';
 import { Mutex, type CoordinationStore, type Grant } from '../../coordination/index.js';
-import { isQuorateError, systemClock } from '../../core/index.js';
+import { isQuorateError, meaningOf, reasonOf, systemClock } from '../../core/index.js';
 import { onAbort, waitAtMost, withAnySignal } from '../../waiting/index.js';
 import { untilSignal } from '../shell.js';
 import type { StoreCommand } from './arguments.js';
@@ -26,7 +26,10 @@ export async function runLocked(
   const stopped = untilSignal();
   const owner = `process ${process.pid} on ${hostname()}`;
   const name = call.type === 'elect' ? `election/${call.name}` : call.name;
-  const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner });
+  const onError = (error: unknown): void => {
+    if (meaningOf(error).kind !== 'outdated') tell(`quorate: WARNING: ${reasonOf(error)}\n`); // a loss is told below
+  };
+  const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner, onError });
   for (;;) {
     let grant: Grant;
     try {

@@ -6,7 +6,7 @@ export interface Emits {
   on(event: string, listener: (...values: never[]) => void): unknown;
   off(event: string, listener: (...values: never[]) => void): unknown;
   listenerCount(event: string): number;
-  /** Reports an error to which the program does not listen. Nodes without it throw such errors. */
+  /** Reports an error to which the program does not listen. Nodes without it throw those that are fatal. */
   unheard?(error: unknown): void;
 }
 
@@ -38,13 +38,14 @@ export function failuresOf(
   node: Emits,
   event: string,
   say: (reason: string) => PartEvent,
+  isFatal = true,
 ): NonNullable<Part['events']> {
   return (listener) => {
     const hear = (error: unknown): void => {
       listener(say(reasonOf(error)));
       if (node.listenerCount(event) > 1) return;
-      if (node.unheard === undefined) throw error;
-      node.unheard(error);
+      if (node.unheard !== undefined) node.unheard(error);
+      else if (isFatal) throw error;
     };
     node.on(event, hear);
     return () => node.off(event, hear);

@@ -22,6 +22,12 @@ export const logKind: Kind = {
         events: joined(
           eventsOf(node, words),
           failuresOf(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
+          failuresOf(
+            node,
+            'snapshotFailed',
+            (reason) => ({ name: 'snapshot-failed', message: `a snapshot failed: ${reason}` }),
+            false,
+          ),
         ),
       }),
     };
@@ -37,7 +43,6 @@ const words: Words = {
   members: () => ({ name: 'members-changed', message: 'the members have changed' }),
   removed: () => ({ name: 'removed', message: 'this node was removed from the members' }),
   snapshot: (index: number) => ({ name: 'snapshot', message: `a snapshot covers the log up to entry ${index}` }),
-  snapshotFailed: (error: unknown) => ({ name: 'snapshot-failed', message: `a snapshot failed: ${String(error)}` }),
   installed: (index: number) => ({
     name: 'snapshot-installed',
     message: `a snapshot up to entry ${index} was received`,

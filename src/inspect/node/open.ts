@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, type Server } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import {
   checkNumber,
@@ -11,10 +11,10 @@ import {
   QuorateError,
   reasonOf,
 } from '../../core/index.js';
-import { inspect, type Inspection } from '../inspect.js';
+import { fetchListener } from '../../http/node.js';
+import { inspect } from '../inspect.js';
 import { INSPECT_KEYS, type InspectOptions } from '../options.js';
 import type { Parts } from '../parts.js';
-import { inspectionListener } from './listener.js';
 import { disksPart, processPart } from './parts.js';
 
 /** Options of {@link openInspection}. */
@@ -48,7 +48,7 @@ const MAX_CONNECTIONS = 128;
 
 /**
  * Serves an inspection by a server of its own: `await openInspection({ member }, { port: 4180 })`. Shows this process, too, and the disks that
- * members have their journals on. To have it on a server of yours, see {@link inspectionListener}.
+ * members have their journals on. To have it on a server of yours, see `inspectionListener`.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unknown-option` for a misspelt `token`, `address-in-use` or `address-unavailable`
@@ -62,7 +62,7 @@ export async function openInspection(parts: Parts, options: OpenInspectionOption
   }
   const inspection = inspect({ ...parts, ...ownParts(parts) }, pickOptions(options, INSPECT_KEYS));
   try {
-    const server = await listen(inspection, host, port);
+    const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
     const { port: found } = server.address() as AddressInfo;
     const close = async (): Promise<void> => {
       await inspection.close();
@@ -85,8 +85,8 @@ function ownParts(parts: Parts): Parts {
 }
 
 /** @throws QuorateError */
-async function listen(inspection: Inspection, host: string, port: number): Promise<Server> {
-  const server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, inspectionListener(inspection));
+async function listen(listener: RequestListener, host: string, port: number): Promise<Server> {
+  const server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, listener);
   server.maxConnections = MAX_CONNECTIONS;
   try {
     server.listen(port, host);

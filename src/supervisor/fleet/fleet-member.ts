@@ -125,10 +125,10 @@ export class FleetMember implements AsyncDisposable {
 
   /** Tells how the programs are, for as long as this agent lives. */
   #tell(): Promise<void> {
-    const { store, prefix, host, ttlMs } = this.#joined;
+    const { store, prefix, host, ttlMs, report: onError } = this.#joined;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
-      await using session = await store.openSession({ ttlMs, signal });
+      await using session = await store.openSession({ ttlMs, signal, onError });
       for (
         let last = '';
         !session.signal.aborted && !signal.aborted;
@@ -154,10 +154,10 @@ export class FleetMember implements AsyncDisposable {
 
   /** Carries out upgrades while the agents have chosen this one for it. */
   #lead(): Promise<void> {
-    const { store, name, host, ttlMs } = this.#joined;
+    const { store, name, host, ttlMs, report: onError } = this.#joined;
     const { signal } = this.#closed;
     return this.#repeat(async () => {
-      const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs });
+      const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError });
       await using grant = await election.campaign({ signal });
       const controller = new Controller(this.#joined);
       try {
