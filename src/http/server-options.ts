@@ -58,7 +58,8 @@ export interface ServersOptions extends LogOptions {
    */
   readonly attemptTimeoutMs?: number;
   /**
-   * Called when a list of servers is refused, for each entry that is left out, and when a source fails.
+   * Called when a list of servers is refused, for each entry that is left out, when a source fails, and when
+   * health checks mark a server down.
    *
    * @defaultValue `log` gets it
    */

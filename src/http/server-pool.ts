@@ -76,7 +76,8 @@ export class ServerPool {
     let balancer = (options.balancer ?? new NginxLeastConnections()) as Balancer<HttpRequest>;
     if (ejection !== false) balancer = this.#ejection = new OutlierEjection(balancer, { now, ...ejection });
     if (options.checks !== undefined) {
-      this.#checks = new HealthChecks({ clock, random, ...checksOptions(options.checks, check) });
+      const { onError, log } = options;
+      this.#checks = new HealthChecks({ clock, random, onError, log, ...checksOptions(options.checks, check) });
       balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
     }
     if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
