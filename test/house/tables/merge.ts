@@ -23,7 +23,7 @@ export default {
   'quorate/merge/replica': {
     plain: ``,
     rows: {
-      MergeReplica: { make: 'made by openMergeReplica' },
+      MergeReplica: { make: 'made by openMergeReplica', fails: 'as openMergeReplica' },
       openMergeReplica: {
         make: (more) =>
           openMergeReplica({ transport: new MemoryNetwork().transport('a'), members: {}, shape, ...more }),
