@@ -59,6 +59,23 @@ it('a watch on etcd that cannot open its stream again reports that', async () =>
   await store.close();
 });
 
+it('a client of etcd gets a new token each time that etcd has forgotten it, and stops at a wrong password', async () => {
+  let [valid, logins, isRight] = [1, 0, true];
+  const fetch: Fetch = async (url, { headers }) => {
+    const isLogin = url.endsWith('authenticate');
+    if (isLogin) logins++;
+    const isKnown = isLogin ? isRight : new Headers(headers).get('authorization') === `t${valid}`;
+    return Response.json(isKnown ? { header: {}, token: `t${valid}` } : { code: 16, message: 'invalid auth token' });
+  };
+  const store = await connectEtcd({ endpoints: 'a.invalid', username: 'ann', password: 'swordfish', fetch });
+  for (valid = 2; valid <= 3; valid++) await Promise.all([store.get('a'), store.get('b')]);
+  expect(logins).toBe(3);
+  isRight = false;
+  await expect(store.get('a')).rejects.toMatchObject({ code: 'unauthorized' });
+  isRight = true;
+  expect(await store.get('a')).toBeNull();
+});
+
 it('an answer is refused beyond its limit, and so is a line of it', async () => {
   expect(await readAnswerText(new Response('éé'), 4)).toBe('éé');
   await expect(readAnswerText(new Response('ééa'), 4)).rejects.toMatchObject({ code: 'too-large' });
@@ -77,6 +94,18 @@ describe('a write on PostgreSQL', () => {
     const store = await connectPostgres({ query, clock: time.clock });
     return time.settled(store.put('a', '').catch((error: unknown) => error));
   }
+
+  it.each(['conflict', 'not-held', 'session-lost'])('that the server refuses is no success: %s', async (refusal) => {
+    const store = await connectPostgres({ query: async () => [{ is_there: true, format: 1, refusal }] });
+    const options = { ifRevision: 1n, guard: { key: 'lock', token: 1n } };
+    await expect(store.put('a', '', options)).rejects.toMatchObject({ code: refusal });
+    await expect(store.delete('a', options)).rejects.toMatchObject({ code: refusal });
+  });
+
+  it('is not made into tables of a later format', async () => {
+    const connecting = connectPostgres({ query: async () => [{ is_there: true, format: 2 }] });
+    await expect(connecting).rejects.toMatchObject({ code: 'unknown-format' });
+  });
 
   it('is sent again after collisions, also when an ORM has wrapped their errors', async () => {
     expect(await putAfter(failure('40001'), failure('40P01'))).toBe(5n);

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { storeStatus } from '../../../src/coordination/embedded.js';
+import { isTemporary } from '../../../src/core/index.js';
 import { accessOf } from '../../../src/coordination/embedded/access.js';
 import { Follower } from '../../../src/testing/conformance/store-bench.js';
 import { ids, StoreCluster } from './store-cluster.js';
@@ -62,4 +64,17 @@ describe('a watch on an embedded store', () => {
     }
     expect([...codes]).toEqual(['unreachable']); // it says who leads, and that one cannot be reached
   });
+});
+
+it('the status of a store comes from its leader, and is given up without one', async () => {
+  const cluster = await StoreCluster.start();
+  const { id, store } = cluster.client();
+  await cluster.settled(store.put('a', '1'));
+  expect(await cluster.settled(storeStatus(store))).toMatchObject({
+    leader: cluster.leader,
+    keys: 1,
+    members: { length: 3 },
+  });
+  cluster.cut(id);
+  expect(isTemporary(await cluster.rejection(storeStatus(store)))).toBe(true);
 });

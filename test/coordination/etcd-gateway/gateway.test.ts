@@ -42,6 +42,38 @@ describe('the gateway for clients of etcd', () => {
     expect([response.status, await response.json()]).toMatchObject([status, { code }]);
   });
 
+  const answer = async (path: string, body: object): Promise<unknown> => (await ask(`/v3/${path}`, body)).json();
+
+  it('compares versions, creations and leases, also in a nested transaction', async () => {
+    const key = base64('compared');
+    const created = Number(await store.put('compared', ''));
+    await store.put('compared', '');
+    for (const [target, field, value] of [
+      ['VERSION', 'version', 2],
+      ['CREATE', 'create_revision', created],
+      ['LEASE', 'lease', 0],
+    ] as const) {
+      const txn = (than: number) => ({ compare: [{ key, target, result: 'EQUAL', [field]: than }] });
+      expect(await answer('kv/txn', txn(value))).toHaveProperty('succeeded', true);
+      const nested = await answer('kv/txn', { success: [{ request_txn: txn(value + 1) }] });
+      expect(nested).toHaveProperty('responses.0.response_txn.header');
+      expect(nested).not.toHaveProperty('responses.0.response_txn.succeeded');
+    }
+  });
+
+  it('tells how long a lease lives and what it has, and that it is over', async () => {
+    await answer('lease/grant', { ID: '78', TTL: 60 });
+    await answer('kv/put', { key: base64('leased'), lease: '78' });
+    expect(await answer('lease/timetolive', { ID: '78', keys: true })).toMatchObject({
+      grantedTTL: '60',
+      keys: [base64('leased')],
+    });
+    await answer('lease/revoke', { ID: '78' });
+    expect(await answer('lease/timetolive', { ID: '78' })).toMatchObject({ TTL: '-1' });
+    expect(await answer('lease/keepalive', { ID: '78' })).not.toHaveProperty('result.TTL');
+    expect(await answer('lease/revoke', { ID: '78' })).toMatchObject({ code: 5 });
+  });
+
   it('refuses the id of a lease the second time', async () => {
     const grant = (): Promise<Response> => ask('/v3/lease/grant', { ID: '77', TTL: 60 });
     expect([(await grant()).status, (await grant()).status]).toEqual([200, 412]);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   Barrier,
+  createStore,
   IdBlocks,
   Mutex,
   NodeNumbers,
@@ -52,6 +53,20 @@ describe('after a write without an answer', () => {
     const take = (store: CoordinationStore) => new NodeNumbers(store, 'a', { owner: 'web' }).take();
     const store = losingPut(owners, 'numbers/', () => take(owners.open()));
     expect((await owners.settled(take(store))).number).toBe(1);
+  });
+
+  it.each([
+    ['its own is removed', 0],
+    ["another's stays", 1],
+  ])('a number that is given up leaves no key: %s', async (_, left) => {
+    const [owners, stop] = [new Owners(), new AbortController()];
+    const store = losingPut(owners, 'numbers/', async (put) => {
+      await (left === 0 ? put() : new NodeNumbers(owners.open(), 'a').take());
+      stop.abort();
+    });
+    await owners.rejection(new NodeNumbers(store, 'a').take({ signal: stop.signal }));
+    await owners.run(50);
+    expect((await store.list('')).entries).toHaveLength(left);
   });
 
   it('settings are not set a second time', async () => {
@@ -153,6 +168,17 @@ describe('the tenth time', () => {
 });
 
 describe('refused', () => {
+  it('is a write with a guard that the engine cannot check, or with conditions of the wrong type', async () => {
+    const owners = new Owners();
+    const store = owners.open({ caps: { ...owners.client().caps, guards: false } });
+    const guard = { key: 'lock', token: 1n };
+    await expect(store.put('a', '', { guard })).rejects.toMatchObject({ code: 'not-supported' });
+    await expect(store.delete('a', { guard })).rejects.toMatchObject({ code: 'not-supported' });
+    for (const options of [{ ifRevision: 1 }, { ifRevision: -1n }, { guard: { key: 'lock', token: '1' } }]) {
+      await expect(store.put('a', '', options as never)).rejects.toMatchObject({ code: 'invalid-option' });
+    }
+  });
+
   it('is running a task again that was not given up', async () => {
     const tasks = new Tasks(new Owners().open(), 'jobs');
     await tasks.add('a', 1);
@@ -192,4 +218,16 @@ it('a reader that is too slow gets a listing in place of the changes that it has
     for (let count = 0; count < 1025; count++) await store.put('a', '');
   }
   expect((await events.next()).value).toMatchObject({ type: 'resync', revision: 2050n });
+});
+
+it('a watch that polls lists at once after each failure, since the engine may have lost its data', async () => {
+  const owners = new Owners();
+  const { subscribe: _, ...engine } = owners.client();
+  const store = createStore({ ...engine, changed: () => Promise.reject(unavailableError('memory', 'it restarts')) });
+  const events = store.watch('')[Symbol.asyncIterator]();
+  await events.next();
+  for (const key of ['a', 'b']) {
+    await store.put(key, '');
+    expect((await owners.settled(events.next())).value).toMatchObject({ type: 'put', entry: { key } });
+  }
 });

@@ -75,8 +75,7 @@ function unanswered(call: Call, open = onEtcd): Wait {
 }
 
 /** As {@link unanswered}. The session or block that it asks for is for other calls too, so only closing ends that request. */
-const sharing = (call: Call, open?: Open): Wait =>
-  unanswered((store, options) => call(store, options).finally(() => store.close()), open);
+const sharing = (call: Call): Wait => unanswered((store, options) => call(store, options).finally(() => store.close()));
 
 /** A call that waits for another process, which `hold` plays. */
 function behind(hold: (store: Store) => Promise<() => unknown>, call: Call): Wait {
@@ -106,8 +105,8 @@ const storeCalls: Readonly<Record<string, Call>> = {
   untilGone: (store, options) => store.untilGone('a', options),
 };
 
-const waitsOf = (calls: Readonly<Record<string, Call>>, open?: Open, wait = unanswered): Record<string, Wait> =>
-  Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, wait(call, open)]));
+const waitsOf = (calls: Readonly<Record<string, Call>>, open?: Open): Record<string, Wait> =>
+  Object.fromEntries(Object.entries(calls).map(([name, call]) => [name, unanswered(call, open)]));
 const excused = (why: string, names = Object.keys(storeCalls)): Record<string, string> =>
   Object.fromEntries(names.map((name) => [name, why]));
 
@@ -280,9 +279,9 @@ export default {
       storeStatus: { waits: { call: unanswered(embedded.storeStatus, asClient) } },
       listAt: { waits: { call: unanswered((store, options) => embedded.listAt(store, '', 1n, options), asClient) } },
       transact: {
-        waits: { call: sharing((store, options) => embedded.transact(store, { then: [] }, options), asClient) },
+        waits: { call: unanswered((store, options) => embedded.transact(store, { then: [] }, options), asClient) },
       },
-      openStoreClient: { make: asClient, waits: waitsOf(storeCalls, asClient, sharing), fails: AS_CREATED },
+      openStoreClient: { make: asClient, waits: waitsOf(storeCalls, asClient), fails: AS_CREATED },
       openStoreReplica: {
         make: asReplica,
         waits: excused('the calls of openStoreClient, and ready of openReplica', SAME_MEMBER),
