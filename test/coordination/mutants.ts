@@ -1,6 +1,5 @@
 import type { Mutant } from '../mutants.js';
 
-const histories = 'test/coordination/histories/histories.test.ts';
 const mutex = 'test/coordination/recipes/mutex.test.ts';
 const handOver = 'test/coordination/recipes/hand-over.test.ts';
 const fence = 'test/coordination/recipes/fence.test.ts';
@@ -90,7 +89,7 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'gives a permit too many when one is tried for',
-    suite: histories,
+    suite: 'test/coordination/recipes/semaphore.test.ts',
     file: 'coordination/recipes/semaphore.ts',
     find: 'entries.filter(({ revision }) => revision <= place.token).length',
     replace: 'entries.filter(({ revision }) => revision < place.token).length',
