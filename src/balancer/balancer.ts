@@ -96,3 +96,15 @@ export class NoNodeError extends QuorateError {
 
 /** Servers, each with its weight unless that is 1: `['a', ['b', 2]]`. */
 export type Nodes = Iterable<string | readonly [node: string, weight: number]>;
+
+/** A lease whose end is heard of, once, after the balancer that gave it. */
+export function heardLease(lease: Lease, ended: (result: RequestResult | undefined) => void): Lease {
+  let open = true;
+  const done = (result?: RequestResult): void => {
+    if (!open) return;
+    open = false;
+    lease.done(result);
+    ended(result);
+  };
+  return { node: lease.node, done };
+}

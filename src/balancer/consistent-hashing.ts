@@ -1,9 +1,8 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError, OverloadedError } from '../core/index.js';
 import { HashRing, type ConsistentHash, type Key, type WeightedNode } from '../hashing/index.js';
-import type { Balancer, Lease, Nodes } from './balancer.js';
+import { heardLease, type Balancer, type Lease, type Nodes } from './balancer.js';
 import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
-import { heardLease } from './heard-lease.js';
-import { Members, UncountedMember } from './members.js';
+import { UncountedMembers, type UncountedMember } from './members.js';
 import { RoundRobin } from './round-robin.js';
 
 /** Options of {@link ConsistentHashing}. */
@@ -46,7 +45,7 @@ export interface ConsistentHashingOptions<Context> {
  *
  * @typeParam Context - what the key is taken from
  */
-export class ConsistentHashing<Context> extends Members<UncountedMember, Context> {
+export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** Literal, since builds that minify rename classes. @internal */
   static override get name(): string {
     return 'ConsistentHashing';
@@ -131,11 +130,6 @@ export class ConsistentHashing<Context> extends Members<UncountedMember, Context
   override pickNode(node: string): Lease | undefined {
     const member = this.#usable(node);
     return member && this.#given(member);
-  }
-
-  /** @internal */
-  protected member(node: string, order: number): UncountedMember {
-    return new UncountedMember(node, order);
   }
 
   /** @internal */

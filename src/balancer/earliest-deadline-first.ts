@@ -1,7 +1,7 @@
 import { checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { Members, UncountedMember } from './members.js';
+import { UncountedMembers, type UncountedMember } from './members.js';
 
 /** Options of {@link EarliestDeadlineFirst}. */
 export interface EarliestDeadlineFirstOptions {
@@ -30,7 +30,7 @@ const HORIZON = 65_536;
  * once. Shares are exact for whole weights up to 22, and to one in 500 million for others, while weights are within a
  * factor of 512 of each other.
  */
-export class EarliestDeadlineFirst extends Members<UncountedMember> {
+export class EarliestDeadlineFirst extends UncountedMembers {
   readonly #start: number;
   #nodes: readonly UncountedMember[] = [];
   #steps = new Float64Array(0);
@@ -78,11 +78,6 @@ export class EarliestDeadlineFirst extends Members<UncountedMember> {
     const lead = this.#deadlines[b]! - this.#deadlines[a]! || this.#turns[b]! - this.#turns[a]!;
     const mask = -Number(lead < 0);
     winners[place] = a ^ ((a ^ b) & mask);
-  }
-
-  /** @internal */
-  protected member(node: string, order: number): UncountedMember {
-    return new UncountedMember(node, order);
   }
 
   /** @internal */

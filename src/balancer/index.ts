@@ -3,9 +3,8 @@
  *
  * @module balancer
  */
-export { parseAgentReport } from './agent-report.js';
-export type { AgentReport } from './agent-report.js';
-export { AgentWeights } from './agent-weights.js';
+export { AgentWeights, parseAgentReport } from './agent-weights.js';
+export type { AgentReport } from './agent-weights.js';
 export { deterministicAperture } from './aperture.js';
 export type { ApertureOptions } from './aperture.js';
 export { NoNodeError } from './balancer.js';
@@ -13,8 +12,7 @@ export type { Balancer, Lease, Nodes, NodeState, RequestResult } from './balance
 export type { WaitOptions } from '../resilience/index.js';
 export { EarliestDeadlineFirst } from './earliest-deadline-first.js';
 export type { EarliestDeadlineFirstOptions } from './earliest-deadline-first.js';
-export { EndpointsRefusedError } from './endpoints/check-endpoints.js';
-export { followEndpoints } from './endpoints/follow-endpoints.js';
+export { EndpointsRefusedError, followEndpoints } from './endpoints/follow-endpoints.js';
 export type { FollowEndpointsOptions } from './endpoints/follow-endpoints.js';
 export type { LatencyOptions } from './latency-choices.js';
 export { LatencyQuantile } from './latency-quantile.js';
@@ -29,20 +27,13 @@ export { PowerOfTwoChoices } from './power-of-two-choices.js';
 export type { PowerOfTwoChoicesOptions } from './power-of-two-choices.js';
 export { ConsistentHashing } from './consistent-hashing.js';
 export type { ConsistentHashingOptions } from './consistent-hashing.js';
-export { clientAddress } from './keys/client-address.js';
+export { clientAddress, clientNetwork, trustedProxies } from './keys/client-address.js';
 export type { ClientAddressOptions, ClientConnection } from './keys/client-address.js';
-export { clientNetwork } from './keys/client-network.js';
-export { cookieKey } from './keys/cookie-key.js';
-export { headerKey } from './keys/header-key.js';
-export type { HeaderKeyOptions } from './keys/header-key.js';
-export type { HeaderFields, HttpRequest } from './keys/http-request.js';
+export { cookieKey, headerKey, uriKey, urlParameter } from './keys/http-request.js';
+export type { HeaderFields, HeaderKeyOptions, HttpRequest, UriKeyOptions } from './keys/http-request.js';
 export { parseProxyHeader } from './keys/proxy-header.js';
 export type { ProxyEndpoint, ProxyHeader } from './keys/proxy-header.js';
 export { rdpCookie } from './keys/rdp-cookie.js';
-export { trustedProxies } from './keys/trusted-proxies.js';
-export { uriKey } from './keys/uri-key.js';
-export type { UriKeyOptions } from './keys/uri-key.js';
-export { urlParameter } from './keys/url-parameter.js';
 export { NginxIpHash } from './nginx-ip-hash.js';
 export type { NginxIpHashOptions } from './nginx-ip-hash.js';
 export { Random } from './random.js';

@@ -4,8 +4,7 @@
  *
  * @module balancer/layers
  */
-export { Layer } from './layers/layer.js';
-export { LayerOrderError } from './layers/layer-order.js';
+export { Layer, LayerOrderError } from './layers/layer.js';
 export { pickExcept } from './layers/pick-except.js';
 export { HealthGate } from './layers/health-gate.js';
 export type { HealthGateOptions } from './layers/health-gate.js';
@@ -27,8 +26,7 @@ export { SessionTable } from './layers/sessions/session-table.js';
 export type { SessionTableOptions, SessionTableStatus } from './layers/sessions/session-table.js';
 export { SessionUnavailableError } from './layers/sessions/when-unavailable.js';
 export type { WhenUnavailable } from './layers/sessions/when-unavailable.js';
-export { EndpointsRefusedError } from './endpoints/check-endpoints.js';
-export { followEndpoints } from './endpoints/follow-endpoints.js';
+export { EndpointsRefusedError, followEndpoints } from './endpoints/follow-endpoints.js';
 export type { FollowEndpointsOptions } from './endpoints/follow-endpoints.js';
 export { CookieSessions } from './layers/sessions/cookie-sessions.js';
 export type { CookiePick, CookieSessionsStatus } from './layers/sessions/cookie-sessions.js';

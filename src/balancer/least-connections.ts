@@ -1,6 +1,5 @@
 import type { Lease, Nodes } from './balancer.js';
-import { loadOf, Members } from './members.js';
-import { PlacedMember } from './placed-member.js';
+import { loadOf, Members, PlacedMember } from './members.js';
 
 class QueuedMember extends PlacedMember {
   /** When it was last given or freed a request, or added, as a count of such events. */

@@ -1,8 +1,7 @@
 import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { loadOf, Members } from './members.js';
-import { PlacedMember } from './placed-member.js';
+import { loadOf, Members, placeBehind, PlacedMember } from './members.js';
 
 /** Options of {@link LeastOutstanding}. */
 export interface LeastOutstandingOptions {
@@ -58,13 +57,7 @@ export class LeastOutstanding extends Members<PlacedMember> {
   /** @internal */
   protected override changed(active: readonly PlacedMember[]): void {
     const { length } = active;
-    this.#next =
-      this.#last === -1
-        ? Math.floor(draw(this.#random) * length)
-        : Math.max(
-            0,
-            active.findIndex(({ order }) => order > this.#last),
-          );
+    this.#next = this.#last === -1 ? Math.floor(draw(this.#random) * length) : placeBehind(active, this.#last);
     this.#places = active;
     let half = 1;
     while (half < length) half *= 2;

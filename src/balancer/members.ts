@@ -179,10 +179,53 @@ export class UncountedMember extends Member {
   }
 }
 
+/** A strategy that keeps nothing of its own in its nodes. */
+export abstract class UncountedMembers<Context = void> extends Members<UncountedMember, Context> {
+  /** @internal */
+  protected member(node: string, order: number): UncountedMember {
+    return new UncountedMember(node, order);
+  }
+}
+
+/** The place of the first node that was added after the one with this `order`; 0 when there is none. */
+export function placeBehind(active: readonly Member[], last: number): number {
+  const place = active.findIndex(({ order }) => order > last);
+  return Math.max(0, place);
+}
+
 /**
  * How loaded a node would be with one request more, relative to its weight, as HAProxy counts it: one that is idle has a
  * load of 0, whatever its weight, so that under little load not all goes to the heaviest.
  */
 export function loadOf({ inFlight, weight }: CountedMember): number {
   return inFlight === 0 ? 0 : (inFlight + 1) / weight;
+}
+
+/** Keeps nodes in an order by load. */
+export interface ByLoad {
+  /** A node has one request more or fewer. */
+  loadChanged(member: PlacedMember): void;
+}
+
+/** A node with a place among those that can be picked, which changes with its load. */
+export class PlacedMember extends CountedMember {
+  /** Its number among those that can be picked; may be out of date for others. */
+  place = 0;
+  readonly #byLoad: ByLoad;
+
+  constructor(node: string, order: number, byLoad: ByLoad) {
+    super(node, order);
+    this.#byLoad = byLoad;
+  }
+
+  override lease(): Lease {
+    const lease = super.lease();
+    this.#byLoad.loadChanged(this);
+    return lease;
+  }
+
+  override ended(): void {
+    super.ended();
+    this.#byLoad.loadChanged(this);
+  }
 }

@@ -1,7 +1,7 @@
 import { checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction } from './checks.js';
-import { ipBytes } from './keys/ip-bytes.js';
+import { ipBytes } from './keys/client-address.js';
 import { Members, UncountedMember } from './members.js';
 
 /** Options of {@link NginxIpHash}. */

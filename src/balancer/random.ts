@@ -1,7 +1,7 @@
 import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { Members, UncountedMember } from './members.js';
+import { UncountedMembers } from './members.js';
 
 /** Options of {@link Random}. */
 export interface RandomOptions {
@@ -15,7 +15,7 @@ export interface RandomOptions {
  * For many clients that make few requests each. One client with few servers spreads its requests more evenly by
  * `RoundRobin` or `PowerOfTwoChoices`. O(1).
  */
-export class Random extends Members<UncountedMember> {
+export class Random extends UncountedMembers {
   /** Literal, since builds that minify rename classes. @internal */
   static override get name(): string {
     return 'Random';
@@ -36,10 +36,5 @@ export class Random extends Members<UncountedMember> {
   pick(): Lease {
     const active = this.active();
     return active[Math.floor(draw(this.#random) * active.length)]!.lease();
-  }
-
-  /** @internal */
-  protected member(node: string, order: number): UncountedMember {
-    return new UncountedMember(node, order);
   }
 }

@@ -26,12 +26,36 @@ export function replaceNodes(
  */
 export function replaceValidNodes(balancer: HasNodes, nodes: Nodes, skipped?: unknown[]): void {
   const wanted = new Map(checkNodes(nodes));
-  const replacement = new Replacement(balancer, wanted);
+  const before = new Set(balancer.nodes);
+  const leaving = [...before].filter((node) => !wanted.has(node));
+  const changes: Change[] = [];
+  /** Whether there is room for the list, once it is known that there is none for more nodes than there are. */
+  let fits: boolean | undefined;
+
+  /** Makes room, where it must, by removing nodes that are not in the list. */
+  const add = (node: string, weight: number): void => {
+    for (;;) {
+      const change = changeOf(balancer, node);
+      try {
+        balancer.add(node, weight);
+        changes.push(change);
+        return;
+      } catch (error) {
+        if (leaving.length === 0 || !isFull(error, node)) throw error;
+        fits ??= wanted.size <= balancer.nodes.length;
+        if (!fits) throw error;
+      }
+      const last = leaving.pop()!;
+      changes.push(changeOf(balancer, last));
+      balancer.remove(last);
+    }
+  };
+
   let refused = 0;
   try {
     for (const [node, weight] of wanted) {
       try {
-        replacement.add(node, weight);
+        add(node, weight);
       } catch (error) {
         const isOwnFault = isQuorateError(error, 'invalid-option') && !isFull(error, node);
         if (skipped === undefined || !isOwnFault || ++refused === wanted.size) throw error;
@@ -39,10 +63,10 @@ export function replaceValidNodes(balancer: HasNodes, nodes: Nodes, skipped?: un
       }
     }
   } catch (error) {
-    replacement.undo();
+    undo(balancer, changes, before);
     throw error;
   }
-  replacement.finish();
+  for (const node of leaving) balancer.remove(node);
 }
 
 /** What balancers have besides, and `HealthChecks` and hashes have not. */
@@ -53,63 +77,19 @@ interface Change extends Partial<NodeState> {
   readonly node: string;
 }
 
-class Replacement {
-  readonly #balancer: HasNodes;
-  readonly #before: ReadonlySet<string>;
-  /** Nodes that are not in the list, and still there. */
-  readonly #leaving: string[];
-  readonly #changes: Change[] = [];
-  readonly #wanted: number;
-  /** Whether there is room for the list, once it is known that there is none for more nodes than there are. */
-  #fits: boolean | undefined;
+function changeOf(balancer: HasNodes, node: string): Change {
+  const { weight, available } = balancer.stateOf?.(node) ?? {};
+  return weight === undefined || available === undefined ? { node } : { node, weight, available };
+}
 
-  constructor(balancer: HasNodes, wanted: ReadonlyMap<string, number>) {
-    this.#balancer = balancer;
-    this.#before = new Set(balancer.nodes);
-    this.#leaving = [...this.#before].filter((node) => !wanted.has(node));
-    this.#wanted = wanted.size;
-  }
-
-  add(node: string, weight: number): void {
-    while (!this.#addIfRoom(node, weight)) {
-      const last = this.#leaving.pop()!;
-      this.#changes.push({ node: last, ...this.#stateOf(last) });
-      this.#balancer.remove(last);
-    }
-  }
-
-  #addIfRoom(node: string, weight: number): boolean {
-    const before = this.#stateOf(node);
-    try {
-      this.#balancer.add(node, weight);
-    } catch (error) {
-      if (this.#leaving.length === 0 || !isFull(error, node)) throw error;
-      this.#fits ??= this.#wanted <= this.#balancer.nodes.length;
-      if (this.#fits) return false;
-      throw error;
-    }
-    this.#changes.push({ node, ...before });
-    return true;
-  }
-
-  #stateOf(node: string): Partial<NodeState> {
-    const { weight, available } = this.#balancer.stateOf?.(node) ?? {};
-    return weight === undefined || available === undefined ? {} : { weight, available };
-  }
-
-  finish(): void {
-    for (const node of this.#leaving) this.#balancer.remove(node);
-  }
-
-  undo(): void {
-    for (const { node } of this.#changes) if (!this.#before.has(node)) this.#balancer.remove(node);
-    const there = new Set(this.#balancer.nodes);
-    for (const { node, weight, available = true } of this.#changes.reverse()) {
-      const isKnown = weight !== undefined || !there.has(node);
-      if (!this.#before.has(node) || !isKnown) continue;
-      this.#balancer.add(node, weight);
-      this.#balancer.setAvailable?.(node, available);
-    }
+function undo(balancer: HasNodes, changes: readonly Change[], before: ReadonlySet<string>): void {
+  for (const { node } of changes) if (!before.has(node)) balancer.remove(node);
+  const there = new Set(balancer.nodes);
+  for (const { node, weight, available = true } of changes.toReversed()) {
+    const isKnown = weight !== undefined || !there.has(node);
+    if (!before.has(node) || !isKnown) continue;
+    balancer.add(node, weight);
+    balancer.setAvailable?.(node, available);
   }
 }
 

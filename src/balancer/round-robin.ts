@@ -1,8 +1,7 @@
 import { checkOptionKeys, checkOptions } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { UncountedMember, type Member } from './members.js';
-import { Members } from './members.js';
+import { placeBehind, UncountedMembers, type Member } from './members.js';
 
 /** Options of {@link RoundRobin}. */
 export interface RoundRobinOptions {
@@ -20,7 +19,7 @@ export interface RoundRobinOptions {
  * For equal servers and requests. Where some requests take far longer, `LeastOutstanding` and `PowerOfTwoChoices` avoid the
  * busy servers. O(1).
  */
-export class RoundRobin extends Members<UncountedMember> {
+export class RoundRobin extends UncountedMembers {
   /** Literal, since builds that minify rename classes. @internal */
   static override get name(): string {
     return 'RoundRobin';
@@ -50,17 +49,8 @@ export class RoundRobin extends Members<UncountedMember> {
   }
 
   /** @internal */
-  protected member(node: string, order: number): UncountedMember {
-    return new UncountedMember(node, order);
-  }
-
-  /** @internal */
   protected override changed(active: readonly Member[]): void {
     if (this.#last === -1 && this.#random !== undefined) this.#next = Math.floor(draw(this.#random) * active.length);
-    else
-      this.#next = Math.max(
-        0,
-        active.findIndex(({ order }) => order > this.#last),
-      );
+    else this.#next = placeBehind(active, this.#last);
   }
 }

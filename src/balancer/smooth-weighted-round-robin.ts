@@ -1,5 +1,5 @@
 import type { Lease, Nodes } from './balancer.js';
-import { Members, UncountedMember } from './members.js';
+import { UncountedMembers, type UncountedMember } from './members.js';
 
 /**
  * Weighted round robin that spreads the picks of a heavy server, as nginx: 5/1/1 gives `aabacaa`, 4/3/2 gives `abcabacba`.
@@ -11,7 +11,7 @@ import { Members, UncountedMember } from './members.js';
  * server that leaves is divided among the others, and a new one begins at zero (Stoica & Abdel-Wahab 1995, "Earliest
  * Eligible Virtual Deadline First").
  */
-export class SmoothWeightedRoundRobin extends Members<UncountedMember> {
+export class SmoothWeightedRoundRobin extends UncountedMembers {
   #nodes: readonly UncountedMember[] = [];
   #weights = new Float64Array(0);
   #currents = new Float64Array(0);
@@ -39,11 +39,6 @@ export class SmoothWeightedRoundRobin extends Members<UncountedMember> {
     }
     currents[picked] = highest - this.#total;
     return active[picked]!.lease();
-  }
-
-  /** @internal */
-  protected member(node: string, order: number): UncountedMember {
-    return new UncountedMember(node, order);
   }
 
   /** @internal */

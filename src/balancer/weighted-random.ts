@@ -1,7 +1,7 @@
 import { checkOptionKeys, checkOptions, systemRandom } from '../core/index.js';
 import type { Lease, Nodes } from './balancer.js';
 import { checkFunction, draw } from './checks.js';
-import { Members, UncountedMember } from './members.js';
+import { UncountedMembers, type UncountedMember } from './members.js';
 
 /** Options of {@link WeightedRandom}. */
 export interface WeightedRandomOptions {
@@ -17,7 +17,7 @@ export interface WeightedRandomOptions {
  *
  * O(1); O(servers) at the first pick after a change.
  */
-export class WeightedRandom extends Members<UncountedMember> {
+export class WeightedRandom extends UncountedMembers {
   readonly #random: () => number;
   /** Each node has a column of height 1, of which it keeps this much, */
   #keeps = new Float64Array(0);
@@ -37,11 +37,6 @@ export class WeightedRandom extends Members<UncountedMember> {
     const drawn = draw(this.#random) * active.length;
     const column = Math.floor(drawn);
     return active[drawn - column < this.#keeps[column]! ? column : this.#others[column]!]!.lease();
-  }
-
-  /** @internal */
-  protected member(node: string, order: number): UncountedMember {
-    return new UncountedMember(node, order);
   }
 
   /** @internal */

@@ -56,7 +56,8 @@ export interface BalancedFetchOptions extends ServersOptions {
 export class BalancedFetch implements AsyncDisposable {
   readonly #pool: ServerPool;
   readonly #fetch: Fetch;
-  readonly #read: Parameters<typeof readRequest>[2];
+  readonly #origin: string | undefined;
+  readonly #needsHeaders: boolean;
   readonly #answers: AnswerWatch;
   /** Attempts that wait for an answer, each with its time limit in milliseconds. */
   readonly #open = new Map<FetchAttempt, number>();
@@ -68,10 +69,8 @@ export class BalancedFetch implements AsyncDisposable {
     checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
     const { sticky, origin, fetch = platformFetch } = options;
     this.#fetch = checkFunction('fetch', fetch);
-    this.#read = {
-      origin: origin === undefined ? undefined : parseOrigin('origin', origin),
-      needsHeaders: sticky !== undefined || options.balancer !== undefined,
-    };
+    this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
+    this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
     this.#pool = new ServerPool(options, {
       name: 'this balancedFetch',
       check: (path) => checkBy(fetch, path),
@@ -95,7 +94,7 @@ export class BalancedFetch implements AsyncDisposable {
    * of the signal when that aborts, and with what `fetch` says of a wrong call. An answer of any status resolves, as with `fetch`.
    */
   readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
-    const request = readRequest(input, init, this.#read);
+    const request = readRequest(input, init, this.#origin, this.#needsHeaders);
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);

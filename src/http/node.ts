@@ -4,9 +4,8 @@
  * @module http/node
  */
 export { reverseProxy } from './node/reverse-proxy.js';
-export type { ReverseProxy } from './node/reverse-proxy.js';
+export type { ReverseProxy, ReverseProxyOptions, StickyCookie } from './node/reverse-proxy.js';
 export type { ErrorPage, ProxyFailure } from './node/error-page.js';
-export type { ReverseProxyOptions, StickyCookie } from './node/options.js';
 export { fetchListener } from './node/fetch-listener.js';
 export type { FetchHandler } from './node/fetch-listener.js';
 export { stopOnSignals } from '../waiting/shutdown.js';

@@ -13,19 +13,16 @@ export interface BalancedRequest extends Repeatable {
 
 const NO_HEADERS = {};
 
-/** How {@link readRequest} reads. */
-export interface ReadRequestOptions {
-  /** What whole URLs must begin with; undefined when there may be none. */
-  readonly origin: string | undefined;
-  /** Whether anything looks at the headers: to gather them takes time. */
-  readonly needsHeaders: boolean;
-}
-
-/** @throws InvalidOptionError for what is not a path, or the URL of another origin; the reason of the signal */
+/**
+ * @param origin - what whole URLs must begin with; undefined when there may be none
+ * @param needsHeaders - whether anything looks at the headers: to gather them takes time
+ * @throws InvalidOptionError for what is not a path, or the URL of another origin; the reason of the signal
+ */
 export function readRequest(
   input: string | URL | Request,
   init: RequestInit | undefined,
-  { origin, needsHeaders }: ReadRequestOptions,
+  origin: string | undefined,
+  needsHeaders: boolean,
 ): BalancedRequest {
   if (init !== undefined) checkOptions('init', init);
   const original = typeof input === 'object' && 'url' in input ? input : undefined;

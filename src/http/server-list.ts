@@ -1,4 +1,4 @@
-import { USE_ENDPOINTS } from '../balancer/endpoints/check-endpoints.js';
+import { USE_ENDPOINTS } from '../balancer/endpoints/follow-endpoints.js';
 import { checkList, checkNumber, InvalidOptionError } from '../core/index.js';
 import type { Endpoint } from '../health/index.js';
 

@@ -1,5 +1,9 @@
-import { reasonForNone } from '../balancer/endpoints/check-endpoints.js';
-import { sourceReporter } from '../balancer/endpoints/follow-endpoints.js';
+import {
+  followEndpoints,
+  reasonForNone,
+  skipsInvalid,
+  sourceReporter,
+} from '../balancer/endpoints/follow-endpoints.js';
 import { NginxLeastConnections, replaceNodes, type Balancer, type HttpRequest, type Lease } from '../balancer/index.js';
 import { HealthGate, OutlierEjection, SessionTable, type RetryBudget } from '../balancer/layers.js';
 import { budgetOf } from '../balancer/layers/attempts.js';
@@ -14,16 +18,15 @@ import {
   systemRandom,
   type Cancel,
   type Clock,
+  type Report,
 } from '../core/index.js';
-import { HealthChecks, type HealthCheck, type HealthChecksOptions } from '../health/index.js';
-import { onAbort, waitAtMost, whileHeld } from '../waiting/index.js';
+import { HealthChecks, type Endpoint, type HealthCheck, type HealthChecksOptions } from '../health/index.js';
+import { deferred, onAbort, waitAtMost, whileHeld } from '../waiting/index.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
 import { innermost, NoServerError } from './errors.js';
-import { followServers, isSource } from './follow-servers.js';
 import { parseServers, rotate, type HttpServer } from './server-list.js';
 import type { ServersOptions } from './server-options.js';
-import { Turn, type Server, type ServerStatus } from './server.js';
-import { Servers } from './servers.js';
+import { Servers, Turn, type Server, type ServerStatus } from './server.js';
 
 /** What a pool is made with besides the options. */
 export interface PoolParts {
@@ -56,14 +59,13 @@ export class ServerPool {
   readonly #closing = new AbortController();
   readonly #unwatch: Cancel | undefined;
   #closed: Promise<void> | undefined;
-  /** Resolves when there is a first list of servers, or was none for too long; undefined from then on. */
-  #firstList: Promise<void> | undefined;
+  /** Requests await it. Resolves when a source has given its first list, or none for too long; then undefined. */
+  firstList: Promise<void> | undefined;
   /** Why the source last failed, or what was wrong with its list. */
   #sourceError: unknown;
 
   /** @throws InvalidOptionError */
   constructor(options: ServersOptions, { name, check, stickyKey }: PoolParts) {
-    checkOptions('options', options, 'an object with servers');
     const { servers, ejection = { maxEjected: 0.5 }, signal, random = systemRandom } = options;
     const clock = (this.clock = checkClock(options.clock));
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
@@ -85,23 +87,48 @@ export class ServerPool {
     this.#servers = new Servers(balancer, this.#checks);
     if (isSource(servers)) {
       const report = sourceReporter(options, servers);
-      const followed = {
-        servers: this.#servers,
-        signal: this.#closing.signal,
-        onError: (error: unknown) => report((this.#sourceError = error)),
-        clock,
-        random,
-        timeoutMs: this.timeoutMs,
-      };
-      this.#firstList = followServers(servers, followed).then(() => (this.#firstList = undefined));
+      const onError = (error: unknown): void => report((this.#sourceError = error));
+      this.firstList = this.#follow(servers, onError).then(() => (this.firstList = undefined));
     } else this.setServers(servers);
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
   }
 
-  /** To be awaited before a request when it is there: a source has not given its first list of servers yet. */
-  get firstList(): Promise<void> | undefined {
-    return this.#firstList;
+  /**
+   * Keeps the servers as a source says they are, until the pool closes. Resolves when the first list was taken, or did
+   * not come in time; until then the process is kept alive, since nothing else may be open.
+   */
+  async #follow(source: Source, onError: Report): Promise<void> {
+    const { signal } = this.#closing;
+    const known = deferred();
+    const lists = Object.assign(this.#endpointsOf(source, onError), { skipInvalid: skipsInvalid(source) });
+    // The list is put in its place as soon as the listener returns.
+    followEndpoints(this.#servers, lists, { signal, onError, onEndpoints: () => known.resolve() })
+      .catch((error: unknown) => {
+        if (!signal.aborted) onError(error);
+      })
+      .finally(known.resolve);
+    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, known.promise);
+  }
+
+  /**
+   * The lists with URLs in place of whatever names their servers have. One that cannot be read is passed over, and
+   * reported; of a source with `skipInvalid` only its invalid entries are.
+   */
+  async *#endpointsOf(source: Source, onError: Report): AsyncGenerator<readonly Endpoint[]> {
+    for await (const list of source) {
+      const errors: unknown[] = [];
+      let parsed: ReturnType<typeof parseServers> = [];
+      try {
+        parsed = parseServers(list, skipsInvalid(source) ? (error) => errors.push(error) : undefined);
+      } catch (error) {
+        errors.push(error);
+      }
+      for (const error of errors) onError(error);
+      if (parsed.length === 0 && errors.length > 0) continue;
+      yield rotate(parsed, this.#random).map(([node, weight]) => ({ node, weight }));
+      this.#servers.arrange(parsed); // it is in its place when the next one is asked for
+    }
   }
 
   get isClosed(): boolean {
@@ -114,12 +141,7 @@ export class ServerPool {
   }
 
   /** A server for the first attempt of a request. @throws NoServerError, ClosedError, and what else a balancer throws */
-  pick(request: HttpRequest): Turn {
-    return this.turn(this.balancer, request);
-  }
-
-  /** The same, from who picks from the balancer in another way. */
-  turn(picker: { pick(request: HttpRequest): Lease }, request: HttpRequest): Turn {
+  pick(request: HttpRequest, picker: { pick(request: HttpRequest): Lease } = this.balancer): Turn {
     if (this.#closed !== undefined) throw new ClosedError(this.#name);
     try {
       return this.turnOf(picker.pick(request));
@@ -158,7 +180,7 @@ export class ServerPool {
   }
 
   #whyNone(): string {
-    if (this.#servers.size === 0)
+    if (this.#servers.nodes.length === 0)
       return `there are no servers: ${reasonForNone(this.#sourceError) ?? 'the list of servers is empty, or has not come yet'}`;
     const reasons = this.status().map(({ url, state, weight, lastError }) => {
       const why = state === 'up' && weight === 0 ? 'is draining or has weight 0' : `is ${state}`;
@@ -208,5 +230,12 @@ function checksOptions(checks: NonNullable<ServersOptions['checks']>, check: Poo
 }
 
 async function idle(server: Server): Promise<void> {
-  if (server.inFlight > 0) await new Promise<void>((resolve) => server.whenIdle.add(resolve));
+  if (server.inFlight > 0) await (server.idle ??= deferred()).promise;
+}
+
+/** Servers that come as one list after another. */
+type Source = AsyncIterable<Iterable<HttpServer>>;
+
+function isSource(servers: ServersOptions['servers']): servers is Source {
+  return typeof (Object(servers) as Partial<Source>)[Symbol.asyncIterator] === 'function';
 }

@@ -4,7 +4,7 @@ import { AttemptNodes } from '../balancer/layers/attempts.js';
 import { Hedge } from '../balancer/layers/hedge.js';
 import { isQuorateError, meaningOf, type Clock, type NodeId } from '../core/index.js';
 import { tracesRequests, type Waiter } from '../host/internal.js';
-import { decodeOutput, encodeValue } from './coded-values.js';
+import { decodeOutput, encodeValue } from './codecs.js';
 import { streamsInput, streamsOutput } from './contract.js';
 import type { Endpoint } from './endpoint.js';
 import { noteCallError } from './errors.js';

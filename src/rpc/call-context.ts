@@ -3,8 +3,7 @@ import { RequestError } from '../host/index.js';
 import { Deadlines, onAbort } from '../waiting/index.js';
 import { isCallError } from './errors.js';
 import { parseMetadata, type Metadata } from './metadata.js';
-import type { Call } from './middleware.js';
-import type { Ended, Observable } from './middleware/when-ended.js';
+import type { Call, Ended, Observable } from './middleware.js';
 
 /** What a handler knows of a call besides its input. Give it to calls that belong to this one: `{ within: context }`. */
 export interface CallContext extends Call {

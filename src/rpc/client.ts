@@ -111,7 +111,7 @@ export class RpcClient implements AsyncDisposable {
     return serviceClient(definition, this.#settings);
   }
 
-  /** @internal */
+  /** A server stops soon, and wants no further calls. @internal */
   serverLeaves(server: NodeId): void {
     this.#servers.leaves(server);
   }

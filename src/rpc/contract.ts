@@ -5,11 +5,17 @@ import {
   checkOptions,
   checkRecord,
   checkSchema,
+  describeIssues,
   InvalidOptionError,
+  type Outcome,
   type SchemaInput,
+  type SchemaIssue,
   type SchemaOutput,
+  type SchemaResult,
   type StandardSchema,
 } from '../core/index.js';
+import { RequestError } from '../host/index.js';
+import { isPromise } from '../host/internal.js';
 
 /** Any schema. */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the type of each schema is inferred, and nothing narrower takes them all
@@ -146,4 +152,46 @@ export function defineService<M extends Methods>(name: string, methods: M): Serv
     checkSchema(`methods.${key}.input`, (Object(given) as Method).input);
   }
   return Object.freeze({ name, methods });
+}
+
+/** Where a value arrives. */
+type Side = 'input' | 'output';
+
+/**
+ * The value that a schema makes of another: at once when the schema answers at once.
+ *
+ * @throws RequestError with code `invalid-input`, outcome `failed`, or `invalid-output`, outcome `unknown`
+ */
+export function checkValue(
+  schema: AnySchema,
+  value: unknown,
+  side: Side,
+  outcome: Outcome = side === 'input' ? 'failed' : 'unknown',
+): unknown {
+  const result: unknown = schema['~standard'].validate(value);
+  if (isPromise(result)) return result.then((later) => valueOf(later as SchemaResult<unknown>, side, outcome));
+  return valueOf(result as SchemaResult<unknown>, side, outcome);
+}
+
+/** The items of a stream, each as its schema gives it. When one is refused, the handler has begun with those before. */
+export async function* checkedItems(
+  items: AsyncIterable<unknown>,
+  schema: AnySchema,
+  side: Side = 'input',
+): AsyncGenerator<unknown, void, undefined> {
+  for await (const item of items) yield isUnchecked(schema) ? item : await checkValue(schema, item, side, 'unknown');
+}
+
+function valueOf(result: SchemaResult<unknown>, side: Side, outcome: Outcome): unknown {
+  if (result.issues === undefined) return result.value;
+  const { issues } = result;
+  throw new RequestError(`invalid-${side}`, `the ${side} of the call is wrong: ${describeIssues(issues)}`, {
+    outcome,
+    details: { issues: issues.map(plainIssue) },
+  });
+}
+
+function plainIssue({ message, path = [] }: SchemaIssue): object {
+  const keys = path.map((part) => (typeof part === 'object' ? part.key : part));
+  return { message, path: keys.map((key) => (typeof key === 'symbol' ? String(key) : key)) };
 }

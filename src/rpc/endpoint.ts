@@ -1,16 +1,10 @@
-import {
-  checkOptions,
-  MalformedError,
-  QuorateError,
-  systemRandom,
-  type Clock,
-  type NodeId,
-  type Transport,
-} from '../core/index.js';
+import { checkOptions, MalformedError, QuorateError, type Clock, type NodeId, type Transport } from '../core/index.js';
 import { RequestError, type RequestContext } from '../host/index.js';
 import { ChannelRequests, unsent } from '../host/internal.js';
 import type { Deliver } from './call-context.js';
+import type { RpcClient } from './client.js';
 import { notEncodable } from './errors.js';
+import type { RpcServer } from './server.js';
 import { Streams } from './streams/streams.js';
 
 /** The channel of all calls. */
@@ -19,18 +13,6 @@ const CHANNEL = 'rpc';
 /** What a server that stops tells its clients, as a request. */
 export const LEAVING = { leaving: true };
 
-/** What answers the calls that arrive on a transport. */
-export interface Answering {
-  readonly isClosed: boolean;
-  answerRequest(body: readonly unknown[], context: RequestContext, endpoint: Endpoint): unknown;
-}
-
-/** What calls others over a transport. */
-export interface Calling {
-  /** A server stops soon, and wants no further calls. */
-  serverLeaves(server: NodeId): void;
-}
-
 const endpoints = new WeakMap<Transport, Endpoint>();
 
 /** The calls of one transport, in both directions: a server and any number of clients share them. */
@@ -38,8 +20,8 @@ export class Endpoint {
   readonly requests: ChannelRequests;
   readonly #transport: Transport;
   readonly #clock: Clock;
-  readonly #clients = new Set<Calling>();
-  #server: Answering | null = null;
+  readonly #clients = new Set<RpcClient>();
+  #server: RpcServer | null = null;
   #streams: Streams | null = null;
 
   private constructor(transport: Transport, clock: Clock) {
@@ -61,7 +43,7 @@ export class Endpoint {
   }
 
   /** @throws QuorateError with code `already-served` */
-  serve(server: Answering): void {
+  serve(server: RpcServer): void {
     if (this.#server !== null && !this.#server.isClosed) {
       const remedy = 'give all services to one server, or close the first one';
       throw new QuorateError('already-served', `another RPC server listens on this transport; ${remedy}`);
@@ -69,12 +51,12 @@ export class Endpoint {
     this.#server = server;
   }
 
-  addClient(client: Calling): void {
+  addClient(client: RpcClient): void {
     this.#clients.add(client);
   }
 
   /** A server that has closed goes on refusing calls, so that callers learn of it at once. */
-  async removeClient(client: Calling): Promise<void> {
+  async removeClient(client: RpcClient): Promise<void> {
     this.#clients.delete(client);
     if (this.#clients.size > 0 || this.#server !== null) return;
     endpoints.delete(this.#transport);
@@ -84,7 +66,7 @@ export class Endpoint {
 
   /** The streams of the transport. @throws QuorateError with code `not-supported` when it has none */
   get streams(): Streams {
-    return (this.#streams ??= new Streams(this.#transport, this.#clock, systemRandom));
+    return (this.#streams ??= new Streams(this.#transport, this.#clock));
   }
 
   /** Sends the output of a call that came on this transport. */

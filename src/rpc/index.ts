@@ -4,7 +4,7 @@
  * @module rpc
  */
 export { NoNodeError } from '../balancer/index.js';
-export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../core/index.js';
+export { ClosedError, DURATIONS_MS, isQuorateError, QuorateError, TimeoutError } from '../core/index.js';
 export { RequestError } from '../host/index.js';
 export type { AnyBalancer } from './attempts.js';
 export type { ArrivedCall, CallContext, ServedStreams } from './call-context.js';
@@ -25,8 +25,8 @@ export type {
   ServiceDefinition,
   StreamKind,
 } from './contract.js';
-export { implement } from './implement.js';
-export type { Handlers, Implementation, MethodHandler, StreamHandler } from './implement.js';
+export { implement } from './routes.js';
+export type { Handlers, Implementation, MethodHandler, StreamHandler } from './routes.js';
 export type { Metadata } from './metadata.js';
 export type { Call, CommonMiddleware, Handler, Middleware } from './middleware.js';
 export { authentication } from './middleware/authentication.js';
@@ -37,12 +37,10 @@ export { limited } from './middleware/limited.js';
 export type { LimitedOptions } from './middleware/limited.js';
 export { logging } from './middleware/logging.js';
 export type { CallRecord, LoggingOptions } from './middleware/logging.js';
-export { DURATIONS_MS } from '../core/index.js';
 export { callMetrics } from './middleware/metrics.js';
 export type { CallMetrics, MethodMetrics } from './middleware/metrics.js';
 export { tracing } from './middleware/tracing.js';
-export type { Span, TracingOptions } from './middleware/tracing.js';
-export type { TraceContext } from './middleware/traceparent.js';
+export type { Span, TraceContext, TracingOptions } from './middleware/tracing.js';
 export type { CallOptions, OutgoingCall, Within } from './outgoing-call.js';
 export { protobufCodec } from './protobuf-codec.js';
 export type { ProtobufRoot } from './protobuf-codec.js';

@@ -59,10 +59,7 @@ export class Negotiation {
   isRefusal(error: unknown, server: string, { service, method }: Call, { type }: Agreed): boolean {
     if (!isQuorateError(error) || !REFUSALS.includes(error.code)) return false;
     this.#refused.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
-    if (this.#refused.size > MAX_REFUSALS) {
-      const [oldest] = this.#refused.keys();
-      this.#refused.delete(oldest!);
-    }
+    if (this.#refused.size > MAX_REFUSALS) this.#refused.delete(this.#refused.keys().next().value!);
     return true;
   }
 }

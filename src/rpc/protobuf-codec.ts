@@ -50,7 +50,7 @@ function codecsOf(root: ProtobufRoot, service: string, name: string): MethodCode
   const method = found.methods?.[name] ?? found.methods?.[capital(name)];
   if (method === undefined) return undefined;
   const { resolvedRequestType, resolvedResponseType } = method.resolve();
-  return { input: new MessageCodec(resolvedRequestType), output: new MessageCodec(resolvedResponseType) };
+  return { input: messageCodec(resolvedRequestType), output: messageCodec(resolvedResponseType) };
 }
 
 /** `stock` as `Stock`, and `shop.stock` as `shop.Stock`. */
@@ -61,33 +61,27 @@ function capital(name: string): string {
 /** Fields that are not there have their default, since zeros and empty texts are not sent. */
 const TO_OBJECT = { defaults: true, enums: String };
 
-class MessageCodec implements Codec {
-  readonly #type: MessageType;
-
-  constructor(type: MessageType) {
-    this.#type = type;
-  }
-
-  encode(value: unknown): Uint8Array {
-    if (typeof value !== 'object' || value === null || !isPlain(value))
-      throw new QuorateError('not-encodable', 'Protobuf holds plain objects only');
-    try {
-      return this.#type.encode(this.#type.fromObject(value)).finish();
-    } catch (cause) {
-      throw new QuorateError('not-encodable', `the value does not fit its message: ${(cause as Error).message}`, {
-        cause,
-      });
-    }
-  }
-
-  decode(bytes: Uint8Array): unknown {
-    try {
-      return toPlain(this.#type.toObject(this.#type.decode(bytes), TO_OBJECT));
-    } catch (cause) {
-      if (isQuorateError(cause)) throw cause;
-      throw new MalformedError('the value is not the message that it must be', { cause });
-    }
-  }
+function messageCodec(type: MessageType): Codec {
+  return {
+    encode(value) {
+      if (typeof value !== 'object' || value === null || !isPlain(value))
+        throw new QuorateError('not-encodable', 'Protobuf holds plain objects only');
+      try {
+        return type.encode(type.fromObject(value)).finish();
+      } catch (cause) {
+        const message = `the value does not fit its message: ${(cause as Error).message}`;
+        throw new QuorateError('not-encodable', message, { cause });
+      }
+    },
+    decode(bytes) {
+      try {
+        return toPlain(type.toObject(type.decode(bytes), TO_OBJECT));
+      } catch (cause) {
+        if (isQuorateError(cause)) throw cause;
+        throw new MalformedError('the value is not the message that it must be', { cause });
+      }
+    },
+  };
 }
 
 /** Values as the other codecs have them: messages that are not there are left out, bytes are no Buffer, and integers are numbers. */

@@ -1,13 +1,57 @@
-import { InvalidOptionError, QuorateError } from '../core/index.js';
+import { checkOptions, InvalidOptionError, QuorateError } from '../core/index.js';
 import { RequestError } from '../host/index.js';
 import { isPromise } from '../host/internal.js';
 import { onAbort } from '../waiting/index.js';
 import { ServedCall, type CallContext } from './call-context.js';
-import { checkedItems, checkValue } from './check-value.js';
 import { COMMON_CODECS, type CallCodec, type MethodCodecs } from './codecs.js';
-import { isUnchecked, type Method, type StreamKind } from './contract.js';
-import type { Implementation } from './implement.js';
+import {
+  checkedItems,
+  checkValue,
+  isUnchecked,
+  type CheckedInputOf,
+  type Method,
+  type Methods,
+  type OutputOf,
+  type ServiceDefinition,
+  type StreamKind,
+} from './contract.js';
 import { compose, type Handler, type Middleware } from './middleware.js';
+
+/**
+ * Answers a method. Throw a `RequestError` to answer with a code of your own; its outcome `failed`, the default, says that the call had
+ * no effect. Other errors reach the caller as `internal`, without their text.
+ */
+export type MethodHandler<M extends Method> = M['stream'] extends 'none'
+  ? (input: CheckedInputOf<M>, context: CallContext) => OutputOf<M> | Promise<OutputOf<M>>
+  : StreamHandler<M>;
+
+/** The same for a method with streams: the input, the output or both are async iterables. */
+export type StreamHandler<M extends Method> = (
+  input: M['stream'] extends 'server' ? CheckedInputOf<M> : AsyncIterable<CheckedInputOf<M>>,
+  context: CallContext,
+) => M['stream'] extends 'client'
+  ? OutputOf<M> | Promise<OutputOf<M>>
+  : AsyncIterable<OutputOf<M>> | Iterable<OutputOf<M>> | Promise<AsyncIterable<OutputOf<M>> | Iterable<OutputOf<M>>>;
+
+/** A handler for each method of a service. */
+export type Handlers<M extends Methods> = { readonly [Name in keyof M]: MethodHandler<M[Name]> };
+
+/** A service with its handlers. Made by {@link implement}. */
+export interface Implementation {
+  readonly service: ServiceDefinition;
+  /** By the names of the methods. */
+  readonly handlers: Readonly<Record<string, (input: never, context: CallContext) => unknown>>;
+}
+
+/** Gives each method of a service its handler. @throws InvalidOptionError when one is missing */
+export function implement<M extends Methods>(service: ServiceDefinition<M>, handlers: Handlers<M>): Implementation {
+  checkOptions('handlers', handlers, 'an object with a function for each method');
+  for (const name of Object.keys(service.methods)) {
+    const handler: unknown = handlers[name];
+    if (typeof handler !== 'function') throw new InvalidOptionError(`handlers.${name}`, handler, 'a function');
+  }
+  return { service, handlers };
+}
 
 /** What answers the calls of a method. */
 export interface Route {
@@ -32,14 +76,8 @@ export function routesOf(
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'there once');
       const handler = compose(middleware, checked(method, handlers[name] as Handler<CallContext>));
-      const { stream } = method;
-      routes.set(path, {
-        service: service.name,
-        method: name,
-        stream,
-        handler,
-        codecs: codecsOf(codecs, service.name, name),
-      });
+      const own = codecsOf(codecs, service.name, name);
+      routes.set(path, { service: service.name, method: name, stream: method.stream, handler, codecs: own });
     }
   }
   return routes;

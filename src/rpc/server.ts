@@ -18,14 +18,12 @@ import { RequestError, type RequestContext } from '../host/index.js';
 import { isPromise } from '../host/internal.js';
 import { deferred, waitAtMost, type Deferred } from '../waiting/index.js';
 import { ServedCall, Signals, type ArrivedCall, type CallContext, type Deliver } from './call-context.js';
-import { checkCodecs, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
-import { decodeValue, encodeOutput } from './coded-values.js';
+import { checkCodecs, decodeValue, encodeOutput, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
 import { streamsOutput } from './contract.js';
 import { Endpoint, LEAVING } from './endpoint.js';
 import { errorOfHandler } from './errors.js';
-import type { Implementation } from './implement.js';
 import type { Middleware } from './middleware.js';
-import { routesOf, type Route } from './routes.js';
+import { routesOf, type Implementation, type Route } from './routes.js';
 import { parseCall, type ParsedCall } from './wire.js';
 
 /** What {@link rpcServer} takes. */
@@ -71,7 +69,8 @@ const asItIs: Deliver = (output) => output;
 /** Answers the calls of services: see {@link rpcServer}. */
 export class RpcServer implements AsyncDisposable {
   readonly #routes: ReadonlyMap<string, Route>;
-  readonly #clock: Clock;
+  /** @internal */
+  readonly clock: Clock;
   readonly #report: Report<[CallContext]>;
   /** Whether errors become warnings of the process. */
   readonly #warns: boolean;
@@ -89,15 +88,13 @@ export class RpcServer implements AsyncDisposable {
     checkOptions('options', options, 'an object with services');
     checkOptionKeys('rpcServer', options, 'services middleware codecs onError log clock');
     const services = checkList('services', options.services, 'what implement returned');
-    this.#clock = checkClock(options.clock);
-    this.#report = reporter<[CallContext]>(options, 'a call failed on the server', ({ service, method }) => ({
-      service,
-      method,
-    }));
+    this.clock = checkClock(options.clock);
+    const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
+    this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
     this.#warns = options.onError === undefined && options.log === undefined;
     const middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.#routes = routesOf(services, middleware, checkCodecs(options.codecs));
-    this.#signals = new Signals(this.#clock);
+    this.#signals = new Signals(this.clock);
   }
 
   /** What the server does now. */
@@ -113,7 +110,7 @@ export class RpcServer implements AsyncDisposable {
    */
   listen(transport: Transport): void {
     if (this.#state !== 'open') throw new ClosedError('the RPC server');
-    const endpoint = Endpoint.of(transport, this.#clock);
+    const endpoint = Endpoint.of(transport, this.clock);
     endpoint.serve(this);
     this.#callers.set(endpoint, new Set());
   }
@@ -154,11 +151,6 @@ export class RpcServer implements AsyncDisposable {
     const route = this.#routes.get(path);
     if (route !== undefined) return route;
     throw new RequestError('unknown-method', `the server has no method ${path.slice(0, 128)}`);
-  }
-
-  /** @internal */
-  get clock(): Clock {
-    return this.#clock;
   }
 
   /** @internal */
@@ -248,7 +240,7 @@ export class RpcServer implements AsyncDisposable {
     await Promise.allSettled(notices); // until then they are served: what they sent before they knew arrives before their answer
     this.#state = 'closed';
     this.#idle = deferred();
-    if (this.#running > 0) await waitAtMost({ clock: this.#clock, timeoutMs }, this.#idle.promise);
+    if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#signals.abortAll(new ClosedError('the RPC server', { outcome: 'unknown' }));
   }
 

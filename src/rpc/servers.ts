@@ -1,5 +1,9 @@
-import { reasonForNone, skipsInvalid } from '../balancer/endpoints/check-endpoints.js';
-import { followEndpoints, sourceReporter } from '../balancer/endpoints/follow-endpoints.js';
+import {
+  followEndpoints,
+  reasonForNone,
+  skipsInvalid,
+  sourceReporter,
+} from '../balancer/endpoints/follow-endpoints.js';
 import { NoNodeError } from '../balancer/index.js';
 import {
   checkList,
@@ -112,10 +116,8 @@ export class Servers {
     if (!this.#balancer.nodes.includes(id)) return;
     this.#leaving.get(id)?.();
     this.#balancer.setAvailable(id, false);
-    this.#leaving.set(
-      id,
-      this.#clock.after(LEAVING_MS, () => this.#returns(id)),
-    );
+    const cancel = this.#clock.after(LEAVING_MS, () => this.#returns(id));
+    this.#leaving.set(id, cancel);
   }
 
   /** There is no other server: one that has left may have been started again. */

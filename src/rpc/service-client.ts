@@ -1,8 +1,9 @@
 import { checkOptionKeys, checkOptions, ClosedError, InvalidOptionError } from '../core/index.js';
 import { isPromise } from '../host/internal.js';
 import { checkSignal, withAnySignal } from '../waiting/index.js';
-import { checkedItems, checkValue } from './check-value.js';
 import {
+  checkedItems,
+  checkValue,
   isUnchecked,
   streamsInput,
   streamsOutput,

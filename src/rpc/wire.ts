@@ -46,12 +46,7 @@ export function parseCall(body: readonly unknown[], caller: RequestContext): Par
 }
 
 /** What {@link Head} has written. */
-interface ParsedHead {
-  readonly text: string;
-  readonly path: string;
-  readonly type: string | undefined;
-  readonly metadata: string;
-}
+type ParsedHead = Pick<ParsedCall, 'path' | 'type' | 'metadata'> & { readonly text: string };
 
 /** What was read last: to compare costs less than to take apart, and most calls have the head of the one before. */
 let lastHead = parseHead('');

@@ -83,8 +83,8 @@ export const loadMutants: readonly Mutant[] = [
     name: 'the scan begins anew when nodes come and go',
     suite: 'test/balancer/least-outstanding.test.ts',
     file: 'balancer/least-outstanding.ts',
-    find: 'active.findIndex(({ order }) => order > this.#last)',
-    replace: 'active.findIndex(({ order }) => order > this.#last + Infinity)',
+    find: 'placeBehind(active, this.#last)',
+    replace: '0',
   },
   {
     name: 'a minimum above one that stays is not compared with its other half',

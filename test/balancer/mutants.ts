@@ -7,8 +7,8 @@ export const balancerMutants: readonly Mutant[] = [
     name: 'round robin begins anew whenever nodes change',
     suite: 'test/balancer/round-robin.test.ts',
     file: 'balancer/round-robin.ts',
-    find: 'active.findIndex(({ order }) => order > this.#last),',
-    replace: 'active.findIndex(({ order }) => order > this.#last * 0 - 1),',
+    find: 'placeBehind(active, this.#last)',
+    replace: '0',
   },
   {
     name: 'a node is picked although its weight is 0',
@@ -63,14 +63,14 @@ export const balancerMutants: readonly Mutant[] = [
     name: 'a list is refused that would fit if the old nodes left first',
     suite: 'test/balancer/replace-nodes.test.ts',
     file: 'balancer/replace-nodes.ts',
-    find: '      if (this.#fits) return false;\n',
-    replace: '',
+    find: 'if (!fits) throw error;',
+    replace: 'throw error;',
   },
   {
     name: 'a list that is refused is taken by half',
     suite: 'test/balancer/replace-nodes.test.ts',
     file: 'balancer/replace-nodes.ts',
-    find: '    replacement.undo();\n',
+    find: '    undo(balancer, changes, before);\n',
     replace: '',
   },
   {

@@ -117,7 +117,7 @@ export const dnsMutants: readonly Mutant[] = [
   {
     name: 'a hole in a list is passed over',
     suite: 'test/balancer/endpoints/follow-endpoints.test.ts',
-    file: 'balancer/endpoints/check-endpoints.ts',
+    file: 'balancer/endpoints/follow-endpoints.ts',
     find: 'const read = readEndpoint(value, index);',
     replace: 'if (!(index in list)) continue; const read = readEndpoint(value, index);',
   },

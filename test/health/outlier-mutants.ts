@@ -102,14 +102,14 @@ export const outlierMutants: readonly Mutant[] = [
   {
     name: 'what is done is kept from the balancer inside',
     suite: layerSuite,
-    file: 'balancer/heard-lease.ts',
+    file: 'balancer/balancer.ts',
     find: '    lease.done(result);\n',
     replace: '',
   },
   {
     name: 'the balancer inside does not hear that a request failed',
     suite: layerSuite,
-    file: 'balancer/heard-lease.ts',
+    file: 'balancer/balancer.ts',
     find: 'lease.done(result);',
     replace: 'lease.done();',
   },

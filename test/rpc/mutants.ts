@@ -77,7 +77,7 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
       ' || this.#server !== null) return;',
       ') return;',
     ],
-    ['items of streams are not checked', 'check-value.ts', 'isUnchecked(schema) ? item :', 'schema ? item :'],
+    ['items of streams are not checked', 'contract.ts', 'isUnchecked(schema) ? item :', 'schema ? item :'],
     [
       'callers that are still there are forgotten',
       'server.ts',

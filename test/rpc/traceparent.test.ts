@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatTraceparent, parseTraceparent, randomId } from '../../src/rpc/middleware/traceparent.js';
+import { formatTraceparent, parseTraceparent, randomId } from '../../src/rpc/middleware/tracing.js';
 
 const ids = `${'0af7651916cd43dd8448eb211c80319c'}-${'b7ad6b7169203331'}`;
 

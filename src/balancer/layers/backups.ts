@@ -1,8 +1,7 @@
 import { checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction } from '../checks.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, type GroupedOptions } from './grouped.js';
+import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
 
 /** Options of {@link Backups}. */
 export interface BackupsOptions<Context = void> extends GroupedOptions<Context> {

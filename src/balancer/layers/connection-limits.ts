@@ -10,10 +10,8 @@ import {
 } from '../../core/index.js';
 import { WaitingQueue, type WaitOptions } from '../../resilience/index.js';
 import { checkSignal } from '../../waiting/index.js';
-import type { Balancer, Lease } from '../balancer.js';
-import { heardLease } from '../heard-lease.js';
-import { refuseInside } from './layer-order.js';
-import { Layer, withAllInside } from './layer.js';
+import { heardLease, type Balancer, type Lease } from '../balancer.js';
+import { Layer, refuseInside, withAllInside } from './layer.js';
 import { pickExcept } from './pick-except.js';
 import { PriorityLevels } from './priority-levels.js';
 import { SlowStart } from './slow-start.js';
@@ -72,12 +70,8 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
     const clock = checkClock(options.clock);
     refuseInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would count; use one of them');
-    refuseInside(
-      ConnectionLimits,
-      inner,
-      SlowStart,
-      'a server that was full for a moment would start slowly; use SlowStart around ConnectionLimits',
-    );
+    const harm = 'a server that was full for a moment would start slowly';
+    refuseInside(ConnectionLimits, inner, SlowStart, `${harm}; use SlowStart around ConnectionLimits`);
     const within = [...withAllInside(inner)];
     this.#mayPanic = within.some((inside) => inside instanceof PriorityLevels);
     for (const inside of within) if (inside instanceof Layer) inside.onTold = () => this.#serveSoon();

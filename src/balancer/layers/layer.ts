@@ -1,3 +1,4 @@
+import { QuorateError } from '../../core/index.js';
 import type { Balancer, Lease, NodeState } from '../balancer.js';
 import { checkEmpty, checkNode } from '../checks.js';
 
@@ -38,11 +39,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
 
   /** @param inner - without servers: add them to the outermost layer @throws InvalidOptionError */
   constructor(inner: Balancer<Context>) {
-    this.inner = checkEmpty(
-      'inner',
-      inner,
-      'an empty balancer: create it without servers, and add them to the outermost layer',
-    );
+    const allowed = 'an empty balancer: create it without servers, and add them to the outermost layer';
+    this.inner = checkEmpty('inner', inner, allowed);
   }
 
   /** Whether this layer lets the server be picked. @defaultValue `true` */
@@ -162,4 +160,28 @@ export function* withAllInside<Context>(balancer: Balancer<Context>): Generator<
   yield balancer;
   const inside = (balancer as Partial<Layer<Context>>).inside ?? [];
   for (const inner of inside) yield* withAllInside(inner);
+}
+
+/** A layer is inside the wrong one. Code `layer-order`: the message says what to do. */
+export class LayerOrderError extends QuorateError {
+  static override get name(): string {
+    return 'LayerOrderError';
+  }
+
+  constructor(outer: string, inner: string, reason: string) {
+    super('layer-order', `${inner} cannot be inside ${outer}: ${reason}`);
+  }
+}
+
+/** A class, also an abstract one. */
+type Class = abstract new (...values: never[]) => Balancer<never>;
+
+/**
+ * Refuses a balancer of some kind within a layer.
+ *
+ * @throws LayerOrderError
+ */
+export function refuseInside(outer: Class, balancer: Balancer<never>, refused: Class, reason: string): void {
+  for (const inside of withAllInside(balancer))
+    if (inside instanceof refused) throw new LayerOrderError(outer.name, inside.constructor.name, reason);
 }

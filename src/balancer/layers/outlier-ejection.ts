@@ -1,8 +1,6 @@
 import { OutlierDetector, type OutlierDetectorOptions, type OutlierStatus } from '../../health/index.js';
-import type { Balancer, Lease } from '../balancer.js';
-import { heardLease } from '../heard-lease.js';
-import { refuseInside } from './layer-order.js';
-import { Layer, withAllInside } from './layer.js';
+import { heardLease, type Balancer, type Lease } from '../balancer.js';
+import { Layer, refuseInside, withAllInside } from './layer.js';
 
 /**
  * Takes servers out for a while whose requests fail more often than those of others: call `done({ failed: true })` when the

@@ -1,8 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError, systemRandom } from '../../core/index.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, draw } from '../checks.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, MAX_CHOICES, type GroupedOptions } from './grouped.js';
+import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
 import { checkOverprovisioning } from './priority-loads.js';
 
 /** Options of {@link PreferLocal}. */

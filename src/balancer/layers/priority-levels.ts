@@ -1,9 +1,8 @@
 import { checkNumber, checkOptionKeys, checkOptions, systemRandom } from '../../core/index.js';
 import type { Lease } from '../balancer.js';
 import { checkFunction, draw } from '../checks.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, type GroupedOptions } from './grouped.js';
-import { refuseInside } from './layer-order.js';
+import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
+import { refuseInside } from './layer.js';
 import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
 
 /** Options of {@link PriorityLevels}. */

@@ -2,8 +2,7 @@ import { checkNumber, checkOptionKeys, checkOptions, systemNow } from '../../cor
 import type { Balancer } from '../balancer.js';
 import { checkFunction } from '../checks.js';
 import type { Grouped } from './grouped.js';
-import { LayerOrderError, refuseInside } from './layer-order.js';
-import { Layer, withAllInside } from './layer.js';
+import { Layer, LayerOrderError, refuseInside, withAllInside } from './layer.js';
 
 /** Weights are set again after each such part of the window: the strategy then looks at all servers. */
 const STEPS = 100;

@@ -6,12 +6,10 @@ import {
   isQuorateError,
   type QuorateError,
 } from '../../core/index.js';
-import { NoNodeError, type Balancer, type Lease } from '../balancer.js';
+import { heardLease, NoNodeError, type Balancer, type Lease } from '../balancer.js';
 import { checkEmpty, checkFunction } from '../checks.js';
-import { heardLease } from '../heard-lease.js';
-import type { Group } from './group.js';
-import { Grouped, isLease, MAX_CHOICES, type GroupedOptions } from './grouped.js';
-import { refuseInside } from './layer-order.js';
+import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
+import { refuseInside } from './layer.js';
 import { PriorityLevels } from './priority-levels.js';
 
 /** Options of {@link TwoLevels}. */
@@ -53,11 +51,8 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: TwoLevelsOptions<Context>) {
     checkOptionKeys('TwoLevels', options, 'make groups groupOf weightOf');
-    const { make, groups, groupOf, weightOf } = checkOptions(
-      'options',
-      options,
-      'an object with make, groups and groupOf',
-    );
+    checkOptions('options', options, 'an object with make, groups and groupOf');
+    const { make, groups, groupOf, weightOf } = options;
     super(make);
     checkEmpty('groups', groups, 'an empty balancer: it gets the groups');
     checkFunction('groupOf', groupOf);
@@ -86,7 +81,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     const lease = super.pickNode(node);
     if (lease === undefined) return undefined;
     const group = this.#groups.pickNode(this.groupOfNode(node)!.key);
-    if (group !== undefined) return both(group, lease);
+    if (group !== undefined) return heardLease(lease, group.done);
     lease.done({ aborted: true });
     return undefined;
   }
@@ -109,7 +104,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     let full: QuorateError | undefined;
     for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context)) {
       const found = this.attempt(this.group(group.node), context);
-      if (isLease(found)) return both(group, found);
+      if (isLease(found)) return heardLease(found, group.done);
       full ??= found;
       group.done(NOT_MADE);
       if (closed.includes(group.node)) break; // it would come for ever
@@ -127,7 +122,7 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
     for (const group of [...groups.slice(next), ...groups.slice(0, next)]) {
       const lease = this.#groups.stateOf?.(group.key)?.weight === 0 ? undefined : this.#groups.pickNode(group.key);
       const found = lease && this.attempt(group, context);
-      if (isLease(found)) return both(lease!, found);
+      if (isLease(found)) return heardLease(found, lease!.done);
       full ??= found;
       lease?.done(NOT_MADE);
     }
@@ -166,8 +161,3 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
 /** Of a group that had no node to give: nothing is learned, and it does not look quick to whom knows failures only. */
 const NOT_MADE = { failed: true, aborted: true };
-
-/** A request of a group and of a node in it: `done` of one ends both. */
-function both(group: Lease, lease: Lease): Lease {
-  return heardLease(lease, group.done);
-}

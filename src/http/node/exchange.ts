@@ -4,9 +4,10 @@ import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.js';
 import { MalformedError, QuorateError } from '../../core/index.js';
 import type { Turn } from '../server.js';
 import type { ConnectionUser } from './connection.js';
-import { Proxied, type ExchangeParts } from './proxied.js';
+import { Proxied } from './proxied.js';
 import { requestBody, trailerLines, trailerPairs, type RequestBody } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
+import type { ProxyHost } from './reverse-proxy.js';
 import { writeEarlyHints, writeResponseHead } from './write-response-head.js';
 
 /** Bodies up to this size are written together with the head, as a text, which costs less than two pieces. */
@@ -22,7 +23,7 @@ export class Exchange extends Proxied implements ConnectionUser {
   #isOver = false;
 
   /** @throws MalformedError; QuorateError when the program has read the body */
-  constructor(request: IncomingMessage, response: ServerResponse, parts: ExchangeParts) {
+  constructor(request: IncomingMessage, response: ServerResponse, parts: ProxyHost) {
     super(request, parts);
     this.response = response;
     this.#body = requestBody(request);

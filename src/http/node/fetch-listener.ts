@@ -63,11 +63,9 @@ async function write(body: ReadableStream<Uint8Array>, outgoing: ServerResponse,
 function toRequest(incoming: IncomingMessage, signal: AbortSignal): Request {
   const { method = 'GET', headers, url = '/' } = incoming;
   const hasBody = method !== 'GET' && method !== 'HEAD';
-  const fields = Object.entries(headers).flatMap(([name, value = '']) => {
-    return Array.isArray(value)
-      ? value.map((one): [string, string] => [name, one])
-      : [[name, value] as [string, string]];
-  });
+  const fields = Object.entries(headers).flatMap(([name, value = '']) =>
+    Array.isArray(value) ? value.map((one) => [name, one]) : [[name, value]],
+  );
   return new Request(new URL(url, `http://${headers.host ?? 'localhost'}`), {
     method,
     signal,

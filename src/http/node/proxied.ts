@@ -1,24 +1,19 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Duplex } from 'node:stream';
-import type { HttpRequest } from '../../balancer/index.js';
-import type { CookiePick, CookieSessions } from '../../balancer/layers.js';
+import type { IncomingMessage } from 'node:http';
+import type { CookiePick } from '../../balancer/layers.js';
 import { ABORTED, FAILED } from '../../balancer/layers/attempts.js';
 import { isShortage, TimeoutError, wasNotSent } from '../../core/index.js';
-import type { Deadlines } from '../../waiting/index.js';
 import { Attempts, type Repeatable } from '../attempts.js';
-import type { ServerPool } from '../server-pool.js';
 import type { Turn } from '../server.js';
-import type { Client } from './client.js';
 import type { Connection } from './connection.js';
-import type { Connections } from './connections.js';
 import { requestHead, type RequestBody } from './request-head.js';
+import type { ProxyHost } from './reverse-proxy.js';
 
 /** A request that has come, with what both kinds share: its time limit, and its attempts. */
 export abstract class Proxied implements Repeatable {
   readonly request: IncomingMessage;
   /** When it is given up, by the clock of the pool. */
   due = Infinity;
-  protected readonly parts: ExchangeParts;
+  protected readonly parts: ProxyHost;
   /** What becomes of the cookies, where these name the server. */
   protected session: CookiePick | undefined;
   protected turn: Turn | undefined;
@@ -30,7 +25,7 @@ export abstract class Proxied implements Repeatable {
   #what = '';
   #limitMs = 0;
 
-  constructor(request: IncomingMessage, parts: ExchangeParts) {
+  constructor(request: IncomingMessage, parts: ProxyHost) {
     this.request = request;
     this.parts = parts;
   }
@@ -60,8 +55,7 @@ export abstract class Proxied implements Repeatable {
     const { pool, sessions } = this.parts;
     this.#until = pool.clock.now() + pool.timeoutMs;
     pool.budget.deposit();
-    const turn =
-      sessions === undefined ? pool.pick(this) : pool.turn({ pick: () => (this.session = sessions.pick(this)) }, this);
+    const turn = pool.pick(this, sessions && { pick: () => (this.session = sessions.pick(this)) });
     try {
       this.send(turn);
     } catch (error) {
@@ -115,27 +109,4 @@ export abstract class Proxied implements Repeatable {
     this.due = Infinity;
     this.giveUp(new TimeoutError(this.#what, Math.round(this.#limitMs)));
   }
-}
-
-/** What all exchanges of a proxy share. */
-export interface ExchangeParts {
-  readonly pool: ServerPool;
-  /** Keeps clients at their servers by a cookie. */
-  readonly sessions: CookieSessions<HttpRequest> | undefined;
-  readonly connections: Connections;
-  readonly deadlines: Deadlines<Proxied>;
-  readonly silenceTimeoutMs: number;
-  readonly clientOf: (request: IncomingMessage) => Client;
-  readonly preserveHost: boolean;
-  readonly forwarded: boolean;
-  /** Whether clients are asked to leave. */
-  isClosing: boolean;
-  /** Answers for the servers, of which none has. */
-  failed(request: IncomingMessage, response: ServerResponse, error: unknown): void;
-  /** The same for a request to change to another protocol. */
-  refused(request: IncomingMessage, socket: Duplex, error: unknown): void;
-  /** Reports an error of a request. */
-  readonly report: (error: unknown, request: IncomingMessage) => void;
-  /** An exchange is over, however it went. */
-  ended(): void;
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { MalformedError } from '../../core/index.js';
-import type { Client } from './client.js';
+import type { Client } from './reverse-proxy.js';
 
 /** How a request is written. */
 export interface RequestHeadOptions {

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { ConnectionOptions } from 'node:tls';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { headerKey, trustedProxies, type HttpRequest } from '../../balancer/index.js';
-import { CookieSessions } from '../../balancer/layers.js';
+import { CookieSessions, type CookieSessionsOptions } from '../../balancer/layers.js';
 import { hmacSigner } from '../../balancer/node.js';
 import {
   checkBoolean,
@@ -17,18 +18,70 @@ import {
 } from '../../core/index.js';
 import type { HealthCheck } from '../../health/index.js';
 import { httpCheck } from '../../health/node.js';
+import { canonicalIp } from '../../id/index.js';
 import { Deadlines, deferred, onAbort, waitAtMost } from '../../waiting/index.js';
 import type { HttpServer } from '../server-list.js';
-import { checkSticky, SERVERS_KEYS } from '../server-options.js';
+import { checkSticky, SERVERS_KEYS, type ServersOptions } from '../server-options.js';
 import { ServerPool } from '../server-pool.js';
 import type { ServerStatus } from '../server.js';
-import { Clients, type Client } from './client.js';
 import { Connections, targetOf } from './connections.js';
 import { checkPage, errorPage, failureOf, type ErrorPage, type ProxyFailure } from './error-page.js';
 import { Exchange } from './exchange.js';
-import type { ReverseProxyOptions, StickyCookie } from './options.js';
-import type { ExchangeParts, Proxied } from './proxied.js';
+import type { Proxied } from './proxied.js';
 import { Upgrade } from './upgrade.js';
+
+/** A cookie that the proxy sets, and that names the server of a client; besides, attributes of the cookie and how long it lasts. */
+export interface StickyCookie extends Pick<
+  CookieSessionsOptions,
+  'maxIdleMs' | 'maxLifeMs' | 'path' | 'domain' | 'secure' | 'sameSite' | 'whenUnavailable'
+> {
+  /** Its name. */
+  readonly cookie: string;
+  /**
+   * Signs it and hides the addresses of servers: at least 16 random bytes, the same in all proxies.
+   *
+   * @defaultValue random: sessions begin anew when the proxy starts, and several proxies do not know each other's
+   */
+  readonly secret?: string | Uint8Array;
+}
+
+/** Options of {@link reverseProxy}. */
+export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
+  /**
+   * Keeps each client on its server, as long as that is up: by a cookie that the proxy sets, or by a header field that clients send.
+   *
+   * @defaultValue none stay
+   */
+  readonly sticky?: StickyCookie | { readonly header: string };
+  /**
+   * Addresses of proxies before this one, such as `['10.0.0.0/8']`. What they say in `X-Forwarded-*` and `Forwarded` is passed on; what
+   * others say there is dropped, since any client can write it.
+   *
+   * @defaultValue none
+   */
+  readonly trustedProxies?: Iterable<string>;
+  /** Whether servers are told of the client by the field `Forwarded`, too. @defaultValue false: `X-Forwarded-*` are more usual */
+  readonly forwarded?: boolean;
+  /** Whether servers see the `Host` that the client asked for, and not their own. @defaultValue true: they make links of it */
+  readonly preserveHost?: boolean;
+  /** Options of TLS for servers with `https://` URLs, such as `ca` or `servername`. @defaultValue what the platform trusts */
+  readonly tls?: ConnectionOptions;
+  /**
+   * How long an answer that has begun may pause, in milliseconds; so does a client that does not read it.
+   *
+   * @defaultValue 300000
+   */
+  readonly silenceTimeoutMs?: number;
+  /** Makes the page that clients see when no server has answered. @defaultValue a short one, in HTML or JSON as they accept */
+  readonly errorPage?: (failure: ProxyFailure, request: IncomingMessage) => ErrorPage;
+  /**
+   * Called when a request gets no answer or only a part of it, when a list of servers is refused, and when a source
+   * fails.
+   *
+   * @defaultValue `log` gets it, except for malformed requests
+   */
+  readonly onError?: (error: unknown, request?: IncomingMessage) => void;
+}
 
 /** What {@link reverseProxy} returns: a listener for `http.createServer`, and what there is to say to it. */
 export interface ReverseProxy extends AsyncDisposable {
@@ -73,9 +126,10 @@ export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
 }
 
 const KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage` as const;
+const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
 
 /** The servers, the connections to them, and what is under way. */
-class ProxyHost implements ExchangeParts {
+export class ProxyHost {
   readonly pool: ServerPool;
   readonly sessions: CookieSessions<HttpRequest> | undefined;
   readonly connections: Connections;
@@ -85,7 +139,9 @@ class ProxyHost implements ExchangeParts {
   readonly preserveHost: boolean;
   readonly forwarded: boolean;
   isClosing = false;
-  readonly #clients: Clients;
+  /** Each connection is looked at once. */
+  readonly #clients = new WeakMap<Socket, Client>();
+  readonly #trusted: (address: string) => boolean;
   readonly #page: NonNullable<ReverseProxyOptions['errorPage']>;
   /** Whether the program wants to hear of malformed requests, too, which any stranger can send. */
   readonly #hearsAll: boolean;
@@ -103,7 +159,7 @@ class ProxyHost implements ExchangeParts {
     this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
     this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);
     this.forwarded = checkBoolean('forwarded', options.forwarded ?? false);
-    this.#clients = new Clients(trustedProxies(trusted));
+    this.#trusted = trustedProxies(trusted);
     this.#page = checkFunction('errorPage', page);
     this.report = reporter(options, 'the reverse proxy could not answer a request');
     this.#hearsAll = options.onError !== undefined;
@@ -153,12 +209,23 @@ class ProxyHost implements ExchangeParts {
     });
   }
 
-  readonly clientOf = (request: IncomingMessage): Client => this.#clients.of(request);
+  readonly clientOf = ({ socket }: IncomingMessage): Client => {
+    let client = this.#clients.get(socket);
+    if (client === undefined) {
+      const remote = socket.remoteAddress ?? '';
+      const address = canonicalIp(remote.split('%', 1)[0]!) ?? 'unknown'; // as on a UNIX socket
+      const proto = (socket as Partial<TLSSocket>).encrypted === true ? 'https' : 'http';
+      client = { address, proto, isTrusted: this.#trusted(address) };
+      this.#clients.set(socket, client);
+    }
+    return client;
+  };
 
   ended(): void {
     if (--this.#open === 0) this.#whenIdle();
   }
 
+  /** Answers for the servers, of which none has. */
   failed(request: IncomingMessage, response: ServerResponse, error: unknown): void {
     const { status, headers, body } = this.#pageFor(request, error);
     if (status === 400 || this.isClosing) response.shouldKeepAlive = false; // where a malformed request ends is not certain
@@ -167,6 +234,7 @@ class ProxyHost implements ExchangeParts {
     if (status !== 400 || this.#hearsAll) this.report(error, request);
   }
 
+  /** The same for a request to change to another protocol. */
   refused(request: IncomingMessage, socket: Duplex, error: unknown): void {
     const { status, headers, body } = this.#pageFor(request, error);
     const fields = Object.entries({ ...headers, Connection: 'close' }).map(([name, value]) => `${name}: ${value}\r\n`);
@@ -222,7 +290,7 @@ function sessionsOf(
   const signer = hmacSigner(secret);
   // An id is signed for another purpose than a cookie, so that neither can stand for the other.
   return new CookieSessions(pool.balancer, {
-    ...pickOptions(options, 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable'),
+    ...pickOptions(options, COOKIE_KEYS),
     name: cookie,
     signer,
     idOf: (url) => signer.sign(`server ${url}`),
@@ -240,10 +308,14 @@ function stickyHeader(
 ): ((request: HttpRequest) => string | undefined) | undefined {
   if (sticky === undefined) return undefined;
   const { header } = checkSticky(sticky);
-  checkOptionKeys(
-    'sticky',
-    sticky,
-    'header cookie secret maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable',
-  );
+  checkOptionKeys('sticky', sticky, `header cookie secret ${COOKIE_KEYS}`);
   return header === undefined ? undefined : headerKey(header);
+}
+
+/** Who has opened a connection to the proxy. */
+export interface Client {
+  readonly address: string;
+  readonly proto: 'http' | 'https';
+  /** Whether it is a proxy whose word is taken for where requests come from. */
+  readonly isTrusted: boolean;
 }

@@ -5,9 +5,10 @@ import { FAILED } from '../../balancer/layers/attempts.js';
 import { MalformedError } from '../../core/index.js';
 import type { Turn } from '../server.js';
 import type { ConnectionUser } from './connection.js';
-import { Proxied, type ExchangeParts } from './proxied.js';
+import { Proxied } from './proxied.js';
 import { requestBody } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
+import type { ProxyHost } from './reverse-proxy.js';
 import { checkHead, withSetCookies } from './write-response-head.js';
 
 /** The most that is read of a client before its server agrees. Few clients send anything by then. */
@@ -29,7 +30,7 @@ export class Upgrade extends Proxied implements ConnectionUser {
   #isAnswered = false;
   #isOver = false;
 
-  constructor(request: IncomingMessage, socket: Duplex, first: Buffer, parts: ExchangeParts) {
+  constructor(request: IncomingMessage, socket: Duplex, first: Buffer, parts: ProxyHost) {
     super(request, parts);
     this.#socket = socket;
     this.#early = [first];

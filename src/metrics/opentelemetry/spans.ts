@@ -1,6 +1,6 @@
 import { checkClock, checkOptionKeys, reasonOf, type Clock } from '../../core/index.js';
 import type { Call, CommonMiddleware } from '../../rpc/index.js';
-import { whenEnded, type Ended } from '../../rpc/middleware/when-ended.js';
+import { whenEnded, type Ended } from '../../rpc/middleware.js';
 import {
   checkOpenTelemetry,
   ERROR,

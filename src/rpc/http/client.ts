@@ -7,24 +7,31 @@ import {
   checkOptions,
   ClosedError,
   InvalidOptionError,
+  QuorateError,
   TimeoutError,
   type Clock,
 } from '../../core/index.js';
 import type { Fetch } from '../../http/index.js';
-import { unlessAborted, watchLimit } from '../../waiting/index.js';
-import { checkCodecs, COMMON_CODECS, JSON_TYPE, type CallCodec, type MethodCodecs } from '../codecs.js';
-import { decodeOutput } from '../coded-values.js';
-import type { Methods, ServiceDefinition } from '../contract.js';
+import { Interruptible, onAbort, unlessAborted, watchLimit } from '../../waiting/index.js';
+import {
+  checkCodecs,
+  COMMON_CODECS,
+  decodeOutput,
+  json,
+  JSON_TYPE,
+  type CallCodec,
+  type MethodCodecs,
+} from '../codecs.js';
+import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
 import { noteCallError } from '../errors.js';
 import { formatMetadata } from '../metadata.js';
 import type { Middleware } from '../middleware.js';
+import { Negotiation } from '../negotiation.js';
 import type { OutgoingCall } from '../outgoing-call.js';
 import { serviceClient, type ServiceClient } from '../service-client.js';
-import { Negotiation } from '../negotiation.js';
-import { callError, foreign } from './errors.js';
-import { bytesOf, post, type Target } from './post.js';
-import { callWithStreams } from './stream-call.js';
-import { typeOf } from './headers.js';
+import { sendEach } from '../streams/send-each.js';
+import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
+import { callError, foreign, MAX_TIMEOUT, readError, TIMEOUT, typeOf } from './wire.js';
 
 /** What {@link httpClient} takes. */
 export interface HttpClientOptions {
@@ -75,14 +82,13 @@ export function httpClient(options: HttpClientOptions): HttpClient {
 }
 
 /** What sends the calls of a client. */
-interface Sender extends Target {
+interface Sender {
+  readonly fetch: Fetch;
+  readonly prefix: string;
+  readonly clock: Clock;
   readonly negotiation: Negotiation;
   /** For what `negotiation` has no codec. */
-  readonly common: Codecs;
-}
-
-interface Codecs extends MethodCodecs {
-  readonly type: string;
+  readonly common: MethodCodecs & { readonly type: string };
 }
 
 async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise<unknown> {
@@ -111,24 +117,149 @@ async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise
 async function request(input: unknown, call: OutgoingCall, sender: Sender, signal: AbortSignal): Promise<unknown> {
   const { negotiation, common } = sender;
   const agreed = negotiation.choose('', call);
+  const { type, input: inputCodec, output: outputCodec } = agreed ?? common;
+  const accept = COMMON_CODECS.has(type) ? type : `${type}, ${JSON_TYPE}`; // for errors
   try {
-    return await exchange(input, call, sender, signal, agreed ?? common);
+    const body = input === undefined ? undefined : inputCodec.encode(input);
+    const response = await post(call, sender, { type, accept, body, signal });
+    if (typeOf(response) !== type) throw foreign(response);
+    return decodeOutput(outputCodec, await bytesOf(response));
   } catch (error) {
     if (agreed === undefined || !negotiation.isRefusal(error, '', call, agreed)) throw error;
     return request(input, call, sender, signal);
   }
 }
 
-async function exchange(
+/** What a request has besides the call. */
+interface Post {
+  /** The content type of the body. */
+  readonly type: string;
+  readonly accept: string;
+  readonly body: Uint8Array | ReadableStream | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Sends a call. @throws what the server answers in place of an output */
+async function post(call: OutgoingCall, { fetch, prefix }: Sender, request: Post): Promise<Response> {
+  const { service, method, metadata, timeoutMs, idempotent } = call;
+  const { type, accept, body, signal } = request;
+  const init: RequestInit & { readonly duplex?: 'half' } = {
+    method: idempotent ? 'PUT' : 'POST',
+    headers: {
+      ...metadata,
+      accept,
+      'content-type': type,
+      ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
+    },
+    signal,
+    ...(body !== undefined && { body: body as BodyInit }),
+    ...(body instanceof ReadableStream && { duplex: 'half' }),
+  };
+  const response = await fetch(`${prefix}/${service}/${method}`, init);
+  if (response.ok) return response;
+  const codec = COMMON_CODECS.get(typeOf(response) ?? '');
+  throw (codec && readError(codec.decode(await bytesOf(response)))) ?? foreign(response);
+}
+
+/** The whole body. */
+async function bytesOf(response: Response): Promise<Uint8Array> {
+  return new Uint8Array(await response.arrayBuffer());
+}
+
+/** The largest item that a client takes, in bytes, as over TCP. */
+const MAX_ITEM_BYTES = 8 << 20;
+
+/**
+ * Makes a call with streams. Resolves when it is over, with the output that is not streamed, if there is one.
+ *
+ * @param over - aborts the call when the stream of the client fails; is to be aborted afterwards, since the server may have answered before it had
+ * all items
+ */
+async function callWithStreams(
   input: unknown,
   call: OutgoingCall,
-  target: Target,
-  signal: AbortSignal,
-  { type, input: inputCodec, output: outputCodec }: Codecs,
+  sender: Sender,
+  over: AbortController,
 ): Promise<unknown> {
-  const accept = COMMON_CODECS.has(type) ? type : `${type}, ${JSON_TYPE}`; // for errors
-  const body = input === undefined ? undefined : inputCodec.encode(input);
-  const response = await post(call, target, { type, accept, body, signal });
-  if (typeOf(response) !== type) throw foreign(response);
-  return decodeOutput(outputCodec, await bytesOf(response));
+  const { stream: kind, onItems } = call;
+  const { signal } = over;
+  const sendsItems = streamsInput(kind);
+  const body = sendsItems
+    ? linesOf(input as AsyncIterable<unknown>, over, sender.clock)
+    : input === undefined
+      ? undefined
+      : json.encode(input);
+  const response = await post(call, sender, {
+    type: sendsItems ? LINES_TYPE : JSON_TYPE,
+    accept: onItems === undefined ? JSON_TYPE : `${LINES_TYPE}, ${JSON_TYPE}`,
+    body,
+    signal,
+  });
+  if (typeOf(response) !== (onItems === undefined ? JSON_TYPE : LINES_TYPE)) throw foreign(response);
+  if (onItems === undefined) return decodeOutput(json, await bytesOf(response));
+  return new Promise<void>((resolve, reject) => {
+    onAbort(signal, () => reject(signal.reason));
+    onItems(itemsOf(response, signal, resolve, reject));
+  });
+}
+
+/** What the client streams, as a body. */
+function linesOf(
+  items: AsyncIterable<unknown> | Iterable<unknown>,
+  over: AbortController,
+  clock: Clock,
+): ReadableStream {
+  if (!canStreamBodies()) {
+    const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
+    throw new QuorateError('not-supported', `fetch of this platform cannot send a stream; ${remedy}`);
+  }
+  const sending = new Interruptible();
+  const stopped = new ClosedError('the stream');
+  const stop = (): void => sending.end(stopped);
+  const lines = new LineWriter(clock, stop);
+  onAbort(over.signal, stop);
+  sendEach(items, sending, (item) => sending.wait(() => lines.write(item))).then(
+    () => lines.end(),
+    (error: unknown) => error !== stopped && over.abort(error), // a server that has read enough still answers
+  );
+  return lines.body;
+}
+
+/** Others would send the text `[object ReadableStream]`. */
+function canStreamBodies(): boolean {
+  let isRead = false;
+  const init = {
+    method: 'POST',
+    body: new ReadableStream(),
+    get duplex() {
+      isRead = true;
+      return 'half';
+    },
+  };
+  return !new Request('http://localhost', init).headers.has('content-type') && isRead;
+}
+
+/** The items in the answer of a server. */
+async function* itemsOf(
+  response: Response,
+  signal: AbortSignal,
+  ended: () => void,
+  failed: (error: unknown) => void,
+): AsyncGenerator<unknown, void, undefined> {
+  let count = 0;
+  try {
+    for await (const line of new LineReader(response.body, MAX_ITEM_BYTES)) {
+      const { result, error, end } = Object(line) as Readonly<Record<string, unknown>>;
+      if (error !== undefined) throw readError(error) ?? foreign(response);
+      if (end === count) return ended();
+      if (end !== undefined) break;
+      count++;
+      yield result;
+    }
+    throw new QuorateError('connection-lost', 'the stream broke off', { outcome: 'unknown' });
+  } catch (cause) {
+    const error = callError(cause, signal);
+    failed(error);
+    throw error;
+  }
 }

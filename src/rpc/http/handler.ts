@@ -2,31 +2,31 @@ import {
   checkNumber,
   checkOptionKeys,
   checkOptions,
+  ClosedError,
   httpStatusOf,
   InvalidOptionError,
   isQuorateError,
   meaningOf,
   readBody,
   reporter,
+  type Cancel,
   type Clock,
   type Codec,
   type LogOptions,
 } from '../../core/index.js';
 import { RequestError } from '../../host/index.js';
 import { isPromise } from '../../host/internal.js';
-import { withLimit } from '../../waiting/index.js';
-import type { Deliver } from '../call-context.js';
-import { decodeValue } from '../coded-values.js';
-import { notEncodable } from '../errors.js';
-import type { RpcServer } from '../server.js';
-import type { Metadata } from '../metadata.js';
-import { COMMON_CODECS, JSON_TYPE, unsupported } from '../codecs.js';
+import { deferred, Interruptible, withLimit } from '../../waiting/index.js';
+import type { Deliver, ServedStreams } from '../call-context.js';
+import { COMMON_CODECS, decodeValue, JSON_TYPE, unsupported } from '../codecs.js';
 import { streamsInput, streamsOutput, type StreamKind } from '../contract.js';
+import { notEncodable } from '../errors.js';
+import type { Metadata } from '../metadata.js';
 import type { Route } from '../routes.js';
-import { toldOf, writeError } from './errors.js';
-import { LINES_TYPE } from './lines.js';
-import { HttpStreams } from './served-streams.js';
-import { answerType, parseTimeout, TIMEOUT, typeOf } from './headers.js';
+import type { RpcServer } from '../server.js';
+import { sendEach } from '../streams/send-each.js';
+import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
+import { answerType, parseTimeout, TIMEOUT, toldOf, typeOf, writeError } from './wire.js';
 
 /** Options of {@link httpHandler}. */
 export interface HttpHandlerOptions extends LogOptions {
@@ -143,13 +143,82 @@ function refuse(error: unknown, request: Request): Response {
   const told = toldOf(error);
   const type = answerType(request, COMMON_CODECS);
   const codec = COMMON_CODECS.get(type)!;
-  return respond(
-    httpStatusOf(told),
-    writeError(told, (body) => codec.encode(body)),
-    type,
-  );
+  const bytes = writeError(told, (body) => codec.encode(body));
+  return respond(httpStatusOf(told), bytes, type);
 }
 
 function respond(status: number, body: Uint8Array, type: string): Response {
   return new Response(body as Uint8Array<ArrayBuffer>, { status, headers: { 'content-type': type } });
+}
+
+/** How often an answer has at least an empty line: proxies often give up after a minute of silence. */
+const TOUCH_MS = 15_000;
+
+/** The streams of a call over HTTP, as a server has them: the items of the client are lines of the request, its own are lines of the answer. */
+class HttpStreams implements ServedStreams {
+  sent = 0;
+  readonly #output: LineWriter;
+  /** Resolves when the handler has begun to answer. */
+  readonly #begun = deferred();
+  readonly #input: LineReader;
+  readonly #clock: Clock;
+  readonly #sending = new Interruptible();
+  #stopTouching: Cancel | undefined;
+
+  constructor(body: Request['body'], maxItemBytes: number, clock: Clock) {
+    this.#input = new LineReader(body, maxItemBytes);
+    this.#clock = clock;
+    this.#output = new LineWriter(clock, () => this.fail(new ClosedError('the stream, whose reader has left,')));
+  }
+
+  /**
+   * The response with what the handler streams.
+   *
+   * @param answered - ends with the call
+   * @throws what the call was refused with before it began to stream; later errors are the last line
+   */
+  async answer(answered: unknown, timeoutMs: number): Promise<Response> {
+    const ended = Promise.resolve(answered);
+    ended.then(() => this.#begun.resolve(), this.#begun.reject);
+    await withLimit({ clock: this.#clock, timeoutMs, what: 'the call' }, () => this.#begun.promise);
+    ended.then(
+      () => this.#output.end({ end: this.sent }),
+      (error: unknown) => writeError(toldOf(error), (body) => this.#output.end({ error: body })),
+    );
+    return new Response(this.#output.body, { headers: { 'content-type': LINES_TYPE } });
+  }
+
+  /** Nothing to do: the request is read when its items are. */
+  accept(): void {}
+
+  async sendAll(items: AsyncIterable<unknown> | Iterable<unknown>): Promise<void> {
+    this.#begun.resolve();
+    this.#touchLater();
+    try {
+      await sendEach(items, this.#sending, (item) => this.#send(item));
+    } finally {
+      this.#stopTouching?.();
+    }
+  }
+
+  async #send(item: unknown): Promise<void> {
+    await this.#sending.wait(() => this.#output.write({ result: item ?? null }));
+    this.sent++;
+  }
+
+  #touchLater(): void {
+    this.#stopTouching = this.#clock.after(TOUCH_MS, () => {
+      this.#output.touch();
+      this.#touchLater();
+    });
+  }
+
+  fail(reason: unknown): void {
+    this.#sending.end(reason);
+    this.#input.fail(reason);
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<unknown> {
+    return this.#input[Symbol.asyncIterator]();
+  }
 }

@@ -1,6 +1,6 @@
 import { Gathered, MalformedError, QuorateError, type Clock } from '../../core/index.js';
 import { soon } from '../../waiting/index.js';
-import { COMMON_CODECS, JSON_TYPE } from '../codecs.js';
+import { json } from '../codecs.js';
 
 /** The content type of streams: a line of JSON for each item. */
 export const LINES_TYPE = 'application/x-ndjson';
@@ -9,7 +9,6 @@ export const LINES_TYPE = 'application/x-ndjson';
 const BUFFERED_BYTES = 1 << 16;
 
 const NEWLINE = 10;
-const json = COMMON_CODECS.get(JSON_TYPE)!;
 
 /** A body of lines, written as fast as it is read. All that is written in one turn of the event loop is one piece. */
 export class LineWriter {

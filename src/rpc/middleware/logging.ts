@@ -1,6 +1,5 @@
 import { checkClock, checkFunction, checkOptionKeys, reasonOf, type Clock } from '../../core/index.js';
-import type { CommonMiddleware } from '../middleware.js';
-import { whenEnded } from './when-ended.js';
+import { whenEnded, type CommonMiddleware } from '../middleware.js';
 
 /** What is logged of a call. Plain data, but for the error. */
 export interface CallRecord {

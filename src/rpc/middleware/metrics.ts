@@ -1,6 +1,5 @@
 import { checkClock, checkOptionKeys, DURATIONS_MS, type Clock } from '../../core/index.js';
-import type { Call, CommonMiddleware } from '../middleware.js';
-import { whenEnded } from './when-ended.js';
+import { whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
 
 /** What {@link callMetrics} counted of one method. */
 export interface MethodMetrics {

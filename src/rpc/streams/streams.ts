@@ -4,6 +4,7 @@ import {
   isCount,
   MalformedError,
   QuorateError,
+  systemRandom,
   type Clock,
   type Codec,
   type NodeId,
@@ -11,8 +12,8 @@ import {
 } from '../../core/index.js';
 import type { RequestOptions, Requests } from '../../host/index.js';
 import { onAbort } from '../../waiting/index.js';
-import type { OutgoingCall } from '../outgoing-call.js';
 import type { MethodCodecs } from '../codecs.js';
+import type { OutgoingCall } from '../outgoing-call.js';
 import type { CallBody } from '../wire.js';
 import { Link, WINDOW, type LinkOptions } from './link.js';
 
@@ -34,18 +35,17 @@ export interface StreamRequest {
 export class Streams {
   readonly #options: LinkOptions;
   readonly #links = new Map<number, Link>();
-  readonly #stopListening: () => void;
-  #nextId: number;
+  readonly stop: () => void;
+  #nextId = Math.floor(systemRandom() * 2 ** 52); // so that those of several clients differ
 
   /** @throws QuorateError with code `not-supported` when the transport does not keep messages in order */
-  constructor(transport: Transport, clock: Clock, random: () => number) {
+  constructor(transport: Transport, clock: Clock) {
     const channel = transport.channel(CHANNEL);
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }
     this.#options = { channel, clock, codec: messagePackCodec() };
-    this.#nextId = Math.floor(random() * 2 ** 52); // so that those of several clients differ
-    this.#stopListening = channel.listen({
+    this.stop = channel.listen({
       message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
     });
   }
@@ -115,9 +115,5 @@ export class Streams {
   close(link: Link): void {
     this.#links.delete(link.id);
     link.fail(new ClosedError('the stream'));
-  }
-
-  stop(): void {
-    this.#stopListening();
   }
 }

@@ -40,14 +40,14 @@ export const groupMutants: readonly Mutant[] = [
   {
     name: 'the end of a panic leaves nodes open that are down',
     suite: 'test/balancer/layers/priority-levels.test.ts',
-    file: 'balancer/layers/group.ts',
+    file: 'balancer/layers/grouped.ts',
     find: 'if (this.#panics === panics) return;',
     replace: 'if (this.#panics === panics || this.#panics) return;',
   },
   {
     name: 'nodes without weight count as hosts',
     suite: 'test/balancer/layers/priority-levels.test.ts',
-    file: 'balancer/layers/group.ts',
+    file: 'balancer/layers/grouped.ts',
     find: 'if (weight === 0) return;\n',
     replace: '',
   },
@@ -75,7 +75,7 @@ export const groupMutants: readonly Mutant[] = [
   {
     name: 'a backup without weight stands in',
     suite: 'test/balancer/layers/backups.test.ts',
-    file: 'balancer/layers/group.ts',
+    file: 'balancer/layers/grouped.ts',
     find: 'if (available && weight > 0) yield node;',
     replace: 'if (available) yield node;',
   },
@@ -126,7 +126,7 @@ export const groupMutants: readonly Mutant[] = [
     name: 'a request for a given node is not one of its group',
     suite: 'test/balancer/layers/two-levels.test.ts',
     file: 'balancer/layers/two-levels.ts',
-    find: 'if (group !== undefined) return both(group, lease);',
+    find: 'if (group !== undefined) return heardLease(lease, group.done);',
     replace: 'return lease;',
   },
 ];

@@ -5,7 +5,7 @@ export const requestsMutants: readonly Mutant[] = [
   {
     name: 'a lease that is done twice frees two places',
     suite: 'test/balancer/layers/connection-limits.test.ts',
-    file: 'balancer/heard-lease.ts',
+    file: 'balancer/balancer.ts',
     find: '    if (!open) return;\n',
     replace: '',
   },

@@ -75,6 +75,9 @@ export interface CookieSessionsOptions {
   readonly wall?: () => number;
 }
 
+const KEYS = `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure httpOnly
+  sameSite wall`;
+
 const INSERT_ONLY = [
   ...(['maxIdleMs', 'maxLifeMs', 'indirect', 'preserve'] as const),
   ...(['path', 'domain', 'secure', 'httpOnly', 'sameSite'] as const),
@@ -82,12 +85,7 @@ const INSERT_ONLY = [
 
 /** @throws InvalidOptionError */
 export function checkCookieOptions(options: CookieSessionsOptions): void {
-  checkOptionKeys(
-    'CookieSessions',
-    options,
-    `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure
-    httpOnly sameSite wall`,
-  );
+  checkOptionKeys('CookieSessions', options, KEYS);
   checkOptions('options', options, 'an object with a name');
   const { name, mode = 'insert', signer, maxIdleMs, maxLifeMs, whenUnavailable = 'another' } = options;
   checkToken('name', name);
@@ -98,13 +96,13 @@ export function checkCookieOptions(options: CookieSessionsOptions): void {
   if (maxIdleMs !== undefined) checkNumber('maxIdleMs', maxIdleMs, { min: 1000, integer: false });
   if (maxLifeMs !== undefined) checkNumber('maxLifeMs', maxLifeMs, { min: 1000, integer: false });
   checkWhenUnavailable(whenUnavailable);
-  for (const option of INSERT_ONLY)
-    if (mode !== 'insert' && options[option] !== undefined)
-      throw new InvalidOptionError(
-        option,
-        options[option],
-        `left out in mode ${mode}, in which the application sets the cookie`,
-      );
+  const given = INSERT_ONLY.find((option) => options[option] !== undefined);
+  if (mode !== 'insert' && given !== undefined)
+    throw new InvalidOptionError(
+      given,
+      options[given],
+      `left out in mode ${mode}, in which the application sets the cookie`,
+    );
 }
 
 /** What follows the value of a cookie. @throws InvalidOptionError */

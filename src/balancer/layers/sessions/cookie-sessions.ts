@@ -3,13 +3,14 @@ import type { WaitOptions } from '../../../resilience/index.js';
 import { checkSignal } from '../../../waiting/index.js';
 import type { Balancer, Lease } from '../../balancer.js';
 import { checkBalancer, checkFunction, hasNode } from '../../checks.js';
-import { cookiePairs, type CookiePair } from '../../keys/cookie-pairs.js';
-import { fieldValue, type HttpRequest } from '../../keys/http-request.js';
-import { checkCookieOptions, cookieAttributes } from './cookie-sessions-options.js';
-import type { CookieMode, CookieSessionsOptions } from './cookie-sessions-options.js';
-import { CookieTokens, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
-import { nameAsId, NodeIds } from './node-ids.js';
-import { parseSetCookie } from './set-cookie.js';
+import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.js';
+import {
+  checkCookieOptions,
+  cookieAttributes,
+  type CookieMode,
+  type CookieSessionsOptions,
+} from './cookie-sessions-options.js';
+import { CookieTokens, nameAsId, NodeIds, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
 import { SessionUnavailableError } from './when-unavailable.js';
 
 /** A server for a request, and what becomes of its cookies. */
@@ -108,7 +109,7 @@ export class CookieSessions<Context = void> {
     this.#wall = options.wall ?? (() => systemClock.wall());
     this.#ids = new NodeIds(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
     const dated = maxIdleMs < Infinity || maxLifeMs < Infinity;
-    this.#tokens = new CookieTokens({ purpose: `quorate ${mode} ${name}`, dated, signer });
+    this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, dated, signer);
   }
 
   /** The balancers directly inside. @internal */
@@ -250,4 +251,32 @@ export class CookieSessions<Context = void> {
 function cookiesOf(context: unknown): string | null {
   const { headers } = Object(context) as Partial<HttpRequest>;
   return (headers && fieldValue(headers, 'cookie', '; ')) ?? null;
+}
+
+/** A `Set-Cookie` field in parts that make it up again. */
+export interface SetCookie {
+  /** Without the white space around it. Empty for what has no equals sign. */
+  readonly name: string;
+  /** What is before the value, with the equals sign. */
+  readonly before: string;
+  readonly value: string;
+  /** What is behind it: attributes. */
+  readonly behind: string;
+}
+
+/** Reads it as user agents do (RFC 6265, section 5.2), and loses nothing. O(length). Never throws. */
+function parseSetCookie(field: string): SetCookie {
+  const semicolon = field.indexOf(';');
+  const end = semicolon === -1 ? field.length : semicolon;
+  const equals = field.slice(0, end).indexOf('=');
+  const before = field.slice(0, equals + 1);
+  const rest = field.slice(equals + 1, end);
+  const value = rest.trim();
+  const start = equals + 1 + rest.indexOf(value);
+  return {
+    name: before.slice(0, -1).trim(),
+    before: field.slice(0, start),
+    value,
+    behind: field.slice(start + value.length),
+  };
 }

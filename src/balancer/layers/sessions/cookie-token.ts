@@ -1,4 +1,6 @@
 import { InvalidOptionError } from '../../../core/index.js';
+import type { Balancer } from '../../balancer.js';
+import type { Member, Members } from '../../members.js';
 
 /** What a cookie says of a session. */
 export interface CookieToken {
@@ -7,15 +9,6 @@ export interface CookieToken {
   /** When the session was last used and when it began, in seconds since the epoch. 0 where sessions have no expiry. */
   readonly lastUsed: number;
   readonly began: number;
-}
-
-/** How tokens are written. */
-export interface CookieTokenOptions {
-  /** What a token is valid for, and nothing else with the same secret. */
-  readonly purpose: string;
-  /** Whether it says when the session was last used and when it began. */
-  readonly dated: boolean;
-  readonly signer: Signer | undefined;
 }
 
 /** The longest token that is looked at, in characters: what user agents keep of a cookie. */
@@ -31,12 +24,14 @@ const SECONDS = '([0-9a-z]{1,9})';
 
 /** Tokens as texts: `id`, `id|lastUsed|began`, and each with `|signature`. */
 export class CookieTokens {
+  /** What a token is valid for, and nothing else with the same secret. */
   readonly #purpose: string;
+  /** Whether it says when the session was last used and when it began. */
   readonly #dated: boolean;
   readonly #signer: Signer | undefined;
   readonly #pattern: RegExp;
 
-  constructor({ purpose, dated, signer }: CookieTokenOptions) {
+  constructor(purpose: string, dated: boolean, signer: Signer | undefined) {
     this.#purpose = purpose;
     this.#dated = dated;
     this.#signer = signer;
@@ -50,13 +45,9 @@ export class CookieTokens {
     const text = this.#dated ? `${id}|${lastUsed.toString(36)}|${began.toString(36)}` : id;
     if (this.#signer === undefined) return text;
     const signature = this.#signer.sign(this.#signed(text));
-    if (!isPart(signature))
-      throw new InvalidOptionError(
-        'signer',
-        this.#signer,
-        'one whose signatures have only characters that cookies may have',
-      );
-    return `${text}|${signature}`;
+    if (isPart(signature)) return `${text}|${signature}`;
+    const allowed = 'one whose signatures have only characters that cookies may have';
+    throw new InvalidOptionError('signer', this.#signer, allowed);
   }
 
   /** Undefined for anything but a token with a right signature. Never throws. */
@@ -87,7 +78,7 @@ export class CookieTokens {
 }
 
 /** Whether a text can be the id of a node in a token, or a signature. */
-export function isPart(text: unknown): text is string {
+function isPart(text: unknown): text is string {
   return typeof text === 'string' && text.length <= MAX_ID_LENGTH && PART.test(text);
 }
 
@@ -116,4 +107,64 @@ export interface Signer {
   sign(text: string): string;
   /** Whether a signature belongs to the text. Must take the same time wherever they differ, and never throw. */
   verify(text: string, signature: string): boolean;
+}
+
+/** What stands for nodes in cookies, in both directions. Holds as many as there are nodes. */
+export class NodeIds {
+  readonly #balancer: Pick<Balancer<never>, 'nodes'>;
+  readonly #make: (node: string) => string;
+  #ids = new Map<string, string>();
+  #byId = new Map<string, string>();
+  /** That of the balancer when they were made. */
+  #revision: number | undefined;
+
+  constructor(balancer: Pick<Balancer<never>, 'nodes'>, make: (node: string) => string) {
+    this.#balancer = balancer;
+    this.#make = make;
+  }
+
+  /** @throws InvalidOptionError when it can be in no cookie, or stands for another node as well */
+  idOf(node: string): string {
+    if (!this.#ids.has(node)) this.#refresh();
+    return this.#ids.get(node) ?? this.#checked(node);
+  }
+
+  /** The node for which it stands. O(1); O(nodes) after nodes have come or gone. @throws InvalidOptionError */
+  nodeOf(id: string): string | undefined {
+    if (!this.#byId.has(id)) this.#refresh();
+    return this.#byId.get(id);
+  }
+
+  /** Looks at all servers if any has come or gone. Balancers of users do not tell that. */
+  #refresh(): void {
+    const { revision } = this.#balancer as Partial<Members<Member>>;
+    if (revision !== undefined && revision === this.#revision) return;
+    const [ids, byId] = [new Map<string, string>(), new Map<string, string>()];
+    for (const node of this.#balancer.nodes) {
+      const id = this.#ids.get(node) ?? this.#checked(node);
+      const other = byId.get(id);
+      if (other !== undefined)
+        throw new InvalidOptionError(
+          'idOf',
+          this.#make,
+          `a function that returns different ids for ${other} and ${node}`,
+        );
+      ids.set(node, id);
+      byId.set(id, node);
+    }
+    this.#ids = ids;
+    this.#byId = byId;
+    this.#revision = revision;
+  }
+
+  #checked(node: string): string {
+    const id = this.#make(node);
+    if (isPart(id)) return id;
+    throw new InvalidOptionError(`id of ${node}`, id, 'up to 1024 characters that cookies may have, except | and ~');
+  }
+}
+
+/** The name of a node as cookies may have it: other characters as four hexadecimal digits behind a percent sign. */
+export function nameAsId(node: string): string {
+  return node.replace(/[^\w.:[\]-]/g, (unit) => `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }

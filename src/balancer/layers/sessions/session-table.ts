@@ -1,9 +1,7 @@
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, LinkedMap, systemNow } from '../../../core/index.js';
-import type { Balancer, Lease, RequestResult } from '../../balancer.js';
+import { heardLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
 import { checkFunction } from '../../checks.js';
-import { heardLease } from '../../heard-lease.js';
-import { refuseInside } from '../layer-order.js';
-import { Layer } from '../layer.js';
+import { Layer, refuseInside } from '../layer.js';
 import { checkWhenUnavailable, SessionUnavailableError, type WhenUnavailable } from './when-unavailable.js';
 
 /** Options of {@link SessionTable}. */
@@ -111,20 +109,13 @@ export class SessionTable<Context> extends Layer<Context> {
   readonly #kept = new LinkedMap<string, Session>();
   /** How many sessions a node has; a node without any is not there. */
   readonly #counts = new Map<string, number>();
-  #started = 0;
-  #moved = 0;
-  #expired = 0;
-  #evicted = 0;
+  readonly #counters = { started: 0, moved: 0, expired: 0, evicted: 0 };
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(inner: Balancer<Context>, options: SessionTableOptions<Context>) {
     super(inner);
-    refuseInside(
-      SessionTable,
-      inner,
-      SessionTable,
-      'the inner table would never be used; use one table, with a key made of both',
-    );
+    const reason = 'the inner table would never be used; use one table, with a key made of both';
+    refuseInside(SessionTable, inner, SessionTable, reason);
     checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable now');
     checkOptions('options', options);
     const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now = systemNow } = options;
@@ -176,13 +167,7 @@ export class SessionTable<Context> extends Layer<Context> {
   /** What was counted so far. */
   status(): SessionTableStatus {
     this.#expire(this.#now(), Infinity);
-    return {
-      sessions: this.#size,
-      started: this.#started,
-      moved: this.#moved,
-      expired: this.#expired,
-      evicted: this.#evicted,
-    };
+    return { sessions: this.#size, ...this.#counters };
   }
 
   get #size(): number {
@@ -197,7 +182,7 @@ export class SessionTable<Context> extends Layer<Context> {
     const session = this.#find(key);
     if (session === undefined || !this.#isOver(session, now)) return session;
     this.#delete(session);
-    this.#expired++;
+    this.#counters.expired++;
     return undefined;
   }
 
@@ -230,7 +215,7 @@ export class SessionTable<Context> extends Layer<Context> {
       const { first } = this.#sessions;
       if (first === undefined || !this.#isOver(first, now)) return;
       this.#delete(first);
-      this.#expired++;
+      this.#counters.expired++;
     }
   }
 
@@ -259,12 +244,12 @@ export class SessionTable<Context> extends Layer<Context> {
   #start(key: string, node: string, now: number): Session {
     if (this.#size === this.#maxSessions) {
       this.#delete(this.#sessions.first ?? this.#kept.first!);
-      this.#evicted++;
+      this.#counters.evicted++;
     }
     const session: Session = { key: copied(key), node, usedAt: now, mover: undefined, open: 0 };
     this.#sessions.set(session.key, session);
     this.#count(node, 1);
-    this.#started++;
+    this.#counters.started++;
     return session;
   }
 
@@ -273,7 +258,7 @@ export class SessionTable<Context> extends Layer<Context> {
     session.node = node;
     session.mover = mover;
     this.#count(node, 1);
-    this.#moved++;
+    this.#counters.moved++;
   }
 
   #delete(session: Session): void {

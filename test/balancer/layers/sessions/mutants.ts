@@ -51,8 +51,8 @@ export const sessionMutants: readonly Mutant[] = [
     name: 'a signature is good for cookies of every name',
     suite: cookies,
     file: 'balancer/layers/sessions/cookie-sessions.ts',
-    find: 'purpose: `quorate ${mode} ${name}`',
-    replace: "purpose: 'quorate'",
+    find: '`quorate ${mode} ${name}`',
+    replace: "'quorate'",
   },
   {
     name: 'dates are not signed',
