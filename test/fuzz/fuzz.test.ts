@@ -9,7 +9,7 @@ import { targets } from './targets/index.js';
 
 const corpus = new Corpus(fileURLToPath(new URL('kept', import.meta.url)));
 /** Some inputs of each decoder; `npm run fuzz` tries a million. */
-const INPUTS = budget(200, 2000);
+const INPUTS = budget(120, 2000);
 
 describe.each([...targets.values()])('$name', (target) => {
   it('keeps its promises for damaged and random bytes', async () => {

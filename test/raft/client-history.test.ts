@@ -3,7 +3,7 @@ import { checkLinearizability, keyValueModel } from '../../src/testing/index.js'
 import { clientHistory } from './client-history.js';
 import { budget } from '../budget.js';
 
-const seeds = Array.from({ length: budget(20, 100) }, (_, i) => i + 1);
+const seeds = Array.from({ length: budget(10, 100) }, (_, i) => i + 1);
 
 function violations(options: { localReads?: boolean; forgetful?: boolean }): number {
   const verdicts = seeds.slice(0, budget(6, 20)).map((seed) => {

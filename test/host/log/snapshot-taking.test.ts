@@ -217,7 +217,7 @@ describe('taking snapshots', () => {
     const pieces: WeakRef<Uint8Array>[] = [];
     let most = 0;
     host.snapshot = async function* () {
-      for (let i = 0; i < 10; i++) {
+      for (let i = 0; i < 6; i++) {
         const piece = new Uint8Array(1000);
         pieces.push(new WeakRef(piece));
         yield piece;

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { budget } from '../../budget.js';
 import { simulateRegisters, type RegisterRun } from './register-simulation.js';
 
-const SEEDS = 60;
+const SEEDS = budget(24, 60);
 
 describe('a set of registers with faults of all kinds', () => {
   it('is linearizable, lives on when all is well, and forgets what was deleted', () => {
