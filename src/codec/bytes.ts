@@ -7,7 +7,7 @@ import {
   writeCount,
 } from '../core/index.js';
 import { numberView } from './number-view.js';
-import { decodeText, encodeText } from './utf8.js';
+import { decodeText, encodeText, isAscii } from './utf8.js';
 
 /** Memory beyond this is given up at the next beginning, so that one huge message does not hold it for good. */
 const KEPT_BYTES = 4 << 20;
@@ -153,7 +153,7 @@ export class ByteReader {
   ascii(likely = ''): string {
     const length = this.byte();
     const start = this.#take(length);
-    if (this.#isAt(start, length, likely)) return likely;
+    if (isAscii(likely, this.#bytes, start, length)) return likely;
     let text = '';
     for (let i = 0; i < length; i++) text += String.fromCharCode(this.#bytes[start + i]!);
     return text;
@@ -170,9 +170,7 @@ export class ByteReader {
 
   /** Bytes with their length before them: a view, no copy. */
   block(): Uint8Array {
-    const length = this.#length();
-    const start = this.#take(length);
-    return this.#bytes.subarray(start, start + length);
+    return this.#part(this.#length());
   }
 
   /** What `count` of {@link ByteWriter} wrote. */
@@ -186,9 +184,7 @@ export class ByteReader {
 
   /** What `piece` of {@link ByteWriter} wrote: a view, no copy. */
   piece(): Uint8Array {
-    const length = this.count();
-    const start = this.#take(length);
-    return this.#bytes.subarray(start, start + length);
+    return this.#part(this.count());
   }
 
   /** Goes past a text or a block. */
@@ -206,10 +202,8 @@ export class ByteReader {
     return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
   }
 
-  #isAt(start: number, length: number, text: string): boolean {
-    if (text.length !== length) return false;
-    for (let i = 0; i < length; i++) if (this.#bytes[start + i] !== text.charCodeAt(i)) return false;
-    return true;
+  #part(length: number): Uint8Array {
+    return this.#bytes.subarray(this.#take(length), this.#at);
   }
 
   #take(count: number): number {

@@ -2,8 +2,8 @@ import { MalformedError } from '../core/index.js';
 import { numberView } from './number-view.js';
 import { decodeText, KeyCache } from './utf8.js';
 
-/** What a {@link Decoder} allows. */
-export interface DecoderLimits {
+/** What the encoder and the decoder allow. */
+export interface Limits {
   /** How deep values may be nested; a value that is no container has depth 1, its container 2, and so on. */
   readonly maxDepth: number;
   /** How many values, map keys among them, one frame may hold. */
@@ -21,7 +21,7 @@ const NO_BYTES = new Uint8Array(0);
  * re-entrant.
  */
 export class Decoder {
-  readonly #limits: DecoderLimits;
+  readonly #limits: Limits;
   readonly #keys = new KeyCache();
   #bytes: Uint8Array = NO_BYTES;
   #at = 0;
@@ -29,7 +29,7 @@ export class Decoder {
   #pending = 0;
   #values = 0;
 
-  constructor(limits: DecoderLimits) {
+  constructor(limits: Limits) {
     this.#limits = limits;
   }
 
@@ -144,10 +144,7 @@ export class Decoder {
   }
 
   #text(length: number): string {
-    return this.#decodeText(this.#take(length), length);
-  }
-
-  #decodeText(start: number, length: number): string {
+    const start = this.#take(length);
     return decodeText(this.#bytes, start, start + length) ?? this.#refuse('a string is not UTF-8', start);
   }
 

@@ -1,4 +1,5 @@
 import { isBytes, isPlain } from '../core/index.js';
+import type { Limits } from './decoder.js';
 import { NotEncodableError } from './encode-error.js';
 import { encodeKeepingSurrogates } from './utf8.js';
 
@@ -29,22 +30,16 @@ const BYTES: Kind = { fixedBelow: 0, fixed: 0, oneByteBelow: 256, twoBytes: 0xc5
 const ARRAY: Kind = { fixedBelow: 16, fixed: 0x90, oneByteBelow: 0, twoBytes: 0xdc };
 const MAP: Kind = { fixedBelow: 16, fixed: 0x80, oneByteBelow: 0, twoBytes: 0xde };
 
-/** What an {@link Encoder} refuses. */
-export interface EncoderLimits {
-  readonly maxDepth: number;
-  readonly maxValues: number;
-}
-
 /** Writes plain data as MessagePack, each part in its shortest form, and checks it in the same pass. */
 export class Encoder {
-  readonly #limits: EncoderLimits;
+  readonly #limits: Limits;
   #bytes = new Uint8Array(INITIAL_BYTES);
   #view = new DataView(this.#bytes.buffer);
   #at = 0;
   #valuesLeft = 0;
   #isBusy = false;
 
-  constructor(limits: EncoderLimits) {
+  constructor(limits: Limits) {
     this.#limits = limits;
   }
 

@@ -34,37 +34,20 @@ export interface MessagePackOptions {
  */
 export function messagePackCodec(options: MessagePackOptions = {}): Codec {
   checkOptionKeys('messagePackCodec', options, 'maxDepth maxValues');
-  return new MessagePackCodec(options);
-}
-
-class MessagePackCodec implements Codec {
-  readonly #maxDepth: number;
-  readonly #encoder: Encoder;
-  readonly #decoder: Decoder;
-
-  constructor(options: MessagePackOptions) {
-    const given = checkOptions('options', options);
-    const maxDepth = checkNumber('maxDepth', given.maxDepth ?? 64, { min: 1, max: 1024 });
-    const maxValues = checkNumber('maxValues', given.maxValues ?? 1 << 20, { min: 1 });
-    this.#maxDepth = maxDepth;
-    this.#encoder = new Encoder({ maxDepth, maxValues });
-    this.#decoder = new Decoder({ maxDepth, maxValues });
-  }
-
-  encode(value: unknown): Uint8Array {
-    return copyBytes(this.encodeShared(value));
-  }
-
-  encodeShared(value: unknown): Uint8Array {
+  const maxDepth = checkNumber('maxDepth', checkOptions('options', options).maxDepth ?? 64, { min: 1, max: 1024 });
+  const maxValues = checkNumber('maxValues', options.maxValues ?? 1 << 20, { min: 1 });
+  const encoder = new Encoder({ maxDepth, maxValues });
+  const decoder = new Decoder({ maxDepth, maxValues });
+  const encodeShared = (value: unknown): Uint8Array => {
     try {
-      return this.#encoder.encode(value);
+      return encoder.encode(value);
     } catch (error) {
-      if (error instanceof NotEncodableError) throw error;
-      throw explainFailure(value, this.#maxDepth, error);
+      throw error instanceof NotEncodableError ? error : explainFailure(value, maxDepth, error);
     }
-  }
-
-  decode(bytes: Uint8Array): unknown {
-    return this.#decoder.decode(checkBytes('bytes', bytes));
-  }
+  };
+  return {
+    encode: (value) => copyBytes(encodeShared(value)),
+    encodeShared,
+    decode: (bytes) => decoder.decode(checkBytes('bytes', bytes)),
+  };
 }

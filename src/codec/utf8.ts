@@ -116,8 +116,8 @@ export class KeyCache {
   }
 }
 
-/** Whether these bytes are the characters of a text; never for others than ASCII, which take more bytes. */
-function isAscii(text: string, bytes: Uint8Array, start: number, length: number): boolean {
+/** Whether these bytes are the characters of a text, one for each. */
+export function isAscii(text: string, bytes: Uint8Array, start: number, length: number): boolean {
   if (text.length !== length) return false;
   for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
   return true;

@@ -39,11 +39,8 @@ let drawn: number | undefined;
  */
 export function localGpid(options: LocalGpidOptions): Gpid {
   checkOptionKeys('localGpid', options, 'ip port nonce');
-  const {
-    ip,
-    port = 0,
-    nonce = process.pid < LEAST_USUAL_PID,
-  } = checkOptions('options', options, 'an object with an ip');
+  checkOptions('options', options, 'an object with an ip');
+  const { ip, port = 0, nonce = process.pid < LEAST_USUAL_PID } = options;
   const chosen = nonce === true ? (drawn ??= randomBytes(4).readUInt32BE()) : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);
   const fields: Gpid = { ip, port, startTimeUs, pid: process.pid };

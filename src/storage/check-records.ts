@@ -94,15 +94,6 @@ export function checkReplay(options: ReplayOptions): ReplayOptions {
   return checkOptionKeys('replay', options, 'group signal');
 }
 
-/**
- * The highest index that the next entry may have after a checkpoint, as far as the entries before it tell.
- *
- * @param next - the same as of the call
- */
-export function nextAfterCheckpoint(next: number, keepFrom: number): number {
-  return Math.max(next, keepFrom);
-}
-
 function checkGroup(group: unknown): void {
   if (typeof group === 'string' && GROUP_NAME.test(group)) return;
   throw new InvalidOptionError('group', group, '1 to 64 printable ASCII characters');

@@ -10,6 +10,7 @@ import {
   ClosedError,
   copyBytes,
   InvalidOptionError,
+  joinBytes,
   QuorateError,
   type CheckpointOptions,
   type CheckpointPiece,
@@ -20,14 +21,7 @@ import {
   type ReplayOptions,
 } from '../core/index.js';
 import { checkSignal } from '../waiting/index.js';
-import {
-  checkCheckpoint,
-  checkCheckpointRead,
-  checkRead,
-  checkRecords,
-  checkReplay,
-  nextAfterCheckpoint,
-} from './check-records.js';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecords, checkReplay } from './check-records.js';
 
 interface MemoryCheckpoint {
   readonly sequence: number;
@@ -149,11 +143,17 @@ export class MemoryJournal implements Journal {
       throw new QuorateError('checkpoint-under-way', `Group ${group} has a checkpoint under way; wait for its end`);
     }
     const boundary = this.#store.end;
-    const next = nextAfterCheckpoint(state.next, options.keepFrom);
+    const next = Math.max(state.next, options.keepFrom);
     state.checkpointing = true;
     try {
       const data = await collect(chunks, () => this.#refuse());
-      this.#replace(state, { boundary, next, data, options });
+      const { keepFrom, carry } = options;
+      const sequence = (state.checkpoint?.sequence ?? 0) + 1;
+      const newest = state.entries.at(-1);
+      state.checkpoint = { sequence, data, carry: carry.map((record) => ({ ...record })) };
+      state.entries = state.entries.filter(({ position, record }) => position >= boundary || record.index >= keepFrom);
+      state.loose = state.loose.filter(({ position }) => position >= boundary);
+      if (newest === undefined || newest.position < boundary) state.next = next;
     } finally {
       state.checkpointing = false;
     }
@@ -191,26 +191,6 @@ export class MemoryJournal implements Journal {
     group.next = record.index + 1;
   }
 
-  #replace(
-    state: MemoryGroup,
-    change: {
-      /** How many records had been appended at the call. */
-      readonly boundary: number;
-      readonly next: number;
-      readonly data: Uint8Array;
-      readonly options: CheckpointOptions;
-    },
-  ): void {
-    const { boundary, next, data, options } = change;
-    const { keepFrom, carry } = options;
-    const sequence = (state.checkpoint?.sequence ?? 0) + 1;
-    const newest = state.entries.at(-1);
-    state.checkpoint = { sequence, data, carry: carry.map((record) => ({ ...record })) };
-    state.entries = state.entries.filter(({ position, record }) => position >= boundary || record.index >= keepFrom);
-    state.loose = state.loose.filter(({ position }) => position >= boundary);
-    if (newest === undefined || newest.position < boundary) state.next = next;
-  }
-
   #refuse(): void {
     if (this.#closed) throw new ClosedError('The journal');
   }
@@ -232,11 +212,5 @@ async function collect(chunks: AsyncIterable<Uint8Array>, check: () => void): Pr
     parts.push(copyBytes(checkBytes('a chunk', chunk)));
   }
   check();
-  const data = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    data.set(part, offset);
-    offset += part.length;
-  }
-  return data;
+  return joinBytes(parts);
 }

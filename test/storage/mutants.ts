@@ -124,15 +124,15 @@ export const storageMutants: readonly Mutant[] = [
   {
     name: 'a replay of one group sees what is replaced meanwhile',
     suite: 'test/testing/conformance/journal.test.ts',
-    file: 'storage/file/group-replay.ts',
+    file: 'storage/file/replay.ts',
     find: 'group.entries.snapshot()',
     replace: 'group.entries',
   },
   {
     name: 'a replay of one group does not keep the files that a checkpoint frees',
     suite: 'test/storage/group-replay.test.ts',
-    file: 'storage/file/group-replay.ts',
-    find: '  const release = retainAll(files);',
+    file: 'storage/file/replay.ts',
+    find: '  const release = retainAll(checkpoint === undefined ? segments : [...segments, checkpoint]);',
     replace: '  const release = retainAll([]);',
   },
   {
@@ -160,8 +160,8 @@ export const storageMutants: readonly Mutant[] = [
     name: 'a journal whose disk failed writes on when it is closed',
     suite: 'test/storage/file-journal-disk.test.ts',
     file: 'storage/file/store.ts',
-    find: 'if (this.#failure === undefined)\n',
-    replace: 'if (this.#failure !== null)\n',
+    find: 'if (this.#failure === undefined) await last',
+    replace: 'if (this.#failure !== null) await last',
   },
   {
     name: 'a backup may miss a checkpoint that came while its files were opened',
@@ -195,7 +195,7 @@ export const storageMutants: readonly Mutant[] = [
     name: 'the file of a checkpoint that was replaced stays open',
     suite: 'test/storage/file-journal-files.test.ts',
     file: 'storage/file/checkpoint-writer.ts',
-    find: '    await old?.shared.release();\n',
+    find: '    await old?.release();\n',
     replace: '',
   },
   {

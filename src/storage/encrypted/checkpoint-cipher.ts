@@ -9,6 +9,11 @@ const HEAD_BYTES = SEALED.length + KEY_ID_BYTES + SALT_BYTES;
 const FRAME_BYTES = 64 * 1024;
 const SEALED_FRAME_BYTES = FRAME_BYTES + TAG_BYTES;
 
+interface Frame {
+  readonly frame: Uint8Array;
+  readonly isLast: boolean;
+}
+
 /** How a checkpoint is read: a piece from an offset on. */
 export type ReadPiece = (offset: number, maxBytes: number) => Promise<CheckpointPiece | null>;
 
@@ -37,15 +42,15 @@ export class CheckpointCipher {
 
   /** @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
   async *open(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
-    const { head, rest } = await split(chunks, HEAD_BYTES);
+    const { head, rest } = await split(chunks);
     if (!this.#needsKey(group, head)) {
       if (head.length > 0) yield head;
       yield* rest;
       return;
     }
     let number = 0;
-    for await (const { frame, isLast } of framesOf(rest, SEALED_FRAME_BYTES)) {
-      const opened = this.#openFrame(group, head, { frame, number: number++, isLast });
+    for await (const frame of framesOf(rest, SEALED_FRAME_BYTES)) {
+      const opened = this.#openFrame(group, head, frame, number++);
       if (opened.length > 0) yield opened;
     }
   }
@@ -67,7 +72,7 @@ export class CheckpointCipher {
       const begin = HEAD_BYTES + number * SEALED_FRAME_BYTES;
       const frame = await readAll(read, begin, Math.min(SEALED_FRAME_BYTES, sealedSize - begin), sequence);
       if (frame === null) return this.piece(group, read, offset, maxBytes); // a newer one took its place
-      opened.push(this.#openFrame(group, head, { frame, number, isLast: number === frames - 1 }));
+      opened.push(this.#openFrame(group, head, { frame, isLast: number === frames - 1 }, number));
     }
     const skipped = first * FRAME_BYTES;
     return { sequence, size, offset: from, data: joinBytes(opened).subarray(from - skipped, to - skipped) };
@@ -80,11 +85,7 @@ export class CheckpointCipher {
     return true;
   }
 
-  #openFrame(
-    group: string,
-    head: Uint8Array,
-    { frame, number, isLast }: { readonly frame: Uint8Array; readonly number: number; readonly isLast: boolean },
-  ): Uint8Array {
+  #openFrame(group: string, head: Uint8Array, { frame, isLast }: Frame, number: number): Uint8Array {
     const what = `checkpoint of group ${group}`;
     const key = this.#keys.find(PURPOSE, head.subarray(SEALED.length));
     if (frame.length < TAG_BYTES) throw damaged(what);
@@ -119,10 +120,7 @@ async function readAll(read: ReadPiece, offset: number, bytes: number, sequence:
 }
 
 /** The bytes in frames of one length; the last one, which is always there, may be shorter. */
-async function* framesOf(
-  chunks: AsyncIterable<Uint8Array>,
-  length: number,
-): AsyncGenerator<{ readonly frame: Uint8Array; readonly isLast: boolean }, void, void> {
+async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Frame, void, void> {
   let held: Uint8Array[] = [];
   let have = 0;
   for await (const chunk of chunks) {
@@ -141,7 +139,7 @@ async function* framesOf(
 
 /** What a checkpoint begins with, to tell its key. */
 export async function headOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const { head, rest } = await split(chunks, HEAD_BYTES);
+  const { head, rest } = await split(chunks);
   for await (const _ of rest) break;
   return head;
 }
@@ -149,22 +147,21 @@ export async function headOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Ar
 /** The first bytes, and what comes behind. */
 async function split(
   chunks: AsyncIterable<Uint8Array>,
-  length: number,
-): Promise<{ readonly head: Uint8Array; readonly rest: AsyncIterable<Uint8Array> }> {
+): Promise<{ head: Uint8Array; rest: AsyncIterable<Uint8Array> }> {
   const iterator = chunks[Symbol.asyncIterator]() as AsyncIterator<Uint8Array, void>;
   let bytes: Uint8Array = new Uint8Array();
-  while (bytes.length < length) {
+  while (bytes.length < HEAD_BYTES) {
     const next = await iterator.next();
     if (next.done === true) break;
     bytes = joinBytes([bytes, next.value]);
   }
   async function* rest(): AsyncGenerator<Uint8Array, void, void> {
     try {
-      if (bytes.length > length) yield bytes.subarray(length);
+      if (bytes.length > HEAD_BYTES) yield bytes.subarray(HEAD_BYTES);
       yield* { [Symbol.asyncIterator]: () => iterator };
     } finally {
       await iterator.return?.();
     }
   }
-  return { head: bytes.subarray(0, length), rest: rest() };
+  return { head: bytes.subarray(0, HEAD_BYTES), rest: rest() };
 }

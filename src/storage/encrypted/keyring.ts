@@ -1,5 +1,13 @@
 import { hkdfSync, randomBytes } from 'node:crypto';
-import { checkBytes, checkList, checkOptions, copyBytes, InvalidOptionError, QuorateError } from '../../core/index.js';
+import {
+  checkBoolean,
+  checkBytes,
+  checkList,
+  checkOptions,
+  copyBytes,
+  InvalidOptionError,
+  QuorateError,
+} from '../../core/index.js';
 
 /** Of a key: that of AES-256. */
 export const KEY_BYTES = 32;
@@ -44,24 +52,23 @@ export interface EncryptionOptions {
 export class Keyring {
   readonly acceptPlain: boolean;
   readonly #keys: ReadonlyMap<string, Uint8Array>;
-  readonly #newest: string;
+  readonly #newest: Buffer;
   readonly #derived = new Map<string, Buffer>();
 
   /** @throws InvalidOptionError */
   constructor(options: EncryptionOptions) {
     const { keys, acceptPlain = false } = checkOptions('options', options);
-    if (typeof acceptPlain !== 'boolean') throw new InvalidOptionError('acceptPlain', acceptPlain, 'true or false');
-    this.acceptPlain = acceptPlain;
+    this.acceptPlain = checkBoolean('acceptPlain', acceptPlain);
     const checked = checkList('keys', keys, 'keys').map((key) => copyBytes(checkKey('keys', key)));
     const [newest] = checked;
     if (newest === undefined) throw new InvalidOptionError('keys', '[]', 'one or more keys, the newest first');
     this.#keys = new Map(checked.map((key) => [latin1(idOf(key)), key]));
-    this.#newest = latin1(idOf(newest));
+    this.#newest = idOf(newest);
   }
 
   /** A key for something new. */
   derive(purpose: string): DerivedKey {
-    const head = Buffer.concat([Buffer.from(this.#newest, 'latin1'), randomBytes(SALT_BYTES)]);
+    const head = Buffer.concat([this.#newest, randomBytes(SALT_BYTES)]);
     return { head, key: this.find(purpose, head) };
   }
 

@@ -80,11 +80,7 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
     await close();
     throw unusableDirectory(path, 'it is a journal, not a backup; take one by quorate journal backup');
   }
-  return {
-    ...{ cluster, node, takenAt, close },
-    replay: () => replay(store, { signal: undefined, refuse: () => undefined }),
-    [Symbol.asyncDispose]: close,
-  };
+  return { cluster, node, takenAt, close, replay: () => replay(store), [Symbol.asyncDispose]: close };
 }
 
 /** Makes sure of an empty directory; resolves to whether it is new. */
@@ -113,8 +109,8 @@ export async function copyJournal(store: Store, to: string, layer: FileLayer): P
     .map(({ path, file, fileBytes }) => ({ path, file, bytes: fileBytes }));
   for (const { checkpoint } of store.groups.values()) {
     if (checkpoint === undefined) continue;
-    const { path, shared } = checkpoint;
-    files.push({ path, file: shared.file, bytes: await shared.file.size() });
+    const { path, file } = checkpoint;
+    files.push({ path, file, bytes: await file.size() });
   }
   for (const { path, file, bytes } of files) await copyFile(layer, file, bytes, join(to, basename(path)));
   const metadata = { ...store.currentMetadata(), takenAt: new Date().toISOString() };

@@ -1,13 +1,7 @@
-import {
-  doubling,
-  Histogram,
-  InvalidOptionError,
-  OverloadedError,
-  type Clock,
-  type JournalRecord,
-} from '../../core/index.js';
+import { doubling, Histogram, InvalidOptionError, OverloadedError, type JournalRecord } from '../../core/index.js';
 import { checkRecords } from '../check-records.js';
 import { Batch } from './batch.js';
+import type { CheckedFileJournalOptions } from './options.js';
 import { frameSize } from './record-format.js';
 import { encodeSegmentHeader, Segment, segmentPath, ZEROS_BYTES } from './segment.js';
 import type { Store } from './store.js';
@@ -21,20 +15,13 @@ const MAX_BATCH_BYTES = 2 * 1024 * 1024;
 /** From 0.1 ms, which good disks take, to 8 s; those from 1 ms on are those of etcd. */
 const SYNC_LIMITS_SECONDS = doubling(0.000125, 17);
 
-/** Limits of a {@link BatchWriter}. */
-export interface BatchWriterLimits {
-  readonly segmentBytes: number;
-  readonly maxQueuedBytes: number;
-  readonly clock: Clock;
-}
-
 /**
  * Group commit: what is appended while a write is under way is gathered in one batch, which the next write and fsync
  * make durable together. One batch fills while another is written; there are more when the disk is far behind.
  */
 export class BatchWriter {
   readonly #store: Store;
-  readonly #limits: BatchWriterLimits;
+  readonly #limits: CheckedFileJournalOptions;
   /** Those that are not durable, in their order: the first one may be under way, the last one is filled. */
   readonly #batches: Batch[] = [];
   /** A batch that was written, to be filled again. */
@@ -46,7 +33,7 @@ export class BatchWriter {
   /** How long the disk took to write batches and make them durable. */
   readonly syncSeconds = new Histogram(SYNC_LIMITS_SECONDS);
 
-  constructor(store: Store, limits: BatchWriterLimits) {
+  constructor(store: Store, limits: CheckedFileJournalOptions) {
     this.#store = store;
     this.#limits = limits;
     this.#beginBatch(store.end);
@@ -69,12 +56,12 @@ export class BatchWriter {
     if (records.length === 0) return this.drained(this.end);
     for (const [i, record] of records.entries()) this.#take(record, i > 0);
     this.#running ??= this.#run();
-    return this.#filling.finished;
+    return this.#filling.finished.promise;
   }
 
   /** Resolves when everything before a position that was taken is durable. */
   async drained(position: number): Promise<void> {
-    if (position > this.#store.end) await this.#batches.findLast(({ start }) => start < position)?.finished;
+    if (position > this.#store.end) await this.#batches.findLast(({ start }) => start < position)?.finished.promise;
   }
 
   /** Resolves when no write is under way; the journal takes nothing more by then. Never rejects. */
@@ -203,7 +190,7 @@ export class BatchWriter {
       await file.sync('segment-data');
       await layer.syncDirectory(directory, 'segment-directory');
     } catch (error) {
-      await segment.shared.release();
+      await segment.release();
       throw error;
     }
     segments.push(segment);

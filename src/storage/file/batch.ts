@@ -1,4 +1,5 @@
 import type { JournalRecord } from '../../core/index.js';
+import { deferred } from '../../waiting/index.js';
 import type { GroupState } from './group-state.js';
 import { encodeFrame, frameSize } from './record-format.js';
 import type { Segment } from './segment.js';
@@ -23,10 +24,8 @@ export class Batch {
   continues = false;
   #buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   #frames: Frame[] = [];
-  #resolve: () => void = () => undefined;
-  #reject: (error: Error) => void = () => undefined;
   /** Resolves when the batch is durable; all appends that joined it share it. Made anew by {@link Batch.reset}. */
-  finished: Promise<void> = Promise.resolve();
+  finished = deferred();
 
   /** Position behind the last frame. */
   get end(): number {
@@ -50,11 +49,8 @@ export class Batch {
     this.continues = continues;
     this.length = 0;
     this.#frames = [];
-    this.finished = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    this.finished.catch(() => undefined); // those who appended over several batches wait for the last one only
+    this.finished = deferred();
+    this.finished.promise.catch(() => undefined); // those who appended over several batches wait for the last one only
     if (this.#buffer.length > LARGEST_KEPT_BYTES) this.#buffer = Buffer.allocUnsafeSlow(INITIAL_BYTES);
   }
 
@@ -82,8 +78,8 @@ export class Batch {
   /** Tells all who wait; nothing is queued here any more. */
   finish(error?: Error): void {
     this.length = 0;
-    if (error === undefined) this.#resolve();
-    else this.#reject(error);
+    if (error === undefined) this.finished.resolve();
+    else this.finished.reject(error);
   }
 
   #reserve(length: number): void {

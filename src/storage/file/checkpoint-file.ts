@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { systemClock, type CheckpointPiece, type JournalRecord } from '../../core/index.js';
+import { systemClock, type CheckpointPiece, type ReplayItem } from '../../core/index.js';
 import { soon } from '../../waiting/index.js';
 import { crc32 } from './crc32.js';
 import { corruption } from './errors.js';
@@ -49,20 +49,20 @@ interface StoredFacts extends Omit<CheckpointFacts, 'carry'> {
  * A checkpoint on the disk: its data, then the facts as JSON (carried records in base64), then a trailer of the length
  * of the JSON, its CRC-32 and `QJCP`.
  */
-export class CheckpointFile {
-  readonly path: string;
+export class CheckpointFile extends SharedFile {
   readonly facts: CheckpointFacts;
-  readonly shared: SharedFile;
 
   constructor(path: string, facts: CheckpointFacts, file: OpenFile) {
-    this.path = path;
+    super(path, file);
     this.facts = facts;
-    this.shared = new SharedFile(path, file);
   }
 
-  /** The carried records. */
-  carried(): JournalRecord[] {
-    return this.facts.carry.map((data) => ({ group: this.facts.group, index: 0, data }));
+  /** What a replay begins with: the checkpoint, and the records that it carries. */
+  *items(signal: AbortSignal | undefined): Generator<ReplayItem> {
+    const { group, carry } = this.facts;
+    signal?.throwIfAborted();
+    yield { type: 'checkpoint', group, chunks: this.chunks(signal) };
+    for (const data of carry) yield { type: 'record', record: { group, index: 0, data } };
   }
 
   /** A verified piece of the data. */
@@ -74,7 +74,7 @@ export class CheckpointFile {
     const blocksStart = firstBlock * BLOCK_BYTES;
     const blocksEnd = Math.min(Math.ceil(end / BLOCK_BYTES) * BLOCK_BYTES, size);
     const bytes = Buffer.allocUnsafeSlow(Math.max(0, blocksEnd - blocksStart));
-    await this.shared.read(bytes, blocksStart);
+    await this.read(bytes, blocksStart);
     for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
       const actual = crc32(bytes.subarray(at, at + BLOCK_BYTES));
       const expected = this.facts.blocks[firstBlock + at / BLOCK_BYTES];
@@ -85,7 +85,7 @@ export class CheckpointFile {
 
   /** All data, verified: a block for each turn of the event loop, so that work on them stalls nothing else. */
   async *chunks(signal?: AbortSignal): AsyncIterable<Uint8Array> {
-    this.shared.retain();
+    this.retain();
     let next = this.piece(0, BATCH_BYTES);
     try {
       for (let offset = 0; offset < this.facts.size; offset += BATCH_BYTES) {
@@ -100,7 +100,7 @@ export class CheckpointFile {
       }
     } finally {
       await next.catch(() => undefined);
-      await this.shared.release();
+      await this.release();
     }
   }
 }
@@ -158,8 +158,7 @@ export function checkpointPath(directory: string, group: string, sequence: numbe
 /** The group (escaped) and sequence in the name of a checkpoint; undefined when it is not the name of one. */
 export function parseCheckpointName(name: string): { readonly group: string; readonly sequence: number } | undefined {
   const match = NAME.exec(name);
-  if (match?.[1] === undefined || match[2] === undefined) return undefined;
-  return { sequence: Number(match[1]), group: match[2] };
+  return match === null ? undefined : { sequence: Number(match[1]), group: match[2]! };
 }
 
 /** Opens a checkpoint and reads its facts, which must be those of its name; its data is verified when it is read. */

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { checkBytes, type CheckpointOptions } from '../../core/index.js';
 import { Interruptible } from '../../waiting/index.js';
-import { nextAfterCheckpoint } from '../check-records.js';
 import type { BatchWriter } from './batch-writer.js';
 import { CheckpointDataWriter, CheckpointFile, checkpointPath, type CheckpointFacts } from './checkpoint-file.js';
 import type { OpenFile } from './file-layer.js';
@@ -45,7 +44,7 @@ export class CheckpointWriter {
       options,
       sequence: (group.checkpoint?.facts.sequence ?? 0) + 1,
       boundary: this.#batches.end,
-      next: nextAfterCheckpoint(group.next, options.keepFrom),
+      next: Math.max(group.next, options.keepFrom),
     };
     const running = this.#write(plan, chunks).finally(() => this.#running.delete(running));
     this.#running.add(running);
@@ -79,7 +78,7 @@ export class CheckpointWriter {
   /** Writes and syncs all of the file but its final name. */
   async #fill(file: OpenFile, plan: Plan, chunks: AsyncIterable<Uint8Array>): Promise<CheckpointFacts> {
     const data = new CheckpointDataWriter(file);
-    await this.#copy(chunks, (chunk) => this.#store.change(() => data.write(chunk)));
+    await this.#copy(chunks, data);
     // What was appended before the call is spoken of as durable from now on.
     await this.#batches.drained(plan.boundary);
     return this.#store.change(async () => {
@@ -89,8 +88,9 @@ export class CheckpointWriter {
     });
   }
 
-  async #copy(chunks: AsyncIterable<Uint8Array>, write: (chunk: Uint8Array) => Promise<void>): Promise<void> {
-    const iterator = iterate(chunks);
+  /** Takes the chunks as `for await` does: a list will do, too. */
+  async #copy(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>, data: CheckpointDataWriter): Promise<void> {
+    const iterator = Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
     const source = new Interruptible();
     this.#sources.add(source);
     if (this.#stopped !== undefined) source.end(this.#stopped);
@@ -98,7 +98,8 @@ export class CheckpointWriter {
       for (;;) {
         const next = await source.wait(() => iterator.next());
         if (next.done === true) return;
-        await write(checkBytes('a chunk', next.value));
+        const chunk = checkBytes('a chunk', next.value);
+        await this.#store.change(() => data.write(chunk));
       }
     } catch (error) {
       // Not awaited: a source that hangs does not answer this either.
@@ -120,7 +121,7 @@ export class CheckpointWriter {
     group.entries.drop(keepFrom, boundary);
     group.loose.drop(Infinity, boundary);
     if (group.lastEntryPosition < boundary) group.next = next ?? Infinity;
-    await old?.shared.release();
+    await old?.release();
     return old;
   }
 
@@ -136,13 +137,6 @@ export class CheckpointWriter {
     this.#reclaiming = reclaimed.catch(() => undefined);
     return reclaimed;
   }
-}
-
-/** As `for await` does it: a list will do, too. */
-function iterate(
-  chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-): AsyncIterator<Uint8Array> | Iterator<Uint8Array> {
-  return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
 }
 
 /** The entries that are kept are those from `keepFrom` on that were appended before the call and are still there. */

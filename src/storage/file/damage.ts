@@ -66,7 +66,7 @@ async function nextCandidate(segment: Segment, from: number, end: number): Promi
   const window = Buffer.allocUnsafeSlow(Math.min(WINDOW_BYTES, Math.max(0, end - from)));
   let position = from;
   while (position + FRAME_HEADER_BYTES <= end) {
-    const candidates = (await segment.shared.read(window, segment.offsetOf(position))) - FRAME_HEADER_BYTES + 1;
+    const candidates = (await segment.read(window, segment.offsetOf(position))) - FRAME_HEADER_BYTES + 1;
     if (candidates <= 0) break;
     for (let offset = 0; offset < candidates; offset += 1) {
       if (claimedSize(window, offset, position + offset) > 0) return position + offset;
@@ -83,7 +83,7 @@ async function* claimedFrames(
 ): AsyncIterable<Pick<Frame, 'batchStart' | 'size'>> {
   const header = Buffer.alloc(FRAME_HEADER_BYTES);
   for (let position = from; position + FRAME_HEADER_BYTES <= end;) {
-    await segment.shared.read(header, segment.offsetOf(position));
+    await segment.read(header, segment.offsetOf(position));
     const size = claimedSize(header, 0, position);
     if (size === 0) return;
     yield { batchStart: position - claimedDistance(header), size };
@@ -95,7 +95,7 @@ async function* claimedFrames(
 async function lacksSector(segment: Segment, from: number, to: number, begin: number): Promise<boolean> {
   const sector = Buffer.alloc(SECTOR_BYTES);
   for (let start = Math.floor(from / SECTOR_BYTES) * SECTOR_BYTES; start < to; start += SECTOR_BYTES) {
-    const read = await segment.shared.read(sector, start);
+    const read = await segment.read(sector, start);
     if (sector.subarray(Math.max(0, begin - start), read).every((byte) => byte === 0)) return true;
   }
   return false;
@@ -105,7 +105,7 @@ async function lacksSector(segment: Segment, from: number, to: number, begin: nu
 async function isBlank(segment: Segment, from: number, size: number): Promise<boolean> {
   const window = Buffer.allocUnsafeSlow(Math.min(WINDOW_BYTES, size - from));
   for (let offset = from; offset < size; offset += window.length) {
-    const read = await segment.shared.read(window, offset);
+    const read = await segment.read(window, offset);
     if (window.subarray(0, read).some((byte) => byte !== 0)) return false;
   }
   return true;

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../core/index.js';
+import { QuorateError, reasonOf } from '../../core/index.js';
 
 /**
  * What a {@link JournalError} says went wrong. These names are stable:
@@ -90,9 +90,6 @@ export function unusableDirectory(path: string, reason: string, cause?: unknown)
 /** The error for a failed read, which leaves the journal as it is. A {@link JournalError} passes through. */
 export function readFailure(path: string, cause: unknown): JournalError {
   if (cause instanceof JournalError) return cause;
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  return new JournalError('journal-read', `Reading ${path} failed (${reason}): look at the disk, then read again`, {
-    path,
-    cause,
-  });
+  const message = `Reading ${path} failed (${reasonOf(cause)}): look at the disk, then read again`;
+  return new JournalError('journal-read', message, { path, cause });
 }

@@ -12,18 +12,13 @@ import {
 } from '../../core/index.js';
 import { waitAtMost } from '../../waiting/index.js';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.js';
-import { BatchWriter, type BatchWriterLimits } from './batch-writer.js';
+import { BatchWriter } from './batch-writer.js';
 import { CheckpointWriter } from './checkpoint-writer.js';
-import { readEntries } from './entry-reader.js';
-import { replayGroup } from './group-replay.js';
-import { replay } from './replay.js';
+import type { CheckedFileJournalOptions } from './options.js';
+import { readEntries } from './place-reader.js';
+import { replay, replayGroup } from './replay.js';
 import type { Store } from './store.js';
 import { stalled } from './system-failure.js';
-
-/** What a {@link FileJournal} needs of its options. @internal */
-export interface FileJournalLimits extends BatchWriterLimits {
-  readonly closeTimeoutMs: number;
-}
 
 /** How large a file journal is at the moment. */
 export interface FileJournalStatus {
@@ -45,12 +40,12 @@ export class FileJournal implements Journal {
   readonly #store: Store;
   readonly #batches: BatchWriter;
   readonly #checkpoints: CheckpointWriter;
-  readonly #limits: FileJournalLimits;
+  readonly #limits: CheckedFileJournalOptions;
   readonly #unlock: () => Promise<void>;
   #closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(store: Store, limits: FileJournalLimits, unlock: () => Promise<void>) {
+  constructor(store: Store, limits: CheckedFileJournalOptions, unlock: () => Promise<void>) {
     this.#store = store;
     this.#limits = limits;
     this.#batches = new BatchWriter(store, limits);
@@ -138,11 +133,11 @@ export class FileJournal implements Journal {
     checkCheckpointRead(group, offset, maxBytes);
     const checkpoint = this.#store.groups.get(group)?.checkpoint;
     if (checkpoint === undefined) return null;
-    checkpoint.shared.retain();
+    checkpoint.retain();
     try {
       return await checkpoint.piece(offset, maxBytes);
     } finally {
-      await checkpoint.shared.release();
+      await checkpoint.release();
     }
   }
 

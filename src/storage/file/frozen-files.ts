@@ -5,7 +5,8 @@ import { JournalError, missingFile, unusableDirectory } from './errors.js';
 import type { FileLayer, OpenFile } from './file-layer.js';
 import { BACKUP_NAME, METADATA_NAME } from './metadata.js';
 import { readFully } from './node-file-layer.js';
-import { segmentBase, ZEROS_BYTES } from './segment.js';
+import { isOfJournal } from './recovery.js';
+import { ZEROS_BYTES } from './segment.js';
 
 /** Checkpoints are rare, so that a second attempt nearly always succeeds. */
 const ATTEMPTS = 20;
@@ -57,7 +58,7 @@ export interface FrozenFiles {
  */
 export async function freeze(directory: string, access: DirectoryAccess = system): Promise<FrozenFiles> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-    const names = (await access.list(directory)).filter(isOfJournal);
+    const names = (await access.list(directory)).filter((name) => name === BACKUP_NAME || isOfJournal(name));
     const files = await openAll(directory, names, access);
     if (files === undefined) continue;
     const frozen = await takeStock(directory, files, access);
@@ -69,11 +70,6 @@ export async function freeze(directory: string, access: DirectoryAccess = system
   }
   const message = `The journal in ${directory} was being changed at each of ${ATTEMPTS} attempts to read it: try again`;
   throw new JournalError('journal-locked', message, { path: directory });
-}
-
-function isOfJournal(name: string): boolean {
-  const isMetadata = name === METADATA_NAME || name === BACKUP_NAME;
-  return isMetadata || segmentBase(name) !== undefined || parseCheckpointName(name) !== undefined;
 }
 
 /** Undefined when one went away meanwhile. */
@@ -98,7 +94,7 @@ async function takeStock(
   directory: string,
   files: ReadonlyMap<string, FileHandle>,
   access: DirectoryAccess,
-): Promise<Frozen | undefined> {
+): Promise<FrozenFiles | undefined> {
   for (const name of await access.list(directory)) {
     if (parseCheckpointName(name) !== undefined && !files.has(name)) return undefined;
   }
@@ -108,7 +104,7 @@ async function takeStock(
     if (ino !== (await access.inode(join(directory, name)))) return undefined;
     frozen.set(name, { handle, size, tail: await readTail(handle, size) });
   }
-  return new Frozen(frozen);
+  return frozenFiles(frozen);
 }
 
 /** Page by page from the end, so that nothing is seen without what was written before it. */
@@ -143,45 +139,34 @@ async function requireMetadata(directory: string, frozen: FrozenFiles): Promise<
   throw missingFile(join(directory, METADATA_NAME), 'it says whose journal the other files here are');
 }
 
-class Frozen implements FrozenFiles {
-  readonly names: readonly string[];
-  readonly cut: { path: string; offset: number; bytes: number }[] = [];
-  readonly layer: FileLayer;
-  readonly #files: ReadonlyMap<string, FrozenFile>;
-
-  constructor(files: ReadonlyMap<string, FrozenFile>) {
-    this.#files = files;
-    this.names = [...files.keys()];
-    this.layer = {
-      makeDirectory: async () => false,
-      list: async () => [...this.names],
-      open: async (path) => this.#open(path),
-      rename: async () => undefined,
-      remove: async () => undefined,
-      syncDirectory: async () => undefined,
-      lock: async () => async () => undefined,
-    };
-  }
-
-  close(): Promise<void> {
-    return closeAll(this.#files.values());
-  }
-
-  #open(path: string): OpenFile {
-    const file = this.#files.get(basename(path));
+function frozenFiles(files: ReadonlyMap<string, FrozenFile>): FrozenFiles {
+  const cut: FrozenFiles['cut'][number][] = [];
+  const nothing = async (): Promise<void> => undefined;
+  const openFrozen = async (path: string): Promise<OpenFile> => {
+    const file = files.get(basename(path));
     if (file === undefined) throw Object.assign(new Error(`ENOENT: ${path}`), { code: 'ENOENT' });
     const { size, tail } = file;
     return {
       read: (target, position) => readFrozen(file, target, position),
-      write: async () => undefined,
+      write: nothing,
       truncate: async (offset) => {
         const isBlank = tail.subarray(Math.max(0, offset - size + tail.length)).every((byte) => byte === 0);
-        if (size - offset > tail.length || !isBlank) this.cut.push({ path, offset, bytes: size - offset });
+        if (size - offset > tail.length || !isBlank) cut.push({ path, offset, bytes: size - offset });
       },
       size: async () => size,
       isLinked: async () => true,
-      sync: async () => undefined,
-      close: async () => undefined,
+      sync: nothing,
+      close: nothing,
     };
-  }
+  };
+  const layer: FileLayer = {
+    makeDirectory: async () => false,
+    list: async () => [...files.keys()],
+    open: openFrozen,
+    rename: nothing,
+    remove: nothing,
+    syncDirectory: nothing,
+    lock: async () => nothing,
+  };
+  return { names: [...files.keys()], cut, layer, close: () => closeAll(files.values()) };
 }

@@ -45,27 +45,17 @@ export interface JournalGroupReport {
  *   `journal-directory` when no journal is there, and what opening a journal throws
  */
 export async function inspectFileJournal(directory: string): Promise<JournalReport> {
-  return withFrozenJournal(checkDirectory('directory', directory), (store, files) => report(store, files));
+  return withFrozenJournal(checkDirectory('directory', directory), report);
 }
 
-/** A journal as it is at one moment, whose segments were verified. */
-export interface FrozenJournal {
-  readonly store: Store;
-  /** Whoever opened it closes them. */
-  readonly files: FrozenFiles;
-}
-
-/** Opens a journal as it is at one moment, and verifies its segments. */
-export async function openFrozenJournal(directory: string): Promise<FrozenJournal> {
+/** Opens a journal as it is at one moment, and verifies its segments. The caller closes the files. */
+export async function openFrozenJournal(directory: string): Promise<{ store: Store; files: FrozenFiles }> {
+  let files: FrozenFiles | undefined;
   try {
-    const files = await freeze(directory);
-    try {
-      return { store: await load(directory, files), files };
-    } catch (error) {
-      await files.close();
-      throw error;
-    }
+    files = await freeze(directory);
+    return { store: await load(directory, files), files };
   } catch (error) {
+    await files?.close();
     throw openFailure(directory, error);
   }
 }
@@ -115,7 +105,7 @@ export async function report(store: Store, { cut }: Pick<FrozenFiles, 'cut'>): P
 /** How many records with index 0 each group has. Reads checkpoints too, which verifies them. */
 async function countOthers(store: Store): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
-  for await (const item of replay(store, { signal: undefined, refuse: () => undefined })) {
+  for await (const item of replay(store)) {
     if (item.type === 'checkpoint') {
       for await (const _ of item.chunks);
     } else if (item.record.index === 0) {

@@ -60,18 +60,6 @@ export async function writeMetadata(layer: FileLayer, path: string, metadata: Me
  * @throws JournalError `journal-corrupt`, or `journal-mismatch` when a newer version wrote them
  */
 export async function readMetadata(layer: FileLayer, path: string): Promise<Metadata> {
-  const metadata = await parseMetadata(layer, path);
-  checkFormat(path, metadata.format);
-  return metadata;
-}
-
-/** Compares who opens a journal with whose it is. @throws JournalError `journal-mismatch` */
-export function checkOwner(path: string, { cluster, node }: Metadata, given: JournalIdentity): void {
-  if (cluster !== given.cluster) throw mismatch(path, 'cluster', cluster, given.cluster);
-  if (node !== given.node) throw mismatch(path, 'node', node, given.node);
-}
-
-async function parseMetadata(layer: FileLayer, path: string): Promise<Metadata> {
   const file = await layer.open(path, 'read');
   try {
     const bytes = Buffer.alloc(await file.size());
@@ -79,9 +67,8 @@ async function parseMetadata(layer: FileLayer, path: string): Promise<Metadata> 
     const content: unknown = JSON.parse(readText(bytes));
     if (!isMetadata(content)) throw corruption(path, 0, 'it does not say whose journal this is');
     const { checksum, ...metadata } = content;
-    if (isKnown(metadata.format) && checksum !== checksumOf(metadata)) {
-      throw corruption(path, 0, 'its checksum does not fit');
-    }
+    checkFormat(path, metadata.format);
+    if (checksum !== checksumOf(metadata)) throw corruption(path, 0, 'its checksum does not fit');
     return metadata;
   } catch (error) {
     if (isQuorateError(error, 'malformed')) throw corruption(path, 0, error.message, error);
@@ -89,6 +76,12 @@ async function parseMetadata(layer: FileLayer, path: string): Promise<Metadata> 
   } finally {
     await file.close();
   }
+}
+
+/** Compares who opens a journal with whose it is. @throws JournalError `journal-mismatch` */
+export function checkOwner(path: string, { cluster, node }: Metadata, given: JournalIdentity): void {
+  if (cluster !== given.cluster) throw mismatch(path, 'cluster', cluster, given.cluster);
+  if (node !== given.node) throw mismatch(path, 'node', node, given.node);
 }
 
 /** With another salt all records would look like the rest of a torn write, and be cut off. */

@@ -1,12 +1,9 @@
 import { dirname, join } from 'node:path';
-import { parseCheckpointName } from './checkpoint-file.js';
 import { JournalError, missingFile } from './errors.js';
 import { FileJournal } from './file-journal.js';
-import type { FileLayer } from './file-layer.js';
 import {
   BACKUP_NAME,
   checkOwner,
-  type JournalIdentity,
   type Metadata,
   METADATA_NAME,
   newMetadata,
@@ -14,9 +11,8 @@ import {
   TEMPORARY_SUFFIX,
   writeMetadata,
 } from './metadata.js';
-import { checkFileJournalOptions, type FileJournalOptions } from './options.js';
-import { recover } from './recovery.js';
-import { segmentBase } from './segment.js';
+import { checkFileJournalOptions, type CheckedFileJournalOptions, type FileJournalOptions } from './options.js';
+import { isOfJournal, recover } from './recovery.js';
 import { Store } from './store.js';
 import { openFailure } from './system-failure.js';
 
@@ -36,7 +32,7 @@ export async function openFileJournal(options: FileJournalOptions): Promise<File
   await usingDirectory(directory, () => layer.makeDirectory(directory));
   const unlock = await usingDirectory(directory, () => layer.lock(directory));
   try {
-    const store = await usingDirectory(directory, () => openStore(layer, directory, checked));
+    const store = await usingDirectory(directory, () => openStore(checked));
     return new FileJournal(store, checked, unlock);
   } catch (error) {
     await unlock();
@@ -44,14 +40,15 @@ export async function openFileJournal(options: FileJournalOptions): Promise<File
   }
 }
 
-async function openStore(layer: FileLayer, directory: string, identity: JournalIdentity): Promise<Store> {
+async function openStore(options: CheckedFileJournalOptions): Promise<Store> {
+  const { directory, fileLayer: layer } = options;
   const all = await layer.list(directory);
   if (all.includes(BACKUP_NAME)) throw backupOpened(directory);
-  const names = all.filter(isOurs);
+  const names = all.filter(isOfJournal);
   const unfinished = all.filter(
-    (name) => name.endsWith(TEMPORARY_SUFFIX) && isOurs(name.replace(TEMPORARY_SUFFIX, '')),
+    (name) => name.endsWith(TEMPORARY_SUFFIX) && isOfJournal(name.replace(TEMPORARY_SUFFIX, '')),
   );
-  const store = new Store(layer, directory, await identify(layer, directory, identity, names));
+  const store = new Store(layer, directory, await identify(options, names));
   try {
     await recover(store, names, unfinished);
     return store;
@@ -61,27 +58,18 @@ async function openStore(layer: FileLayer, directory: string, identity: JournalI
   }
 }
 
-/** Everything else in the directory is left alone. */
-function isOurs(name: string): boolean {
-  return name === METADATA_NAME || segmentBase(name) !== undefined || parseCheckpointName(name) !== undefined;
-}
-
-async function identify(
-  layer: FileLayer,
-  directory: string,
-  identity: JournalIdentity,
-  names: readonly string[],
-): Promise<Metadata> {
+async function identify(options: CheckedFileJournalOptions, names: readonly string[]): Promise<Metadata> {
+  const { directory, fileLayer: layer } = options;
   const path = join(directory, METADATA_NAME);
   if (names.includes(METADATA_NAME)) {
     const metadata = await readMetadata(layer, path);
-    checkOwner(path, metadata, identity);
+    checkOwner(path, metadata, options);
     return metadata;
   }
   if (names.length > 0) throw missingFile(path, 'it says whose journal the other files here are');
   // The directory may be new, here or in a process that died before this line.
   await layer.syncDirectory(dirname(directory), 'journal-parent');
-  const metadata = newMetadata(identity);
+  const metadata = newMetadata(options);
   await writeMetadata(layer, path, metadata);
   return metadata;
 }

@@ -61,11 +61,8 @@ export function checkDirectory(name: string, value: unknown): string {
   try {
     return resolve(value);
   } catch (cause) {
-    throw unusableDirectory(
-      value,
-      'it is relative to the working directory, which was removed; give an absolute path',
-      cause,
-    );
+    const reason = 'it is relative to the working directory, which was removed; give an absolute path';
+    throw unusableDirectory(value, reason, cause);
   }
 }
 

@@ -1,8 +1,10 @@
 import type { JournalRecord } from '../../core/index.js';
 import { corruption } from './errors.js';
-import { decodeFrame, recordOf } from './record-format.js';
+import type { GroupState } from './group-state.js';
+import { decodeFrame, FRAME_HEADER_BYTES, recordOf } from './record-format.js';
 import type { Segment } from './segment.js';
-import { segmentAt } from './store.js';
+import { retainAll } from './shared-file.js';
+import type { Store } from './store.js';
 
 /** Records at most this far from each other are read at once: reading a little too much is cheaper than a second read. */
 const LARGEST_GAP_BYTES = 16 * 1024;
@@ -36,7 +38,8 @@ interface Run {
 export async function* readPlaces(
   segments: readonly Segment[],
   places: Iterable<Place>,
-  { salt, signal }: { readonly salt: number; readonly signal: AbortSignal | undefined },
+  salt: number,
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<JournalRecord[], void, void> {
   for (const window of windowsOf(runsOf(segments, places))) {
     signal?.throwIfAborted();
@@ -82,7 +85,7 @@ function* windowsOf(runs: Iterable<Run>): Generator<readonly Run[]> {
 
 async function readRun({ segment, places, start, end }: Run, salt: number): Promise<JournalRecord[]> {
   const buffer = Buffer.allocUnsafeSlow(end - start);
-  const read = await segment.shared.read(buffer, segment.offsetOf(start));
+  const read = await segment.read(buffer, segment.offsetOf(start));
   // Whoever keeps the records must not keep much of what lay between them.
   const isSparse = buffer.length > 2 * places.reduce((sum, { size }) => sum + size, 0);
   return places.map(({ position, size }) => {
@@ -94,4 +97,53 @@ async function readRun({ segment, places, start, end }: Run, salt: number): Prom
     }
     throw corruption(segment.path, segment.offsetOf(position), 'a record was damaged after the journal was opened');
   });
+}
+
+/** Which entries to read. */
+interface EntryRange {
+  readonly from: number;
+  readonly to: number;
+  readonly maxBytes: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Reads durable entries; see `read` of a journal. */
+export async function readEntries(store: Store, group: GroupState, range: EntryRange): Promise<JournalRecord[]> {
+  const places = placesOf(group, range);
+  const [from, to] = [places[0]?.position ?? 0, places.at(-1)?.position ?? 0];
+  const segments = store.segments.filter(({ base, end }) => base <= to && end > from);
+  const release = retainAll(segments);
+  const records: JournalRecord[][] = [];
+  try {
+    for await (const read of readPlaces(segments, places, store.salt, range.signal)) records.push(read);
+  } finally {
+    await release();
+  }
+  return records.flat();
+}
+
+/** Where the entries are: as many as fit, one at least. */
+function placesOf({ entries, name }: GroupState, range: EntryRange): Place[] {
+  const places: Place[] = [];
+  const to = Math.min(range.to, entries.last);
+  let bytes = 0;
+  for (let index = Math.max(range.from, entries.first); index <= to; index += 1) {
+    const size = entries.sizeOf(index);
+    bytes += size - FRAME_HEADER_BYTES - name.length;
+    if (places.length > 0 && bytes > range.maxBytes) break;
+    places.push({ position: entries.positionOf(index), size });
+  }
+  return places;
+}
+
+/** The segment that holds a position. O(log n). */
+function segmentAt(segments: readonly Segment[], position: number): Segment | undefined {
+  let low = 0;
+  let high = segments.length;
+  while (high - low > 1) {
+    const middle = (low + high) >>> 1;
+    if (segments[middle]!.base <= position) low = middle;
+    else high = middle;
+  }
+  return segments[low];
 }

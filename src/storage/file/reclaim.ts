@@ -14,18 +14,12 @@ export async function reclaim(store: Store): Promise<void> {
 }
 
 function unneededRuns(store: Store): Segment[][] {
-  const runs: Segment[][] = [];
-  let run: Segment[] = [];
-  const finish = (): void => {
-    if (run.some((segment) => !segment.stub) || run.length > 1) runs.push(run);
-    run = [];
-  };
+  const runs: Segment[][] = [[]];
   for (const segment of store.segments.slice(0, -1)) {
-    if (segment.stub || !isNeeded(store.groups.values(), segment)) run.push(segment);
-    else finish();
+    if (segment.stub || !isNeeded(store.groups.values(), segment)) runs.at(-1)!.push(segment);
+    else runs.push([]);
   }
-  finish();
-  return runs;
+  return runs.filter((run) => run.length > 1 || run.some((segment) => !segment.stub));
 }
 
 function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
@@ -40,8 +34,7 @@ function isNeeded(groups: Iterable<GroupState>, segment: Segment): boolean {
 /** The rename puts the stub in the place of the first; only when that is durable may the others go. */
 async function replaceByStub(store: Store, run: readonly Segment[]): Promise<void> {
   const { layer, directory } = store;
-  const [first, last] = [run[0], run.at(-1)];
-  if (first === undefined || last === undefined) return;
+  const [first, last] = [run[0]!, run.at(-1)!];
   const file = await layer.open(first.path + TEMPORARY_SUFFIX, 'create');
   const stub = new Segment(first.path, { base: first.base, end: last.end, stub: true }, file);
   await file.write(encodeSegmentHeader(store.metadata.format, first.base, last.end), 0);
@@ -50,5 +43,5 @@ async function replaceByStub(store: Store, run: readonly Segment[]): Promise<voi
   if (run.length > 1) await layer.syncDirectory(directory, 'stub-directory');
   for (const segment of run.slice(1)) await layer.remove(segment.path);
   store.segments.splice(store.segments.indexOf(first), run.length, stub);
-  for (const segment of run) await segment.shared.release();
+  for (const segment of run) await segment.release();
 }

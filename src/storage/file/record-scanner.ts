@@ -69,10 +69,7 @@ export class RecordScanner {
   async fill(): Promise<void> {
     const size = Math.min(Math.max(WINDOW_BYTES, this.#wanted), this.#end - this.#position);
     if (this.#memory.length < size) this.#memory = Buffer.allocUnsafeSlow(size);
-    const read = await this.#segment.shared.read(
-      this.#memory.subarray(0, size),
-      this.#segment.offsetOf(this.#position),
-    );
+    const read = await this.#segment.read(this.#memory.subarray(0, size), this.#segment.offsetOf(this.#position));
     this.#window = this.#memory.subarray(0, read);
     this.#at = 0;
     this.#tried = size;

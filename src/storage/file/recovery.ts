@@ -3,6 +3,7 @@ import { checkpointPath, openCheckpoint, parseCheckpointName } from './checkpoin
 import { isTornWrite, lacksPart } from './damage.js';
 import { corruption, missingFile } from './errors.js';
 import type { GroupState } from './group-state.js';
+import { METADATA_NAME } from './metadata.js';
 import type { Frame } from './record-format.js';
 import { RecordScanner } from './record-scanner.js';
 import {
@@ -41,6 +42,11 @@ export async function recover(
   for (const group of store.groups.values()) checkGroup(store, group);
   for (const name of [...unfinished, ...superseded]) await store.layer.remove(join(store.directory, name));
   if (last?.stub === false) await settleTail(last, batchStart, store.metadata.format);
+}
+
+/** Everything else in the directory is left alone. */
+export function isOfJournal(name: string): boolean {
+  return name === METADATA_NAME || segmentBase(name) !== undefined || parseCheckpointName(name) !== undefined;
 }
 
 /** The newest checkpoint of each group counts; returns the names of the others, which were about to be removed. */
@@ -171,7 +177,8 @@ function placeFrame(store: Store, segment: Segment, frame: Frame): void {
   if (index === 0) {
     if (position >= group.boundary) group.loose.put(group.loose.last + 1, position, size);
   } else if (position < group.boundary) {
-    if (index >= keptFirst(group) && index <= keptLast(group)) group.entries.fill(index, position, size);
+    const { first, last } = group.checkpoint!.facts;
+    if (index >= first && index <= last) group.entries.fill(index, position, size);
   } else if (index <= group.next) {
     if (group.entries.takes(index)) group.entries.put(index, position, size);
     group.next = index + 1;
@@ -179,9 +186,6 @@ function placeFrame(store: Store, segment: Segment, frame: Frame): void {
     throw corruption(segment.path, segment.offsetOf(position), `entry ${index} lacks the one before it`);
   }
 }
-
-const keptFirst = (group: GroupState): number => group.checkpoint?.facts.first ?? 1;
-const keptLast = (group: GroupState): number => group.checkpoint?.facts.last ?? 0;
 
 async function dropTornTail(store: Store, segment: Segment, position: number, isLast: boolean): Promise<void> {
   const range = { from: position, end: segment.end, salt: store.salt };
@@ -205,7 +209,7 @@ async function settleTail(segment: Segment, batchStart: number, format: number):
   const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, end - offset));
   while (offset < end) {
     const part = chunk.subarray(0, end - offset);
-    await segment.shared.read(part, offset);
+    await segment.read(part, offset);
     await segment.file.write(part, offset);
     offset += part.length;
   }

@@ -1,4 +1,4 @@
-import { mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   checkClock,
@@ -14,6 +14,7 @@ import { holdProcess, pauseInBackground } from '../../waiting/index.js';
 import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.js';
 import type { JournalReport } from './inspect.js';
 import { BACKUP_NAME } from './metadata.js';
+import { nodeFileLayer } from './node-file-layer.js';
 import { checkDirectory } from './options.js';
 import { openFailure } from './system-failure.js';
 
@@ -67,33 +68,25 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
   const last = timeOf((await backupsIn(target)).at(-1) ?? '');
   const age = clock.wall() - last;
   let waitMs = age >= 0 && age < everyMs ? everyMs - age : 0;
+  const once = { directory, target, keep, ...(check !== undefined && { check }) };
   const release = holdProcess(clock);
   try {
     for (;;) {
       if (waitMs > 0) await pauseInBackground(clock, waitMs, signal);
       if (signal.aborted) return;
       const began = clock.now();
-      const report = await backUpOnce({ directory, target, keep, check, wall: clock.wall() }).catch(
-        (error: unknown) => {
-          onFailure(error);
-          return null;
-        },
-      );
-      if (report !== null) onBackup?.(report);
-      waitMs = report === null ? everyMs / 10 : everyMs - (clock.now() - began);
+      const report = await backUpOnce(once, clock.wall()).catch((error: unknown) => void onFailure(error));
+      if (report !== undefined) onBackup?.(report);
+      waitMs = report === undefined ? everyMs / 10 : everyMs - (clock.now() - began);
     }
   } finally {
     release();
   }
 }
 
-interface Once extends Pick<RegularBackupsOptions, 'directory' | 'target'> {
-  readonly check: RegularBackupsOptions['check'];
-  readonly keep: number;
-  readonly wall: number;
-}
+type Once = Pick<RegularBackupsOptions, 'directory' | 'target' | 'check'> & { readonly keep: number };
 
-async function backUpOnce({ directory, target, keep, check, wall }: Once): Promise<JournalReport> {
+async function backUpOnce({ directory, target, keep, check }: Once, wall: number): Promise<JournalReport> {
   const last = timeOf((await backupsIn(target)).at(-1) ?? '');
   await removeInterrupted(target);
   // Their names tell which are the newest, also after the clock was set back.
@@ -117,12 +110,10 @@ async function tryOut(path: string, check: (backup: JournalBackup) => Promise<un
 /** The names of complete backups, the oldest first. */
 async function backupsIn(target: string): Promise<string[]> {
   try {
-    await mkdir(target).catch((error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EEXIST') throw error;
-    });
+    await nodeFileLayer.makeDirectory(target);
     const names = await namesIn(target);
-    const complete = await Promise.all(names.map((name) => isComplete(join(target, name))));
-    return names.filter((_, i) => complete[i]);
+    const marks = await Promise.allSettled(names.map((name) => stat(join(target, name, BACKUP_NAME))));
+    return names.filter((_, i) => marks[i]!.status === 'fulfilled'); // an interrupted backup lacks that file
   } catch (error) {
     throw openFailure(target, error);
   }
@@ -139,14 +130,6 @@ async function removeInterrupted(target: string): Promise<void> {
     const files = await readdir(join(target, name)).catch(() => null);
     if (files?.includes(BACKUP_NAME) === false) await rm(join(target, name), { recursive: true });
   }
-}
-
-/** An interrupted backup lacks this file. */
-function isComplete(path: string): Promise<boolean> {
-  return stat(join(path, BACKUP_NAME)).then(
-    () => true,
-    () => false,
-  );
 }
 
 /** Removes all but the newest. */

@@ -24,32 +24,21 @@ const MAGIC = 0x47534a51;
 const NAME = /^segment-(\d{16})$/;
 
 /** A file of frames that follow each other, or a stub in the place of some that are gone. */
-export class Segment {
-  readonly path: string;
+export class Segment extends SharedFile {
   /** Position of the first frame. */
   readonly base: number;
   /** Position behind the last durable frame. */
   end: number;
   /** Whether it is a header only, standing for frames that were removed. */
   readonly stub: boolean;
-  readonly shared: SharedFile;
   /** How far this journal has written the file, zeros behind the frames included; 0 when it has not. */
   size = 0;
 
-  constructor(
-    path: string,
-    range: { readonly base: number; readonly end: number; readonly stub: boolean },
-    file: OpenFile,
-  ) {
-    this.path = path;
+  constructor(path: string, range: Pick<Segment, 'base' | 'end' | 'stub'>, file: OpenFile) {
+    super(path, file);
     this.base = range.base;
     this.end = range.end;
     this.stub = range.stub;
-    this.shared = new SharedFile(path, file);
-  }
-
-  get file(): OpenFile {
-    return this.shared.file;
   }
 
   /** The size of the file as far as it is in use. */

@@ -6,13 +6,12 @@ import type { OpenFile } from './file-layer.js';
  * reading it: POSIX keeps the content of a removed file while it is open.
  */
 export class SharedFile {
+  readonly path: string;
   readonly file: OpenFile;
   #users = 1;
 
-  readonly #path: string;
-
   constructor(path: string, file: OpenFile) {
-    this.#path = path;
+    this.path = path;
     this.file = file;
   }
 
@@ -21,7 +20,7 @@ export class SharedFile {
     try {
       return await this.file.read(target, position);
     } catch (error) {
-      throw readFailure(this.#path, error);
+      throw readFailure(this.path, error);
     }
   }
 

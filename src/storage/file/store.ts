@@ -3,6 +3,7 @@ import type { FileLayer } from './file-layer.js';
 import { GroupState } from './group-state.js';
 import type { Metadata } from './metadata.js';
 import type { Segment } from './segment.js';
+import type { SharedFile } from './shared-file.js';
 import { neverBegun, writeFailure } from './system-failure.js';
 
 /** What the parts of an open file journal share. */
@@ -51,6 +52,11 @@ export class Store {
     return group;
   }
 
+  /** The segments and the checkpoints. */
+  files(): SharedFile[] {
+    return [...this.segments, ...[...this.groups.values()].flatMap(({ checkpoint }) => checkpoint ?? [])];
+  }
+
   /** The metadata with the checkpoints that the groups have now. */
   currentMetadata(): Metadata {
     const known = [...this.groups.values()].flatMap(({ name, checkpoint }): [string, number][] =>
@@ -77,27 +83,8 @@ export class Store {
 
   /** Cuts off what was written ahead and closes all files; errors of that are of no use to anybody any more. */
   async closeFiles(): Promise<void> {
-    if (this.#failure === undefined)
-      await this.segments
-        .at(-1)
-        ?.trim()
-        .catch(() => undefined);
-    const files = this.segments.map((segment) => segment.shared);
-    for (const group of this.groups.values()) {
-      if (group.checkpoint !== undefined) files.push(group.checkpoint.shared);
-    }
-    await Promise.allSettled(files.map((file) => file.release()));
+    const last = this.segments.at(-1);
+    if (this.#failure === undefined) await last?.trim().catch(() => undefined);
+    await Promise.allSettled(this.files().map((file) => file.release()));
   }
-}
-
-/** The segment that holds a position. O(log n). */
-export function segmentAt(segments: readonly Segment[], position: number): Segment | undefined {
-  let low = 0;
-  let high = segments.length;
-  while (high - low > 1) {
-    const middle = (low + high) >>> 1;
-    if (segments[middle]!.base <= position) low = middle;
-    else high = middle;
-  }
-  return segments[low];
 }

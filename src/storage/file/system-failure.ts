@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { isQuorateError } from '../../core/index.js';
+import { isQuorateError, reasonOf } from '../../core/index.js';
 import { JournalError, type JournalErrorCode, unusableDirectory } from './errors.js';
 
 /** What the code of a system's error means for a journal. */
@@ -76,7 +76,7 @@ export function writeFailure(path: string, cause: unknown): JournalError {
   const code = codeOf(cause);
   const explained = code === 'ENOENT' ? NOW_GONE : (EXPLANATIONS[code] ?? UNEXPLAINED);
   const message =
-    `Writing to the journal failed at ${path}: ${explained.reason} (${messageOf(cause)}). What was under way may be ` +
+    `Writing to the journal failed at ${path}: ${explained.reason} (${reasonOf(cause)}). What was under way may be ` +
     `stored or not, and the journal takes nothing more: ${explained.remedy}, then close it and open it again`;
   return new JournalError(explained.code, message, { path, cause, outcome: 'unknown' });
 }
@@ -91,10 +91,10 @@ export function openFailure(directory: string, cause: unknown): Error {
   if (isQuorateError(cause)) return cause;
   const explained = EXPLANATIONS[codeOf(cause)];
   if (explained === undefined) {
-    return unusableDirectory(directory, DIRECTORY_REASONS[codeOf(cause)] ?? messageOf(cause), cause);
+    return unusableDirectory(directory, DIRECTORY_REASONS[codeOf(cause)] ?? reasonOf(cause), cause);
   }
   const { code, reason, remedy } = explained;
-  const message = `The journal in ${directory} cannot be opened: ${reason} (${messageOf(cause)}); ${remedy}`;
+  const message = `The journal in ${directory} cannot be opened: ${reason} (${reasonOf(cause)}); ${remedy}`;
   return new JournalError(code, message, { path: directory, cause });
 }
 
@@ -113,8 +113,4 @@ function codeOf(cause: unknown): string {
   if (typeof code !== 'string') return '';
   if (!code.startsWith('Unknown system error')) return code;
   return Object.entries(constants.errno).find(([, number]) => -number === errno)?.[0] ?? code;
-}
-
-function messageOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
 }
