@@ -101,10 +101,8 @@ export class MemoryNetwork {
       throw new InvalidOptionError('codec', undefined, 'a Codec of the network when a node has maxMessageBytes');
     }
     if (this.#nodes.has(id)) {
-      throw new QuorateError(
-        'address-in-use',
-        `node ${id} has an open transport on this network; close that one first`,
-      );
+      const remedy = 'close that one first';
+      throw new QuorateError('address-in-use', `node ${id} has an open transport on this network; ${remedy}`);
     }
     const node = new MemoryNode(id, this.#core, maxMessageBytes ?? Number.POSITIVE_INFINITY, features);
     this.#nodes.set(id, node);

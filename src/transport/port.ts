@@ -71,12 +71,10 @@ export class Port implements Channel {
     };
   }
 
-  /** Hands a message to the listener. Returns false when there is none. */
-  deliver(from: NodeId, message: unknown): boolean {
+  /** Hands a message to the listener. */
+  deliver(from: NodeId, message: unknown): void {
     const listener = this.#listener;
-    if (listener === null) return false;
-    tell(() => listener.message(from, message));
-    return true;
+    if (listener !== null) tell(() => listener.message(from, message));
   }
 
   /** Tells the listener that a peer came or went. */

@@ -39,7 +39,7 @@ export interface TcpTransport extends SecureTransport {
  */
 export async function openTcpTransport(options: TcpTransportOptions): Promise<TcpTransport> {
   const checked = checkTcpOptions(options);
-  const edge = new TcpEdge(checked.keepAliveMs, checked.stream.handshakeTimeoutMs, checked.tls);
+  const edge = new TcpEdge(checked);
   if (checked.listen !== null) await edge.bind(checked.listen);
   return new SecureNode(checked, edge);
 }

@@ -4,12 +4,11 @@
  *
  * @module transport/websocket
  */
-import { checkOptionKeys } from '../core/index.js';
+import { checkOptionKeys, InvalidOptionError } from '../core/index.js';
 import { StreamNode, type StreamTransport } from './stream/node.js';
 import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.js';
 import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
-import { checkWebSocket, PlatformEdge } from './websocket/platform-edge.js';
-import type { WebSocketConstructor } from './websocket/platform-stream.js';
+import { dialPlatform, type WebSocketConstructor } from './websocket/platform-stream.js';
 
 export type { StreamTransport } from './stream/node.js';
 export type { StreamTransportOptions } from './stream/options.js';
@@ -38,5 +37,17 @@ export interface WebSocketTransportOptions extends StreamTransportOptions {
 export async function openWebSocketTransport(options: WebSocketTransportOptions): Promise<StreamTransport> {
   checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket`);
   const checked = checkStreamOptions(options, checkUrl, PING_INTERVAL_MS);
-  return new StreamNode(checked, new PlatformEdge(checkWebSocket(options.WebSocket)));
+  const WebSocket = options.WebSocket ?? (globalThis as Pick<WebSocketTransportOptions, 'WebSocket'>).WebSocket;
+  if (typeof WebSocket !== 'function') {
+    const remedy =
+      'a class, since this platform has none; on Node.js import from quorate/transport/websocket/node instead';
+    throw new InvalidOptionError('WebSocket', options.WebSocket, remedy);
+  }
+  return new StreamNode(checked, {
+    address: null,
+    checkAddress: checkUrl,
+    dial: (url) => dialPlatform(WebSocket, url),
+    listen: () => {},
+    close: async () => {},
+  });
 }

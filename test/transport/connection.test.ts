@@ -23,13 +23,12 @@ class StuckStream implements ByteStream {
   }
 }
 
-function connect(stream: ByteStream): Connection<string> {
+function connect(stream: ByteStream): Connection {
   const ignore = (): void => {};
-  const owner: ConnectionOwner<string> = {
+  const owner: ConnectionOwner = {
     pulse: new Pulse(),
     connected: ignore,
     greeted: ignore,
-    named: (name) => name,
     message: ignore,
     livenessChanged: ignore,
     ended: ignore,

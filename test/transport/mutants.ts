@@ -138,8 +138,8 @@ export const transportMutants: readonly Mutant[] = [
   {
     name: 'reads names of a gossip packet beyond its end',
     suite: 'test/transport/gossip-packet.test.ts',
-    file: 'transport/gossip/packet.ts',
-    find: 'bodyAt > bytes.length || ',
+    file: 'transport/udp/datagram.ts',
+    find: 'bodyAt > end || ',
     replace: '',
   },
   {
@@ -152,8 +152,8 @@ export const transportMutants: readonly Mutant[] = [
   {
     name: 'takes a gossip packet whose cluster is not UTF-8',
     suite: 'test/transport/gossip-packet.test.ts',
-    file: 'transport/gossip/packet.ts',
-    find: ' || !isUtf8(bytes.subarray(FIXED_BYTES, fromAt))',
+    file: 'transport/udp/datagram.ts',
+    find: ' || !isUtf8(bytes.subarray(clusterAt, fromAt))',
     replace: '',
   },
   {

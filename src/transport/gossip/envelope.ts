@@ -1,5 +1,5 @@
 import type { Keys } from './keyring.js';
-import { Sealer, SEAL_BYTES } from './seal.js';
+import { Sealer } from './seal.js';
 
 /** The first byte of each datagram and of each frame. That of `quorate/transport/udp` is 1. */
 const VERSION = 2;
@@ -12,13 +12,10 @@ const SEALED = Uint8Array.of(VERSION, 1);
 
 /** Puts packets into what travels: sealed where there are keys. */
 export class Envelope {
-  /** How much longer what travels is than the packet in it. */
-  readonly overhead: number;
   readonly #sealer: Sealer | null;
 
   constructor(keyring: Keys | null) {
     this.#sealer = keyring === null ? null : new Sealer(keyring);
-    this.overhead = PREFIX_BYTES + (keyring === null ? 0 : SEAL_BYTES);
   }
 
   wrap(packet: Buffer): Buffer {

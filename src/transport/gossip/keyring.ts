@@ -66,12 +66,8 @@ export class Keys implements Keyring {
    * @throws InvalidOptionError
    */
   constructor(secrets: Secret | readonly Secret[]) {
-    const keys = new Map(
-      checkSecrets(secrets, MAX_KEYS)
-        .map(keyOf)
-        .map((key) => [key.id, key]),
-    );
-    this.#keys = [...keys.values()];
+    const keys = checkSecrets(secrets, MAX_KEYS).map(keyOf);
+    this.#keys = [...new Map(keys.map((key) => [key.id, key])).values()];
   }
 
   /** The key that encrypts. */

@@ -2,9 +2,15 @@ import { checkNumber, checkOptionKeys, checkOptions, MAX_NODE_ID_LENGTH, type No
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
 import { milliseconds } from '../stream/options.js';
 import type { Secret } from '../stream/prover.js';
-import { checkUdpOptions, DATAGRAM_KEYS, type CheckedOptions, type UdpTransportOptions } from '../udp/options.js';
+import { namesBytes } from '../udp/datagram.js';
+import {
+  checkUdpOptions,
+  DATAGRAM_KEYS,
+  LEAST_MESSAGE_BYTES,
+  type CheckedOptions,
+  type UdpTransportOptions,
+} from '../udp/options.js';
 import { Keys } from './keyring.js';
-import { packetOverhead } from './packet.js';
 import { SEAL_BYTES } from './seal.js';
 
 /** What `openGossipTransport` takes. */
@@ -56,9 +62,6 @@ export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
   readonly handshakeTimeoutMs: number;
 }
 
-/** What must be left for the message in the smallest datagram allowed. */
-const LEAST_MESSAGE_BYTES = 64;
-
 /** @throws InvalidOptionError */
 export function checkGossipOptions(options: GossipTransportOptions): CheckedGossipOptions {
   checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
@@ -81,8 +84,8 @@ export function checkGossipOptions(options: GossipTransportOptions): CheckedGoss
   };
 }
 
-/** How much longer than a message on that channel is what travels, to the receiver with the longest id. */
+/** Version, flags, kind, names and seal: what travels besides a message, to the receiver with the longest id. */
 export function largestOverhead(cluster: string, from: NodeId, channel: string, isSealed: boolean): number {
   const to = 'x'.repeat(MAX_NODE_ID_LENGTH);
-  return 2 + packetOverhead({ cluster, from, to, channel }) + (isSealed ? SEAL_BYTES : 0);
+  return 3 + namesBytes({ cluster, from, to, channel }) + (isSealed ? SEAL_BYTES : 0);
 }

@@ -4,6 +4,7 @@ import type { Counters } from '../counters.js';
 import { LENGTH_BYTES } from '../stream/frame.js';
 import type { UdpPeer } from '../udp/peers.js';
 import type { Endpoint } from '../udp/target.js';
+import type { CheckedGossipOptions } from './options.js';
 import type { Packet } from './packet.js';
 import { PacketSocket } from './packet-socket.js';
 
@@ -13,13 +14,7 @@ const MAX_GREETING_BYTES = 1024;
 /** How long `close` tries to send what is queued, in milliseconds. */
 const CLOSE_GRACE_MS = 200;
 
-/** Limits of {@link Streams}. */
-export interface StreamLimits {
-  readonly maxFrameBytes: number;
-  readonly maxConnections: number;
-  readonly idleTimeoutMs: number;
-  readonly handshakeTimeoutMs: number;
-}
+type StreamLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
 
 /** Who uses {@link Streams}. */
 export interface StreamsUser {

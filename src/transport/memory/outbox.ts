@@ -12,17 +12,14 @@ export interface Parcel {
  * latency, timed by one timer.
  */
 export class Outbox {
-  readonly #network: Pick<MemoryNetworkCore, 'latencyMs' | 'clock' | 'maxQueuedMessages'>;
+  readonly #network: MemoryNetworkCore;
   readonly #deliver: (parcel: Parcel) => void;
   #waiting: Waiting[] = [];
   /** How many at the front have arrived; they are cut off together. */
   #arrived = 0;
   #scheduled = false;
 
-  constructor(
-    network: Pick<MemoryNetworkCore, 'latencyMs' | 'clock' | 'maxQueuedMessages'>,
-    deliver: (parcel: Parcel) => void,
-  ) {
+  constructor(network: MemoryNetworkCore, deliver: (parcel: Parcel) => void) {
     this.#network = network;
     this.#deliver = deliver;
   }

@@ -9,6 +9,12 @@ export class NumberedPort extends CodecPort {
   number = 0;
 }
 
+/** A channel as the other side named it, and who listened to it last. */
+export interface Inbound {
+  readonly name: string;
+  port: NumberedPort | null;
+}
+
 /**
  * The numbers that stand for channels in the frames of this side. There may be more channels than numbers: then one gets the number
  * of another, which must be told to each peer before it is used.

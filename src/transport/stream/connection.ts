@@ -2,6 +2,7 @@ import { systemClock, type Cancel, type DropReason, type NodeId } from '../../co
 import { onDeadline } from '../../waiting/index.js';
 import { isChannelName } from '../port.js';
 import type { ByteStream, PeerCertificate } from './byte-stream.js';
+import type { Inbound } from './channel-numbers.js';
 import { FrameParser, LENGTH_BYTES } from './frame.js';
 import { Handshake, type HandshakeSelf } from './handshake.js';
 import { encodeRefusal, MAX_HELLO_BYTES, type Hello } from './hello.js';
@@ -27,21 +28,19 @@ const PING = Uint8Array.of(0, 0);
 const TLS_RECORDS = [0x1503, 0x1603];
 
 /** What a {@link Connection} tells the transport. */
-export interface ConnectionOwner<InboundChannel> {
+export interface ConnectionOwner {
   /** Times the open connections. */
   readonly pulse: Pulse;
   /** A connection that this side dialed can be written to, and again after each answer to a `ping`: say hello, or ping. */
-  connected(connection: Connection<InboundChannel>): void;
+  connected(connection: Connection): void;
   /** A frame came before `open`: answer with `sendControl`, `open` or `refuse`. */
-  greeted(connection: Connection<InboundChannel>, body: Uint8Array): void;
-  /** The other side gave a name to a channel number. */
-  named(name: string): InboundChannel;
+  greeted(connection: Connection, body: Uint8Array): void;
   /** A message came. */
-  message(connection: Connection<InboundChannel>, channel: InboundChannel, body: Uint8Array): void;
+  message(connection: Connection, channel: Inbound, body: Uint8Array): void;
   /** It began or ceased to be silent, see {@link Connection.isSilent}. */
-  livenessChanged(connection: Connection<InboundChannel>): void;
+  livenessChanged(connection: Connection): void;
   /** The connection is over; said exactly once, and nothing is said afterwards. `refusal` when this side ended it. */
-  ended(connection: Connection<InboundChannel>, refusal: ConnectionRefusedError | null): void;
+  ended(connection: Connection, refusal: ConnectionRefusedError | null): void;
 }
 
 /** Limits of a {@link Connection}. */
@@ -57,7 +56,7 @@ export interface ConnectionLimits {
  * One stream of bytes: frames in, frames out. All frames sent in one go leave in one write, and at most one write is under way;
  * what comes meanwhile waits in the other of two buffers, which are reused.
  */
-export class Connection<InboundChannel> {
+export class Connection {
   /** Whom this side dialed; `null` when the other side dialed. */
   readonly dialed: NodeId | null;
   /** What the other side said of itself; `null` until it is open. */
@@ -70,15 +69,17 @@ export class Connection<InboundChannel> {
   answers = 0;
   /** Monotonic milliseconds when it opened. */
   openedAt = 0;
+  /** The address of the other side, and its id when it was dialed or said it; for messages to people. */
+  remote: string;
+  ended = false;
+  /** What broke the stream; `null` when it was closed in good order. */
+  error: Error | null = null;
   /** Resolves when the stream is closed, which may be later than the end of the connection. */
   readonly closed: Promise<void>;
   readonly #stream: ByteStream;
-  readonly #owner: ConnectionOwner<InboundChannel>;
+  readonly #owner: ConnectionOwner;
   readonly #limits: ConnectionLimits;
   readonly #parser: FrameParser;
-  #remote: string;
-  #ended = false;
-  #error: Error | null = null;
   #streamClosed = false;
   readonly #stopAwaitingHello: Cancel;
   #filling = new SendBuffer();
@@ -91,20 +92,20 @@ export class Connection<InboundChannel> {
   #liveness: Liveness | null = null;
   /** The names of channels as the other side knows them, by number. */
   readonly #announced: string[] = [];
-  readonly #inbound: (InboundChannel | undefined)[] = [];
+  readonly #inbound: (Inbound | undefined)[] = [];
 
   constructor(
     stream: ByteStream,
     dialed: NodeId | null,
     self: HandshakeSelf & ConnectionLimits,
-    owner: ConnectionOwner<InboundChannel>,
+    owner: ConnectionOwner,
   ) {
     this.#stream = stream;
     this.dialed = dialed;
     this.handshake = new Handshake(self, dialed, () => stream.certificate);
     this.#owner = owner;
     this.#limits = self;
-    this.#remote = dialed ?? stream.remote;
+    this.remote = dialed ?? stream.remote;
     this.#parser = new FrameParser(MAX_HELLO_BYTES, {
       frame: (bytes) => this.#frame(bytes),
       badLength: (length) => this.#badLength(length),
@@ -124,22 +125,12 @@ export class Connection<InboundChannel> {
         },
         closed: (error, refusal) => {
           this.#streamClosed = true;
-          if (refusal === undefined) this.#error = error ?? this.#hangUp();
+          if (refusal === undefined) this.error = error ?? this.#hangUp();
           this.#settle(refusal === undefined ? null : this.#refusal(refusal.reason, refusal.detail, error));
           resolve();
         },
       });
     });
-  }
-
-  /** What broke the stream; `null` when it was closed in good order. */
-  get error(): Error | null {
-    return this.#error;
-  }
-
-  /** The address of the other side, and its id when it was dialed or said it; for messages to people. */
-  get remote(): string {
-    return this.#remote;
   }
 
   /** The machine at the other side. */
@@ -150,10 +141,6 @@ export class Connection<InboundChannel> {
   /** What the certificate of the other side says. */
   get certificate(): PeerCertificate | null {
     return this.#stream.certificate;
-  }
-
-  get ended(): boolean {
-    return this.#ended;
   }
 
   /** Bytes that were accepted for sending and have not been handed to the system. */
@@ -184,7 +171,7 @@ export class Connection<InboundChannel> {
 
   /** Sends a frame of the handshake. */
   sendControl(body: Uint8Array): void {
-    if (this.#ended) return;
+    if (this.ended) return;
     this.#filling.append(CONTROL, body);
     this.#scheduleFlush();
   }
@@ -193,7 +180,7 @@ export class Connection<InboundChannel> {
   open(hello: Hello, now: number): void {
     this.hello = hello;
     this.openedAt = now;
-    this.#remote = `${hello.id} at ${this.#remote}`;
+    this.remote = `${hello.id} at ${this.remote}`;
     this.#parser.maxFrameBytes = this.#limits.maxFrameBytes;
     this.#stopAwaitingHello();
     const { silenceTimeoutMs } = this.#limits;
@@ -217,7 +204,7 @@ export class Connection<InboundChannel> {
    */
   send(channel: number, name: string, body: Uint8Array): DropReason | null {
     const { maxMessageBytes } = this;
-    if (this.#ended || maxMessageBytes === null) return 'unreachable';
+    if (this.ended || maxMessageBytes === null) return 'unreachable';
     if (body.length > maxMessageBytes) return 'too-large';
     if (this.queuedBytes + body.length + LENGTH_BYTES + 1 > this.#limits.maxQueuedBytes) return 'queue-full';
     if (this.#announced[channel] !== name) this.#announce(channel, name);
@@ -230,12 +217,12 @@ export class Connection<InboundChannel> {
 
   /** Ends the connection because of what the other side did or is, counted by the owner. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
-    if (!this.#ended) this.#end(this.#refusal(reason, detail, cause));
+    if (!this.ended) this.#end(this.#refusal(reason, detail, cause));
   }
 
   /** As `refuse`, after telling the other side, which has said hello and waits for an answer. */
   refuseAloud(reason: RefusalReason, detail: string): void {
-    if (this.#ended) return;
+    if (this.ended) return;
     this.sendControl(encodeRefusal(reason));
     this.#settle(this.#refusal(reason, detail));
     this.#closeSoon(this.#limits.closeGraceMs);
@@ -248,7 +235,7 @@ export class Connection<InboundChannel> {
 
   /** Ends the connection after trying for `graceMs` to send what is queued. Resolves when the stream is closed. */
   async close(graceMs: number): Promise<void> {
-    if (this.#ended || this.hello === null) {
+    if (this.ended || this.hello === null) {
       this.#end(null);
     } else {
       this.#settle(null);
@@ -258,12 +245,12 @@ export class Connection<InboundChannel> {
   }
 
   #refusal(reason: RefusalReason, detail: string, cause?: unknown): ConnectionRefusedError {
-    return new ConnectionRefusedError(reason, this.#remote, detail, cause);
+    return new ConnectionRefusedError(reason, this.remote, detail, cause);
   }
 
   /** What there is to say when the other side hangs up without having said a word. */
   #hangUp(): Error | null {
-    if (this.#ended || this.hello !== null) return null;
+    if (this.ended || this.hello !== null) return null;
     return Object.assign(new Error('the other side hung up before its hello'), { code: 'ECONNRESET' });
   }
 
@@ -311,7 +298,7 @@ export class Connection<InboundChannel> {
   };
 
   #frame(bytes: Uint8Array): boolean {
-    if (this.#ended) return false;
+    if (this.ended) return false;
     const channel = bytes[0]!;
     if (channel === CONTROL && bytes[1] === 0 && (bytes.length === 2 || (bytes.length === 3 && bytes[2] === 0))) {
       this.#alive(bytes.length === 3);
@@ -325,7 +312,7 @@ export class Connection<InboundChannel> {
       if (inbound === undefined) this.refuse('malformed', 'a message came on a channel that has no name');
       else this.#owner.message(this, inbound, bytes.subarray(1));
     }
-    return !this.#ended;
+    return !this.ended;
   }
 
   /** While something waits to be sent, a sign of life would come no sooner; and who asks without reading fills no memory. */
@@ -344,7 +331,7 @@ export class Connection<InboundChannel> {
     const channel = bytes[1] ?? 0;
     const name = bytes.length <= 256 ? String.fromCharCode(...bytes.subarray(2)) : '';
     if (channel === 0 || !isChannelName(name)) this.refuse('malformed', 'the name of a channel is wrong');
-    else this.#inbound[channel] = this.#owner.named(name);
+    else this.#inbound[channel] = { name, port: null };
   }
 
   #end(refusal: ConnectionRefusedError | null): void {
@@ -354,8 +341,8 @@ export class Connection<InboundChannel> {
 
   /** From here on nothing is received or sent; tells the owner, once. */
   #settle(refusal: ConnectionRefusedError | null): void {
-    if (this.#ended) return;
-    this.#ended = true;
+    if (this.ended) return;
+    this.ended = true;
     this.#stopAwaitingHello();
     this.#liveness?.end();
     this.#owner.ended(this, refusal);

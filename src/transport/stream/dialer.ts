@@ -1,14 +1,7 @@
 import pRetry, { type Options } from 'p-retry';
 import { systemClock } from '../../core/index.js';
 import { backOffMs, holdProcess, pauseInBackground } from '../../waiting/index.js';
-
-/** How often to try. */
-export interface DialPace {
-  /** The longest wait after the first failure, in milliseconds. See `backOffMs`. */
-  readonly reconnectMinMs: number;
-  /** The longest wait. */
-  readonly reconnectMaxMs: number;
-}
+import type { CheckedStreamOptions } from './options.js';
 
 /**
  * Calls `attempt` again and again until it resolves to `'stop'` or the signal aborts. An attempt spans the whole life of
@@ -19,7 +12,7 @@ export interface DialPace {
  */
 export async function keepDialing(
   attempt: () => Promise<'again' | 'stop'>,
-  pace: DialPace,
+  pace: Pick<CheckedStreamOptions, 'reconnectMinMs' | 'reconnectMaxMs'>,
   signal: AbortSignal,
 ): Promise<void> {
   const backOff = { backoffMs: pace.reconnectMinMs, maxBackoffMs: pace.reconnectMaxMs };

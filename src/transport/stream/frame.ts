@@ -108,6 +108,16 @@ export class FrameParser {
 
 const EMPTY = new Uint8Array(0);
 
-function readLength(bytes: Uint8Array, at: number): number {
+/** Reads 32 bits, big-endian. */
+export function readLength(bytes: Uint8Array, at: number): number {
   return bytes[at]! * 0x100_0000 + ((bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!);
+}
+
+/** Writes 32 bits, big-endian, and returns the place behind them. */
+export function writeLength(bytes: Uint8Array, at: number, value: number): number {
+  bytes[at++] = value >>> 24;
+  bytes[at++] = value >>> 16;
+  bytes[at++] = value >>> 8;
+  bytes[at++] = value;
+  return at;
 }

@@ -1,9 +1,10 @@
 import type { NodeId } from '../../core/index.js';
-import type { CertificateNames, PeerCertificate } from './byte-stream.js';
+import type { CertificateNames, PeerCertificate, StreamRefusal } from './byte-stream.js';
 import {
   encodeHello,
   encodeProof,
   encodeWelcome,
+  findForeigner,
   NONCE_BYTES,
   parseHandshakeFrame,
   PROTOCOL_VERSION,
@@ -108,10 +109,8 @@ export class Handshake {
     if (frame.type === 'welcome') return { type: 'accepted', hello: this.#theirs! };
     const verdict = frame.type === 'hello' ? this.#greeted(frame.hello, body) : this.#proven(frame.proof);
     if (!(verdict instanceof Promise)) return verdict;
-    return verdict.catch((cause: unknown) => ({
-      ...this.#refuse('unauthenticated', 'proofs cannot be computed here'),
-      cause,
-    }));
+    const refusal = (): Refusal => this.#refuse('unauthenticated', 'proofs cannot be computed here');
+    return verdict.catch((cause: unknown) => ({ ...refusal(), cause }));
   }
 
   #greeted(hello: Hello, body: Uint8Array): Verdict | Promise<Verdict> {
@@ -120,6 +119,7 @@ export class Handshake {
     const certificate = this.#certificate();
     if (prover === null && certificate === null) this.believed = hello.id;
     const mismatch =
+      findForeigner({ version: PROTOCOL_VERSION, cluster: this.#self.cluster }, hello) ??
       findMismatch(this.#self, hello, this.#dialed) ??
       findStranger(hello.id, certificate) ??
       compareSecrets(prover !== null, hello.nonce !== null);
@@ -137,12 +137,11 @@ export class Handshake {
 
   async #proven(proof: Uint8Array): Promise<Verdict> {
     const prover = this.#self.prover!;
-    const [own, other]: Role[] = this.#dialed === null ? ['acceptor', 'dialer'] : ['dialer', 'acceptor'];
-    if (!(await prover.verify(other!, this.#transcript!, proof))) {
+    if (!(await prover.verify(this.#dialed === null ? 'dialer' : 'acceptor', this.#transcript!, proof))) {
       return this.#refuse('unauthenticated', 'its proof is wrong: it has another secret, or repeats what others said');
     }
     if (this.#dialed === null) return { type: 'accepted', hello: this.#theirs! };
-    const verdict = await this.#prove(prover, own!, []);
+    const verdict = await this.#prove(prover, 'dialer', []);
     this.#expected = 'welcome';
     this.offered = true;
     return verdict;
@@ -165,24 +164,8 @@ export class Handshake {
   }
 }
 
-interface Mismatch {
-  readonly reason: RefusalReason;
-  readonly detail: string;
-}
-
 /** Compares the hello of the other side with this side's: why it must be refused, or `null`. */
-function findMismatch(
-  mine: Pick<HandshakeSelf, 'cluster' | 'id'>,
-  theirs: Hello,
-  dialed: NodeId | null,
-): Mismatch | null {
-  if (theirs.version !== PROTOCOL_VERSION) {
-    return { reason: 'version', detail: `it speaks version ${theirs.version}, this node ${PROTOCOL_VERSION}` };
-  }
-  if (theirs.cluster !== mine.cluster) {
-    const names = `${JSON.stringify(theirs.cluster)}, this node to ${JSON.stringify(mine.cluster)}`;
-    return { reason: 'cluster', detail: `it belongs to cluster ${names}` };
-  }
+function findMismatch(mine: HandshakeSelf, theirs: Hello, dialed: NodeId | null): StreamRefusal | null {
   if (theirs.id === mine.id) return { reason: 'own-id', detail: `it has the id of this node, ${mine.id}` };
   if (dialed !== null && theirs.id !== dialed) {
     return { reason: 'unexpected-id', detail: `${dialed} was expected there, and ${theirs.id} answered` };
@@ -194,7 +177,7 @@ function findMismatch(
 }
 
 /** Whether the certificate of the other side, if one was asked for, is good and names the id that it claims. */
-export function findStranger(id: NodeId, certificate: PeerCertificate | null): Mismatch | null {
+export function findStranger(id: NodeId, certificate: PeerCertificate | null): StreamRefusal | null {
   if (certificate === null) return null;
   if (certificate.problem !== null) return { reason: 'certificate', detail: certificate.problem };
   const { ids, hosts } = certificate.names;
@@ -208,7 +191,7 @@ export function namesNode({ ids, hosts }: CertificateNames, id: NodeId): boolean
   return ids.includes(id) || hosts.includes(id.toLowerCase());
 }
 
-function compareSecrets(mine: boolean, theirs: boolean): Mismatch | null {
+function compareSecrets(mine: boolean, theirs: boolean): StreamRefusal | null {
   if (mine === theirs) return null;
   const detail = mine ? 'it has no secret, and this node has one' : 'it has a secret, and this node has none';
   return { reason: 'unauthenticated', detail: `${detail}; give all nodes of the cluster the same` };

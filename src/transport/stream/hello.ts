@@ -1,5 +1,6 @@
 import { messagePackCodec } from '../../codec/index.js';
 import { FEATURES, isNodeId, MalformedError, type NodeId } from '../../core/index.js';
+import type { StreamRefusal } from './byte-stream.js';
 import type { RefusalReason } from './refusal.js';
 
 /** The version of what is said on a connection, from the first byte on. */
@@ -100,6 +101,18 @@ function parseHello(fields: Record<string, unknown>): Hello {
   return { version, cluster, id, incarnation, to, maxFrameBytes, nonce: nonce ?? null, features };
 }
 
+/** Why the other side is refused when it has another version or cluster; otherwise `null`. */
+export function findForeigner(mine: Pick<Hello, 'version' | 'cluster'>, theirs: typeof mine): StreamRefusal | null {
+  if (theirs.version !== mine.version) {
+    return { reason: 'version', detail: `it speaks version ${theirs.version}, this node ${mine.version}` };
+  }
+  if (theirs.cluster !== mine.cluster) {
+    const names = `${JSON.stringify(theirs.cluster)}, this node to ${JSON.stringify(mine.cluster)}`;
+    return { reason: 'cluster', detail: `it belongs to cluster ${names}` };
+  }
+  return null;
+}
+
 /** Whether a value from outside is a list of names of features. Those that nobody here knows are no harm. */
 export function areFeatures(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.every(isLabel);
@@ -109,7 +122,8 @@ function isLabel(value: unknown): value is string {
   return typeof value === 'string' && value.length > 0 && value.length <= MAX_LABEL_LENGTH;
 }
 
-function isWhole(value: unknown): value is number {
+/** Whether a value from outside is a safe integer from 1. */
+export function isWhole(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value > 0;
 }
 

@@ -2,6 +2,7 @@ import { QuorateError, reasonOf, systemClock, type Cancel, type NodeId, type Pee
 import { onAbort, onDeadline } from '../../waiting/index.js';
 import { Counters } from '../counters.js';
 import type { ByteStream, StreamEdge } from './byte-stream.js';
+import type { Inbound } from './channel-numbers.js';
 import { Connection, type ConnectionOwner } from './connection.js';
 import { keepDialing } from './dialer.js';
 import { findStranger, type Verdict } from './handshake.js';
@@ -24,34 +25,32 @@ const PATIENCE = 4;
 const LEAST_PATIENCE_MS = 250;
 
 /** Who uses the {@link Links}. */
-export interface LinksUser<InboundChannel> {
-  /** The other side gave a name to a channel number. */
-  named(name: string): InboundChannel;
+export interface LinksUser {
   /** A message came. */
-  message(peer: Peer<InboundChannel>, channel: InboundChannel, body: Uint8Array): void;
+  message(peer: Peer, channel: Inbound, body: Uint8Array): void;
   /** A peer came or went. */
   notify(id: NodeId, up: boolean): void;
 }
 
 /** Makes and keeps the connections with all peers: at most one with each, dialed by either side. */
-export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
-  readonly peers = new Map<NodeId, Peer<InboundChannel>>();
+export class Links implements ConnectionOwner {
+  readonly peers = new Map<NodeId, Peer>();
   readonly refused = new Counters();
   readonly pulse = new Pulse();
   readonly #options: CheckedStreamOptions;
   readonly #edge: StreamEdge;
-  readonly #user: LinksUser<InboundChannel>;
+  readonly #user: LinksUser;
   readonly #told = new Told();
-  readonly #connections = new Set<Connection<InboundChannel>>();
+  readonly #connections = new Set<Connection>();
   /** Those that others dialed and that were never open, the oldest first. */
-  readonly #strangers = new Set<Connection<InboundChannel>>();
+  readonly #strangers = new Set<Connection>();
   /** Those that fell silent. When one peer can be reached again, the network is back, and they are dialed at once. */
-  readonly #outOfReach = new Set<Peer<InboundChannel>>();
+  readonly #outOfReach = new Set<Peer>();
   #accepted = 0;
   #closed = false;
   #stopPinging: Cancel | undefined;
 
-  constructor(options: CheckedStreamOptions, edge: StreamEdge, user: LinksUser<InboundChannel>) {
+  constructor(options: CheckedStreamOptions, edge: StreamEdge, user: LinksUser) {
     this.#options = options;
     this.#edge = edge;
     this.#user = user;
@@ -119,7 +118,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
 
   // For the connections.
 
-  connected(connection: Connection<InboundChannel>): void {
+  connected(connection: Connection): void {
     const { dialed } = connection;
     if (dialed === null) return;
     const stranger = findStranger(dialed, connection.certificate);
@@ -133,7 +132,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     else peer.connection.reached(); // of a peer of the first version no more can be known
   }
 
-  livenessChanged(connection: Connection<InboundChannel>): void {
+  livenessChanged(connection: Connection): void {
     const peer = this.peers.get(connection.hello!.id);
     if (peer?.connection !== connection) return;
     if (connection.isSilent) this.#outOfReach.add(peer);
@@ -141,32 +140,30 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     this.#redial(peer);
   }
 
-  greeted(connection: Connection<InboundChannel>, body: Uint8Array): void {
+  greeted(connection: Connection, body: Uint8Array): void {
     const verdict = connection.handshake.receive(body);
     if (verdict instanceof Promise) void verdict.then((later) => this.#carryOut(connection, later));
     else this.#carryOut(connection, verdict);
   }
 
-  named(name: string): InboundChannel {
-    return this.#user.named(name);
-  }
-
-  message(connection: Connection<InboundChannel>, channel: InboundChannel, body: Uint8Array): void {
+  message(connection: Connection, channel: Inbound, body: Uint8Array): void {
     this.#user.message(this.peers.get(connection.hello!.id)!, channel, body);
   }
 
-  ended(connection: Connection<InboundChannel>, refusal: ConnectionRefusedError | null): void {
+  ended(connection: Connection, refusal: ConnectionRefusedError | null): void {
     this.#connections.delete(connection);
     const problem = refusal && problemOfRefusal(refusal, connection.handshake.refusal);
     const isStranger = connection.dialed === null && connection.hello === null;
-    if (refusal !== null) this.#report(refusal, this.#nameOf(connection), isStranger || !needsRepair(problem));
+    // An id that anybody can claim must not push others out of the memory of what was told.
+    const who = connection.dialed ?? connection.handshake.believed ?? connection.host;
+    if (refusal !== null) this.#report(refusal, who, isStranger || !needsRepair(problem));
     if (connection.hello !== null) this.#lost(connection, connection.hello.id);
     else if (connection.dialed !== null) this.#attemptFailed(connection, connection.dialed);
     this.#noteProblem(connection, problem);
   }
 
   /** The last thing that went wrong counts, whoever dialed. */
-  #noteProblem({ hello, dialed, handshake }: Connection<InboundChannel>, problem: PeerProblem | null): void {
+  #noteProblem({ hello, dialed, handshake }: Connection, problem: PeerProblem | null): void {
     const peer = this.peers.get(hello?.id ?? dialed ?? handshake.believed ?? '');
     if (peer?.connection === null && problem !== null) peer.problem = problem;
   }
@@ -180,7 +177,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
 
   // What becomes of connections.
 
-  #lost(connection: Connection<InboundChannel>, id: NodeId): void {
+  #lost(connection: Connection, id: NodeId): void {
     const peer = this.peers.get(id);
     if (peer?.connection !== connection) return;
     peer.connection = null;
@@ -188,7 +185,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     this.#tend(peer);
   }
 
-  #attemptFailed(connection: Connection<InboundChannel>, id: NodeId): void {
+  #attemptFailed(connection: Connection, id: NodeId): void {
     const peer = this.peers.get(id);
     if (peer?.attempt !== connection) return;
     peer.attempt = null;
@@ -197,14 +194,14 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     if (held !== null && !held.connection.ended && !this.#closed) this.#adopt(peer, held.connection, held.hello);
   }
 
-  #redial(peer: Peer<InboundChannel>): void {
+  #redial(peer: Peer): void {
     peer.dialing?.abort();
     peer.dialing = null;
     this.#tend(peer);
   }
 
   /** Sees to it that a peer with an address is connected or dialed, and that one with neither is forgotten. */
-  #tend(peer: Peer<InboundChannel>): void {
+  #tend(peer: Peer): void {
     if (peer.isReached || this.#closed) return;
     if (peer.address === null) {
       if (peer.connection === null && this.peers.get(peer.id) === peer) this.peers.delete(peer.id);
@@ -221,12 +218,12 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
   }
 
   /** One attempt of `keepDialing`: dials and stays until the connection is over. */
-  async #dial(peer: Peer<InboundChannel>, signal: AbortSignal): Promise<'again' | 'stop'> {
+  async #dial(peer: Peer, signal: AbortSignal): Promise<'again' | 'stop'> {
     if (peer.isReached || peer.address === null) return 'stop';
     peer.dialedAt = performance.now();
     const startedAt = peer.dialedAt;
     const stream = this.#beginDial(peer.address, peer.id);
-    const connection = new Connection<InboundChannel>(stream, peer.id, this.#options, this);
+    const connection = new Connection(stream, peer.id, this.#options, this);
     peer.attempt = connection;
     this.#connections.add(connection);
     const patienceMs = this.#patienceWith(peer);
@@ -263,20 +260,20 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
    * How long a dial may go unanswered. TCP greets again after a second, so that a peer which could be dialed in a moment before is
    * found sooner after an outage by dialing it anew.
    */
-  #patienceWith({ connectMs }: Peer<InboundChannel>): number {
+  #patienceWith({ connectMs }: Peer): number {
     const { handshakeTimeoutMs } = this.#options;
     if (connectMs === null) return handshakeTimeoutMs;
     return Math.min(handshakeTimeoutMs, Math.max(LEAST_PATIENCE_MS, Math.ceil(PATIENCE * connectMs)));
   }
 
   /** A peer of the first version that is silent says as much by whether it can be dialed. */
-  #unreachable({ connection }: Peer<InboundChannel>, error: (Error & { readonly code?: string }) | null): void {
+  #unreachable({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
     if (connection === null || connection.knowsPing) return;
     if (error?.code === 'ECONNREFUSED') connection.reached();
     else connection.refuse('silent', 'it is silent, and cannot be reached again');
   }
 
-  #carryOut(connection: Connection<InboundChannel>, verdict: Verdict): void {
+  #carryOut(connection: Connection, verdict: Verdict): void {
     if (connection.ended) return; // while a proof was computed
     if (verdict.type === 'continue') for (const body of verdict.send) connection.sendControl(body);
     else if (verdict.type === 'accepted') this.#decide(connection, verdict.hello);
@@ -285,8 +282,8 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
   }
 
   /** The other side is who it says to be: takes the connection on, refuses it as one too many, or lets it wait. */
-  #decide(connection: Connection<InboundChannel>, hello: Hello): void {
-    const peer = this.peers.get(hello.id) ?? new Peer<InboundChannel>(hello.id);
+  #decide(connection: Connection, hello: Hello): void {
+    const peer = this.peers.get(hello.id) ?? new Peer(hello.id);
     if (peer.connection !== null && this.#keepsPresent(peer.connection, connection, hello)) {
       this.#refuseDuplicate(connection);
     } else if (peer.attempt === null || peer.attempt === connection) {
@@ -300,7 +297,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
   }
 
   /** Makes a connection the one of its peer; what else is there or under way with that peer ends. */
-  #adopt(peer: Peer<InboundChannel>, connection: Connection<InboundChannel>, hello: Hello): void {
+  #adopt(peer: Peer, connection: Connection, hello: Hello): void {
     const { attempt, held, connection: present } = peer;
     peer.attempt = null;
     peer.held = null;
@@ -324,7 +321,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
   }
 
   /** Once for each outage, so that no peer is dialed more often because others come and go. */
-  #networkIsBack(reached: Peer<InboundChannel>): void {
+  #networkIsBack(reached: Peer): void {
     this.#outOfReach.delete(reached);
     for (const peer of this.#outOfReach) {
       this.#outOfReach.delete(peer);
@@ -332,9 +329,8 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
     }
   }
 
-  #keepsPresent(present: Connection<InboundChannel>, next: Connection<InboundChannel>, hello: Hello): boolean {
-    const dialerOf = ({ dialed }: Connection<InboundChannel>): NodeId =>
-      dialed === null ? hello.id : this.#options.id;
+  #keepsPresent(present: Connection, next: Connection, hello: Hello): boolean {
+    const dialerOf = ({ dialed }: Connection): NodeId => (dialed === null ? hello.id : this.#options.id);
     return keepsPresent(
       { dialer: dialerOf(present), incarnation: present.hello!.incarnation },
       { dialer: dialerOf(next), incarnation: hello.incarnation },
@@ -344,15 +340,10 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
   }
 
   /** One that was dialed without a secret has this side's hello, and sees it hang up. */
-  #refuseDuplicate(connection: Connection<InboundChannel>): void {
+  #refuseDuplicate(connection: Connection): void {
     const detail = 'both sides dialed at once, and the other connection is kept';
     if (connection.dialed === null) connection.refuseAloud('duplicate', detail);
     else connection.refuse('duplicate', detail);
-  }
-
-  /** Under which name a refusal is remembered: an id that anybody can claim must not push others out of memory. */
-  #nameOf({ dialed, handshake, host }: Connection<InboundChannel>): string {
-    return dialed ?? handshake.believed ?? host;
   }
 
   #report(refusal: ConnectionRefusedError, who: string, isExpected: boolean): void {
@@ -367,7 +358,7 @@ export class Links<InboundChannel> implements ConnectionOwner<InboundChannel> {
 }
 
 /** Resolves when the stream is closed, or when the signal aborts. That ends a connection at once, unless it is open. */
-function untilClosed<Channel>(connection: Connection<Channel>, signal: AbortSignal): Promise<void> {
+function untilClosed(connection: Connection, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const unwatch = onAbort(signal, () => {
       if (connection.hello === null) connection.destroy();

@@ -4,7 +4,7 @@ import { checkSignal, whileHeld } from '../../waiting/index.js';
 import { Channels } from '../channels.js';
 import type { Port, PortHost } from '../port.js';
 import type { StreamEdge } from './byte-stream.js';
-import { ChannelNumbers, NumberedPort } from './channel-numbers.js';
+import { ChannelNumbers, NumberedPort, type Inbound } from './channel-numbers.js';
 import { Links, type LinksUser } from './links.js';
 import type { CheckedStreamOptions } from './options.js';
 import type { Peer } from './peer.js';
@@ -22,20 +22,14 @@ export interface StreamTransport extends Transport {
   connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/** A channel as the other side named it, and who listened to it last. */
-interface Inbound {
-  readonly name: string;
-  port: NumberedPort | null;
-}
-
 /** The channels of one node, and what flows between them and its links. */
-export class StreamNode implements StreamTransport, PortHost, LinksUser<Inbound> {
+export class StreamNode implements StreamTransport, PortHost, LinksUser {
   readonly id: NodeId;
   readonly address: string | null;
   readonly channels: Channels<NumberedPort>;
   readonly #numbers = new ChannelNumbers();
   readonly #edge: StreamEdge;
-  readonly #links: Links<Inbound>;
+  readonly #links: Links;
   readonly #waiters = new Waiters();
   #closing: Promise<void> | null = null;
 
@@ -119,11 +113,7 @@ export class StreamNode implements StreamTransport, PortHost, LinksUser<Inbound>
 
   // For the links.
 
-  named(name: string): Inbound {
-    return { name, port: null };
-  }
-
-  message(peer: Peer<Inbound>, inbound: Inbound, body: Uint8Array): void {
+  message(peer: Peer, inbound: Inbound, body: Uint8Array): void {
     const port = inbound.port?.hasListener === true ? inbound.port : this.channels.listening(inbound.name);
     inbound.port = port;
     if (port === null) return;

@@ -3,6 +3,7 @@ import { checkNodeId, checkNumber, checkOptions, InvalidOptionError } from '../.
 import type { NodeId, QuorateError, ReportOptions } from '../../core/index.js';
 import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
+import type { StreamEdge } from './byte-stream.js';
 import { MAX_LABEL_LENGTH } from './hello.js';
 import { createProver, type Prover, type Secret } from './prover.js';
 
@@ -111,37 +112,26 @@ export const STREAM_KEYS = `id cluster addresses incarnation codec codecs maxFra
   onConnectionProblem onRefused onError log`;
 
 /** {@link StreamTransportOptions}, checked and complete. */
-export interface CheckedStreamOptions extends Codecs, Reports {
-  readonly id: NodeId;
-  readonly cluster: string;
+export interface CheckedStreamOptions extends Codecs, Reports, Required<Pick<StreamTransportOptions, Plain>> {
   readonly addresses: ReadonlyMap<NodeId, string>;
-  readonly incarnation: string;
-  readonly maxFrameBytes: number;
-  readonly maxQueuedBytes: number;
-  readonly maxConnections: number;
-  readonly handshakeTimeoutMs: number;
-  readonly reconnectMinMs: number;
-  readonly reconnectMaxMs: number;
-  readonly closeGraceMs: number;
-  readonly silenceTimeoutMs: number;
-  readonly pingIntervalMs: number;
   readonly prover: Prover | null;
 }
 
-const LONGEST_TIMER_MS = 0x7fff_ffff;
+/** The options that keep their form. */
+type Plain = 'id' | 'cluster' | 'incarnation' | Extract<keyof StreamTransportOptions, `max${string}` | `${string}Ms`>;
 
-/** The check of one address: its form in the transport, or an InvalidOptionError that names `option`. */
-export type CheckAddress = (option: string, address: unknown) => string;
+const LONGEST_TIMER_MS = 0x7fff_ffff;
 
 /** @throws InvalidOptionError */
 export function checkStreamOptions(
   options: StreamTransportOptions,
-  checkAddress: CheckAddress,
+  checkAddress: StreamEdge['checkAddress'],
   pingIntervalMs = 0,
 ): CheckedStreamOptions {
   checkOptions('options', options, 'an object with an id and a cluster');
   const maxFrameBytes = checkNumber('maxFrameBytes', options.maxFrameBytes ?? 8 << 20, { min: 64, max: 1 << 30 });
   const reconnectMinMs = milliseconds('reconnectMinMs', options.reconnectMinMs ?? 50, 1);
+  const reconnectMaxMs = options.reconnectMaxMs ?? Math.max(1000, reconnectMinMs);
   return {
     id: checkNodeId('id', options.id),
     cluster: checkLabel('cluster', options.cluster),
@@ -156,11 +146,7 @@ export function checkStreamOptions(
     maxConnections: checkNumber('maxConnections', options.maxConnections ?? 1024, { min: 1 }),
     handshakeTimeoutMs: milliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 2000, 1),
     reconnectMinMs,
-    reconnectMaxMs: milliseconds(
-      'reconnectMaxMs',
-      options.reconnectMaxMs ?? Math.max(1000, reconnectMinMs),
-      reconnectMinMs,
-    ),
+    reconnectMaxMs: milliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
     silenceTimeoutMs: milliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),
     pingIntervalMs: milliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),
     closeGraceMs: milliseconds('closeGraceMs', options.closeGraceMs ?? 200, 0),

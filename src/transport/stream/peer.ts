@@ -6,29 +6,24 @@ import { SAME_ID } from './problem.js';
 /** Of two processes that use one id, each takes the other's place within that time, in milliseconds. */
 const RIVALRY_MS = 10_000;
 
-/** A connection that the peer dialed, and that waits for what becomes of the one that this side dialed. */
-export interface Held<InboundChannel> {
-  readonly connection: Connection<InboundChannel>;
-  readonly hello: Hello;
-}
-
 /** What the transport knows of one peer: one connection at most, and what is under way to make one. */
-export class Peer<InboundChannel> {
+export class Peer {
   readonly id: NodeId;
   /** Where to dial it; `null` when only it dials. */
   address: string | null = null;
   /** Whether the address is another one since it was connected. */
   hasMoved = false;
   /** The connection that messages take. */
-  connection: Connection<InboundChannel> | null = null;
+  connection: Connection | null = null;
   /** When it was last dialed, in monotonic milliseconds, and how long that took until it was connected; `null` when it never was. */
   dialedAt = 0;
   connectMs: number | null = null;
   /** Stops the dialing that is under way. */
   dialing: AbortController | null = null;
   /** The connection that this side is dialing and that is not open yet. */
-  attempt: Connection<InboundChannel> | null = null;
-  held: Held<InboundChannel> | null = null;
+  attempt: Connection | null = null;
+  /** A connection that the peer dialed, and that waits for what becomes of `attempt`. */
+  held: { readonly connection: Connection; readonly hello: Hello } | null = null;
   /** What it could do when it last connected; `null` when it never did. */
   features: readonly string[] | null = null;
   /** What went wrong last while it was not connected. */

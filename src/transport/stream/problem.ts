@@ -19,11 +19,10 @@ const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
   refused: 'look at what onConnectionProblem reports there',
 };
 
+type Meaning = readonly [PeerProblemReason, string];
+
 /** Which problem a refusal is, and what is known of it when the other side refused and says no more than the reason. */
-const REFUSALS: ReadonlyMap<string, readonly [PeerProblemReason, string]> = new Map<
-  RefusalReason,
-  [PeerProblemReason, string]
->([
+const REFUSALS: ReadonlyMap<string, Meaning> = new Map<RefusalReason, Meaning>([
   ['malformed', ['other-program', 'it does not understand this node']],
   ['bad-frame-length', ['other-program', 'it does not understand this node']],
   ['version', ['other-version', 'it speaks another version of the protocol']],
@@ -50,10 +49,8 @@ const SYSTEM_CODES: Readonly<Record<string, PeerProblemReason>> = {
 /** What a dial failed of. */
 export function problemOfDial(error: Error & { readonly code?: string }, address: string): PeerProblem {
   const reason = SYSTEM_CODES[error.code ?? ''] ?? 'unreachable';
-  return problem(
-    reason,
-    reason === 'not-listening' ? `nothing listens at ${address}` : `${address}: ${reasonOf(error)}`,
-  );
+  const message = reason === 'not-listening' ? `nothing listens at ${address}` : `${address}: ${reasonOf(error)}`;
+  return problem(reason, message);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { LENGTH_BYTES } from './frame.js';
+import { LENGTH_BYTES, writeLength } from './frame.js';
 
 const FIRST_BYTES = 4096;
 
@@ -21,14 +21,10 @@ export class SendBuffer {
   /** Appends a frame: a first byte and a body, which is copied. */
   append(first: number, body: Uint8Array): void {
     const length = 1 + body.length;
-    let at = this.#reserve(LENGTH_BYTES + length);
-    const bytes = this.#bytes;
-    bytes[at++] = length >>> 24;
-    bytes[at++] = length >>> 16;
-    bytes[at++] = length >>> 8;
-    bytes[at++] = length;
-    bytes[at++] = first;
-    bytes.set(body, at);
+    const start = this.#reserve(LENGTH_BYTES + length);
+    const at = writeLength(this.#bytes, start, length);
+    this.#bytes[at] = first;
+    this.#bytes.set(body, at + 1);
   }
 
   /** All that waits, as a view that stays valid until {@link SendBuffer.clear}. */

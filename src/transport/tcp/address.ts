@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import type { Server } from 'node:net';
 import {
   checkNumber,
@@ -47,12 +48,6 @@ export function listenError(cause: unknown, { host, port }: HostPort): QuorateEr
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */
 export async function listen(server: Server, { host, port }: HostPort): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    const fail = (error: NodeJS.ErrnoException): void => reject(listenError(error, { host, port }));
-    server.once('error', fail);
-    server.listen({ host, port, exclusive: true }, () => {
-      server.off('error', fail);
-      resolve();
-    });
-  });
+  server.listen({ host, port, exclusive: true });
+  await once(server, 'listening').catch((error: unknown) => Promise.reject(listenError(error, { host, port })));
 }

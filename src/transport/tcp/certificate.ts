@@ -6,7 +6,7 @@ import type { CertificateNames, PeerCertificate, StreamRefusal } from '../stream
 const URI_PREFIX = 'quorate:';
 
 /** `DNS:a, URI:quorate:a`, where Node puts values in quotes that could be mistaken for more than one. */
-const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/y;
+const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/gy;
 
 /**
  * The nodes that a certificate names: by its alternative names that are DNS names or URIs of the form `quorate:ID`, and
@@ -14,25 +14,14 @@ const ALTERNATIVE_NAME = /(\w+(?: \w+)*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/y;
  */
 export function namesIn(certificate: X509Certificate): CertificateNames {
   const [ids, hosts]: [string[], string[]] = [[], []];
-  for (const [kind, value] of alternativeNames(certificate.subjectAltName ?? '')) {
+  for (const [, kind, text = ''] of (certificate.subjectAltName ?? '').matchAll(ALTERNATIVE_NAME)) {
+    const value = text.startsWith('"') ? (JSON.parse(text) as string) : text;
     if (kind === 'DNS') hosts.push(value.toLowerCase());
     if (kind === 'URI' && value.startsWith(URI_PREFIX)) ids.push(value.slice(URI_PREFIX.length));
   }
   if (ids.length + hosts.length > 0) return { ids, hosts };
   const { CN: commonName } = certificate.toLegacyObject().subject as { readonly CN?: unknown };
   return { ids: typeof commonName === 'string' ? [commonName] : [], hosts };
-}
-
-function* alternativeNames(text: string): Iterable<[kind: string, value: string]> {
-  ALTERNATIVE_NAME.lastIndex = 0;
-  for (
-    let match = ALTERNATIVE_NAME.exec(text);
-    match !== null && match[0] !== '';
-    match = ALTERNATIVE_NAME.exec(text)
-  ) {
-    const value = match[2]!;
-    yield [match[1]!, value.startsWith('"') ? (JSON.parse(value) as string) : value];
-  }
 }
 
 /** What the certificate says that the other side of a connection showed, after the handshake of TLS. */

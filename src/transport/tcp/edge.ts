@@ -5,22 +5,21 @@ import { formatAddress, parseAddress, type HostPort } from '../../core/index.js'
 import { checkAddress, listen } from './address.js';
 import { Arrivals } from './arriving-stream.js';
 import { refusalByTls } from './certificate.js';
+import type { CheckedTcpOptions } from './options.js';
 import type { SecureEdge } from './secure-node.js';
-import { patienceFor, SocketStream, type Patience } from './socket-stream.js';
+import { patienceFor, SocketStream } from './socket-stream.js';
 import type { CheckedTls } from './tls-options.js';
 
 /** Dials and accepts sockets, plain or with TLS. */
 export class TcpEdge implements SecureEdge {
   readonly checkAddress = checkAddress;
-  readonly #keepAliveMs: number;
-  readonly #patience: Patience;
+  readonly #options: CheckedTcpOptions;
   #tls: CheckedTls | null;
   #server: Server | SecureServer | null = null;
 
-  constructor(keepAliveMs: number, handshakeTimeoutMs: number, tls: CheckedTls | null) {
-    this.#keepAliveMs = keepAliveMs;
-    this.#patience = patienceFor(handshakeTimeoutMs);
-    this.#tls = tls;
+  constructor(options: CheckedTcpOptions) {
+    this.#options = options;
+    this.#tls = options.tls;
   }
 
   get address(): string | null {
@@ -45,11 +44,12 @@ export class TcpEdge implements SecureEdge {
   }
 
   dial(address: string): ByteStream {
-    const where = { ...parseAddress('address', address), ...this.#patience };
-    if (this.#tls === null) return SocketStream.dial(where, this.#keepAliveMs);
+    const { stream, keepAliveMs } = this.#options;
+    const where = { ...parseAddress('address', address), ...patienceFor(stream.handshakeTimeoutMs) };
+    if (this.#tls === null) return SocketStream.dial(where, keepAliveMs);
     // The name that counts is the id, which the handshake looks for: addresses come and go.
     const identity = { rejectUnauthorized: true, checkServerIdentity: () => undefined };
-    return new SocketStream(connectSecurely({ ...where, ...this.#tls.context, ...identity }), this.#keepAliveMs, true);
+    return new SocketStream(connectSecurely({ ...where, ...this.#tls.context, ...identity }), keepAliveMs, true);
   }
 
   listen(accept: (stream: ByteStream) => void, failed: (error: Error) => void): void {
@@ -57,7 +57,7 @@ export class TcpEdge implements SecureEdge {
     if (server === null) return;
     server.on('error', failed);
     if (this.#tls === null) {
-      server.on('connection', (socket: Socket) => accept(new SocketStream(socket, this.#keepAliveMs, false)));
+      server.on('connection', (socket: Socket) => accept(new SocketStream(socket, this.#options.keepAliveMs, false)));
     } else {
       this.#listenSecurely(server as SecureServer, accept, this.#tls.clientCertificates);
     }
@@ -72,7 +72,7 @@ export class TcpEdge implements SecureEdge {
     const arrivals = new Arrivals();
     server.on('connection', (socket: Socket) => accept(arrivals.add(socket)));
     server.on('secureConnection', (socket) => {
-      const carrier = new SocketStream(socket, this.#keepAliveMs, certified);
+      const carrier = new SocketStream(socket, this.#options.keepAliveMs, certified);
       const stream = arrivals.take(socket);
       if (stream === null) carrier.destroy();
       else stream.arrived(carrier);

@@ -45,13 +45,9 @@ export function checkTcpOptions(options: TcpTransportOptions): CheckedTcpOptions
   checkOptionKeys('openTcpTransport', options, TCP_KEYS);
   const stream = checkStreamOptions(options, checkAddress);
   const { id, tls } = options;
-  const listen =
-    options.listen === null
-      ? null
-      : checkListen(
-          checkOptionKeys('listen', options.listen, 'host port'),
-          '{ host, port }, or null for a client that only dials',
-        );
+  const allowed = '{ host, port }, or null for a client that only dials';
+  const where = checkOptionKeys('listen', options.listen ?? undefined, 'host port');
+  const listen = options.listen === null ? null : checkListen(where, allowed);
   return {
     stream,
     listen,

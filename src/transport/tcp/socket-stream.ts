@@ -80,12 +80,7 @@ export function keepAlive(socket: Socket, keepAliveMs: number): void {
   if (keepAliveMs > 0) socket.setKeepAlive(true, Math.ceil(keepAliveMs / 1000) * 1000);
 }
 
-/** How long Node tries one address of a name before it goes on to the next. */
-export interface Patience {
-  readonly autoSelectFamilyAttemptTimeout: number;
-}
-
-/** A quarter of the time that a dial has, since the 250 ms of Node are too short for peers that are far away. */
-export function patienceFor(handshakeTimeoutMs: number): Patience {
+/** How long Node tries one address of a name: a quarter of a dial, since its 250 ms are too short for far peers. */
+export function patienceFor(handshakeTimeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
   return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(handshakeTimeoutMs / 4)) };
 }

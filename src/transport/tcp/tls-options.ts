@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { checkOptionKeys, InvalidOptionError, isBytes, type NodeId } from '../../core/index.js';
+import { checkOptionKeys, checkOptions, InvalidOptionError, isBytes, type NodeId } from '../../core/index.js';
 import { namesNode } from '../stream/handshake.js';
 import { namesIn } from './certificate.js';
 
@@ -50,9 +50,8 @@ const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[A-Za-z0-9+/=\s]|\\[rn])*)-----EN
  * @throws InvalidOptionError, which never repeats a key
  */
 export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): CheckedTls {
-  if (typeof tls !== 'object' || tls === null) throw new InvalidOptionError('tls', tls, 'an object { cert, key, ca }');
-  checkOptionKeys('tls', tls, 'cert key ca clientCertificates');
-  const ca = (isList(tls.ca) ? tls.ca : [tls.ca]).map((pem) => certificates('tls.ca', pem).text);
+  checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca clientCertificates');
+  const ca = [tls.ca].flat().map((pem) => certificates('tls.ca', pem).text);
   if (ca.length === 0) throw new InvalidOptionError('tls.ca', 'an empty list', 'at least one certificate in PEM form');
   const clientCertificates = tls.clientCertificates ?? true;
   const context = { ca, minVersion: 'TLSv1.2' } as const;
@@ -65,11 +64,8 @@ export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): Checked
   const names = namesIn(cert.first);
   if (!namesNode(names, id)) {
     const named = `for ${[...names.hosts, ...names.ids].join(', ') || 'nobody'}`;
-    throw new InvalidOptionError(
-      'tls.cert',
-      named,
-      `a certificate that names this node: DNS:${id} or URI:quorate:${id}`,
-    );
+    const allowed = `a certificate that names this node: DNS:${id} or URI:quorate:${id}`;
+    throw new InvalidOptionError('tls.cert', named, allowed);
   }
   return usable({ clientCertificates, context: { ...context, cert: cert.text, key: key.text } });
 }
@@ -120,8 +116,4 @@ function textOf(option: string, pem: unknown, allowed: string): string {
 
 function faultOf(text: string): string {
   return text.trim() === '' ? 'empty' : 'not readable';
-}
-
-function isList(ca: Pem | readonly Pem[]): ca is readonly Pem[] {
-  return Array.isArray(ca);
 }

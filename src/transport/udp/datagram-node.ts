@@ -5,17 +5,11 @@ import { Channels } from '../channels.js';
 import type { CodecPort } from '../codec-port.js';
 import { Counters } from '../counters.js';
 import type { Port, PortHost } from '../port.js';
+import type { Addressed } from './datagram.js';
 import type { CheckedOptions } from './options.js';
 import { PeerTable, type UdpPeer } from './peers.js';
 import type { BoundSocket } from './socket.js';
 import type { Endpoint, Resolving } from './target.js';
-
-/** A message for a channel, still encoded. */
-interface EncodedMessage {
-  readonly from: NodeId;
-  readonly channel: string;
-  readonly body: Uint8Array;
-}
 
 /** What the UDP and the gossip transport share: the channels and peers of one node, and a socket for datagrams. */
 export abstract class DatagramNode<NodePort extends CodecPort> implements Transport, PortHost {
@@ -129,7 +123,7 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   }
 
   /** Decodes a message and hands it to its channel. @param source - where it came from, if it was a datagram */
-  protected accept({ from, channel, body }: EncodedMessage, source: Endpoint | null): void {
+  protected accept({ from, channel, body }: Addressed, source: Endpoint | null): void {
     const peer = this.#peers.heard(from, source, performance.now());
     const port = this.channels.listening(channel);
     if (port === null) return;

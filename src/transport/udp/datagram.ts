@@ -8,32 +8,42 @@ const DATAGRAM_VERSION = 1;
 /** The length of the tag that ends a datagram when there is a secret. */
 export const TAG_BYTES = 16;
 
-/** Version, flags, and the lengths of four names. */
-const FIXED_BYTES = 6;
+/** The lengths of four names. */
+const LENGTHS_BYTES = 4;
 
 /** The only flag: a tag ends the datagram. */
 const TAGGED = 1;
 
-/** What a datagram says besides its body. */
-export interface Header {
+/** Whom a datagram, or a packet of gossip, is from and for. */
+export interface Names {
   readonly cluster: string;
   readonly from: NodeId;
   readonly to: NodeId;
   readonly channel: string;
+}
+
+/** Names, and the encoded message: a view of what arrived. */
+export interface Addressed extends Names {
+  readonly body: Uint8Array;
+}
+
+/** What a datagram says besides its body. */
+export interface Header extends Names {
   /** Whether the last {@link TAG_BYTES} bytes are a tag. */
   readonly tagged: boolean;
 }
 
 /** A datagram taken apart. */
-export interface Datagram extends Header {
-  /** The encoded message: a view of the datagram. */
-  readonly body: Uint8Array;
+export type Datagram = Header & Addressed;
+
+/** How many bytes names take, with their lengths. */
+export function namesBytes({ cluster, from, to, channel }: Names): number {
+  return LENGTHS_BYTES + Buffer.byteLength(cluster) + from.length + to.length + channel.length;
 }
 
-/** How many bytes of a datagram are not body. */
+/** How many bytes of a datagram are not body: version, flags, names and tag. */
 export function overhead(header: Header): number {
-  const names = Buffer.byteLength(header.cluster) + header.from.length + header.to.length + header.channel.length;
-  return FIXED_BYTES + names + (header.tagged ? TAG_BYTES : 0);
+  return 2 + namesBytes(header) + (header.tagged ? TAG_BYTES : 0);
 }
 
 /**
@@ -49,43 +59,49 @@ export function overhead(header: Header): number {
  * | 0 or 16 | tag |
  */
 export function encodeDatagram(header: Header, body: Uint8Array): Buffer {
-  const { cluster, from, to, channel, tagged } = header;
   const bytes = Buffer.allocUnsafe(overhead(header) + body.length);
   bytes[0] = DATAGRAM_VERSION;
-  bytes[1] = tagged ? TAGGED : 0;
-  let at = FIXED_BYTES;
-  at += bytes[2] = bytes.write(cluster, at, 'utf8');
-  at += bytes[3] = bytes.write(from, at, 'latin1');
-  at += bytes[4] = bytes.write(to, at, 'latin1');
-  at += bytes[5] = bytes.write(channel, at, 'latin1');
-  bytes.set(body, at);
-  if (tagged) bytes.fill(0, at + body.length);
-  return bytes;
+  bytes[1] = header.tagged ? TAGGED : 0;
+  writeAddressed(bytes, 2, header, body);
+  return header.tagged ? bytes.fill(0, bytes.length - TAG_BYTES) : bytes;
 }
 
-/**
- * Takes a datagram apart, or says why it is none. Never throws, whatever the bytes are: lengths are checked before
- * anything is read by them, names before they are used.
- */
+/** Takes a datagram apart, or says why it is none. Never throws, whatever the bytes are. */
 export function parseDatagram(bytes: Buffer): Datagram | 'version' | 'malformed' {
   if (bytes.length === 0) return 'malformed';
   if (bytes[0] !== DATAGRAM_VERSION) return 'version';
-  if (bytes.length < FIXED_BYTES || bytes[1]! > TAGGED) return 'malformed';
   const tagged = bytes[1] === TAGGED;
-  const [clusterLength, fromLength, toLength, channelLength] = [bytes[2]!, bytes[3]!, bytes[4]!, bytes[5]!];
-  if (fromLength > MAX_NODE_ID_LENGTH || toLength > MAX_NODE_ID_LENGTH) return 'malformed';
-  if (clusterLength === 0 || channelLength > MAX_CHANNEL_NAME_LENGTH) return 'malformed';
-  const fromAt = FIXED_BYTES + clusterLength;
-  const toAt = fromAt + fromLength;
-  const channelAt = toAt + toLength;
-  const bodyAt = channelAt + channelLength;
-  const end = bytes.length - (tagged ? TAG_BYTES : 0);
-  if (bodyAt > end || !isUtf8(bytes.subarray(FIXED_BYTES, fromAt))) return 'malformed';
+  const read = tagged || bytes[1] === 0 ? readAddressed(bytes, 2, bytes.length - (tagged ? TAG_BYTES : 0)) : null;
+  if (read === null || !isNodeId(read.to) || !isChannelName(read.channel)) return 'malformed';
+  return { cluster: read.cluster, from: read.from, to: read.to, channel: read.channel, tagged, body: read.body };
+}
+
+/** Writes the lengths of the names, the names and the body, from `start` on. */
+export function writeAddressed(bytes: Buffer, start: number, names: Names, body: Uint8Array): void {
+  let at = start + LENGTHS_BYTES;
+  at += bytes[start] = bytes.write(names.cluster, at, 'utf8');
+  at += bytes[start + 1] = bytes.write(names.from, at, 'latin1');
+  at += bytes[start + 2] = bytes.write(names.to, at, 'latin1');
+  at += bytes[start + 3] = bytes.write(names.channel, at, 'latin1');
+  bytes.set(body, at);
+}
+
+/** Lengths are checked before anything is read by them. The caller checks the names of receiver and channel. */
+export function readAddressed(bytes: Buffer, start: number, end: number): Addressed | null {
+  const clusterAt = start + LENGTHS_BYTES;
+  if (clusterAt > end) return null;
+  const fromAt = clusterAt + bytes[start]!;
+  const toAt = fromAt + bytes[start + 1]!;
+  const channelAt = toAt + bytes[start + 2]!;
+  const bodyAt = channelAt + bytes[start + 3]!;
+  if (toAt - fromAt > MAX_NODE_ID_LENGTH || channelAt - toAt > MAX_NODE_ID_LENGTH) return null;
+  if (fromAt === clusterAt || bodyAt - channelAt > MAX_CHANNEL_NAME_LENGTH) return null;
+  if (bodyAt > end || !isUtf8(bytes.subarray(clusterAt, fromAt))) return null;
   const from = bytes.toString('latin1', fromAt, toAt);
+  if (!isNodeId(from)) return null;
   const to = bytes.toString('latin1', toAt, channelAt);
   const channel = bytes.toString('latin1', channelAt, bodyAt);
-  if (!isNodeId(from) || !isNodeId(to) || !isChannelName(channel)) return 'malformed';
   // a view of type Uint8Array and not Buffer, so that decoded bytes are what the codec promises
   const body = new Uint8Array(bytes.buffer, bytes.byteOffset + bodyAt, end - bodyAt);
-  return { cluster: bytes.toString('utf8', FIXED_BYTES, fromAt), from, to, channel, tagged, body };
+  return { cluster: bytes.toString('utf8', clusterAt, fromAt), from, to, channel, body };
 }

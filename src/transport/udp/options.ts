@@ -116,7 +116,7 @@ export interface CheckedOptions extends Codecs, Reports {
 const LARGEST_DATAGRAM = 65_507;
 
 /** What must be left for the message in the smallest datagram allowed. */
-const LEAST_MESSAGE_BYTES = 64;
+export const LEAST_MESSAGE_BYTES = 64;
 
 /** @throws InvalidOptionError */
 export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
@@ -130,13 +130,11 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
     min: most + LEAST_MESSAGE_BYTES,
     max: LARGEST_DATAGRAM,
   });
+  const listen = checkOptionKeys('listen', options.listen, 'host port');
   return {
     id,
     cluster,
-    listen: checkListen(
-      checkOptionKeys('listen', options.listen, 'host port'),
-      '{ host, port }; a client takes port 0',
-    ),
+    listen: checkListen(listen, '{ host, port }; a client takes port 0'),
     addresses: checkAddresses(id, options.addresses, parseAddress),
     secrets,
     ...checkCodecs(options),

@@ -1,7 +1,8 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
-import { formatAddress, type HostPort } from '../../core/index.js';
+import { formatAddress } from '../../core/index.js';
 import { listenError } from '../tcp/address.js';
 import type { CheckedOptions } from './options.js';
 import type { Resolving } from './target.js';
@@ -15,15 +16,12 @@ export interface BoundSocket {
   readonly resolving: Resolving;
 }
 
-/** What {@link bindSocket} needs of the options of a transport. */
-export type SocketOptions = Pick<CheckedOptions, 'listen' | 'receiveBufferBytes' | 'resolveEveryMs' | 'reportProblem'>;
-
 /**
  * Makes a socket that receives.
  *
  * @throws QuorateError with code `address-in-use` or `address-unavailable`
  */
-export async function bindSocket(options: SocketOptions): Promise<BoundSocket> {
+export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Promise<BoundSocket> {
   const { listen, receiveBufferBytes, resolveEveryMs, reportProblem: failed } = options;
   const { address: host } = await lookup(listen.host).catch((error: unknown) =>
     Promise.reject(listenError(error, listen)),
@@ -34,7 +32,12 @@ export async function bindSocket(options: SocketOptions): Promise<BoundSocket> {
     lookup: (address, _options, done) => done(null, address, ipv6 ? 6 : 4), // only addresses come here, never names
     ...(receiveBufferBytes === null ? {} : { recvBufferSize: receiveBufferBytes }),
   });
-  await bind(socket, host, listen);
+  const listening = once(socket, 'listening');
+  socket.bind({ address: host, port: listen.port, exclusive: true });
+  await listening.catch((error: unknown) => {
+    socket.close();
+    throw listenError(error, listen);
+  });
   const { address, port } = socket.address();
   const resolving = {
     ipv6,
@@ -49,19 +52,4 @@ export async function bindSocket(options: SocketOptions): Promise<BoundSocket> {
 
 async function addressesOf(name: string): Promise<string[]> {
   return (await lookup(name, { all: true })).map(({ address }) => address);
-}
-
-/** @param address - that of the host */
-async function bind(socket: Socket, address: string, listen: HostPort): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    const fail = (error: Error): void => {
-      socket.close();
-      reject(listenError(error, listen));
-    };
-    socket.once('error', fail);
-    socket.bind({ address, port: listen.port, exclusive: true }, () => {
-      socket.off('error', fail);
-      resolve();
-    });
-  });
 }

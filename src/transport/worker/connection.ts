@@ -2,6 +2,7 @@ import { FEATURES, type DropReason, type NodeId, type PeerStatus } from '../../c
 import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.js';
 import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.js';
 import { openPort, type MessagePortLike, type OpenPort } from './message-port.js';
+import type { CheckedOptions } from './options.js';
 import { acknowledgement, packedBytes, PacketKind, packetOf, PacketReader, PacketWriter } from './packet.js';
 
 /**
@@ -21,21 +22,13 @@ export interface ConnectionOwner {
   ended(connection: PortConnection, refusal: ConnectionRefusedError | null): void;
 }
 
-/** What of the transport's options concerns its connections. */
-export interface ConnectionOptions {
-  readonly id: NodeId;
-  readonly cluster: string;
-  readonly maxMessageBytes: number;
-  readonly maxQueuedBytes: number;
-}
-
 /** One port and the node at its other end. */
 export class PortConnection {
   readonly peer: NodeId;
   sent = 0;
   received = 0;
   dropped = 0;
-  readonly #options: ConnectionOptions;
+  readonly #options: CheckedOptions;
   readonly #owner: ConnectionOwner;
   readonly #port: OpenPort;
   /** `null` until it is open. */
@@ -49,7 +42,7 @@ export class PortConnection {
   #taken = 0;
   #flushScheduled = false;
 
-  constructor(peer: NodeId, port: MessagePortLike, owner: ConnectionOwner, options: ConnectionOptions) {
+  constructor(peer: NodeId, port: MessagePortLike, owner: ConnectionOwner, options: CheckedOptions) {
     this.peer = peer;
     this.#options = options;
     this.#owner = owner;
@@ -103,7 +96,7 @@ export class PortConnection {
   /** Gives the port up because of what came out of it, and tells the other side why. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
     if (this.#ended) return;
-    this.#port.post(packetOf(PacketKind.refused, ascii(reason)));
+    this.#port.post(packetOf(PacketKind.refused, new TextEncoder().encode(reason)));
     this.#end(new ConnectionRefusedError(reason, this.peer, detail, cause));
   }
 
@@ -142,10 +135,7 @@ export class PortConnection {
       return;
     }
     const mismatch = findMismatch(this.#myHello(true), hello);
-    if (mismatch !== null) {
-      this.refuse(mismatch.reason, mismatch.detail);
-      return;
-    }
+    if (mismatch !== null) return this.refuse(mismatch.reason, mismatch.detail);
     this.#hello = hello;
     if (!hello.answer) this.#sayHello(true);
     this.#owner.opened(this);
@@ -213,10 +203,6 @@ export class PortConnection {
     this.#port.close();
     this.#owner.ended(this, refusal);
   }
-}
-
-function ascii(text: string): Uint8Array {
-  return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
 /** Whether a value is bytes that nobody else can change. Also those of another realm count, as `instanceof` would not. */

@@ -1,14 +1,11 @@
 import { messagePackCodec } from '../../codec/index.js';
 import { isNodeId, MalformedError, type NodeId } from '../../core/index.js';
 import { isClusterName } from '../cluster-name.js';
-import { areFeatures } from '../stream/hello.js';
-import type { RefusalReason } from '../stream/refusal.js';
+import type { StreamRefusal } from '../stream/byte-stream.js';
+import { areFeatures, findForeigner, isWhole, MAX_HELLO_BYTES } from '../stream/hello.js';
 
 /** The version of what is said through a port. */
 export const PROTOCOL_VERSION = 1;
-
-/** The largest hello, in bytes. */
-const MAX_HELLO_BYTES = 4096;
 
 /**
  * What each side says of itself before anything else. Both say it when they begin to listen; what was said while the
@@ -41,28 +38,17 @@ export function parseHello(bytes: Uint8Array): Hello {
   const value = codec.decode(bytes);
   if (typeof value !== 'object' || value === null) throw new MalformedError('a hello must be an object');
   const { version, cluster, id, to, maxMessageBytes, answer, features = [] } = value as Record<string, unknown>;
-  const named = isClusterName(cluster) && isNodeId(id) && isNodeId(to);
-  if (
-    !named ||
-    !isWhole(version) ||
-    !isWhole(maxMessageBytes) ||
-    typeof answer !== 'boolean' ||
-    !areFeatures(features)
-  ) {
+  const named = isWhole(version) && isClusterName(cluster) && isNodeId(id) && isNodeId(to);
+  if (!named || !isWhole(maxMessageBytes) || typeof answer !== 'boolean' || !areFeatures(features)) {
     throw new MalformedError('a field of the hello is missing or has a wrong form');
   }
   return { version, cluster, id, to, maxMessageBytes, answer, features };
 }
 
 /** Compares the hello of the other side with this side's: why it must be refused, or `null`. */
-export function findMismatch(mine: Hello, theirs: Hello): { reason: RefusalReason; detail: string } | null {
-  if (theirs.version !== mine.version) {
-    return { reason: 'version', detail: `it speaks version ${theirs.version}, this node ${mine.version}` };
-  }
-  if (theirs.cluster !== mine.cluster) {
-    const names = `${JSON.stringify(theirs.cluster)}, this node to ${JSON.stringify(mine.cluster)}`;
-    return { reason: 'cluster', detail: `it belongs to cluster ${names}` };
-  }
+export function findMismatch(mine: Hello, theirs: Hello): StreamRefusal | null {
+  const foreigner = findForeigner(mine, theirs);
+  if (foreigner !== null) return foreigner;
   if (theirs.id !== mine.to) {
     return { reason: 'unexpected-id', detail: `${mine.to} was expected at the other end, and it is ${theirs.id}` };
   }
@@ -70,8 +56,4 @@ export function findMismatch(mine: Hello, theirs: Hello): { reason: RefusalReaso
     return { reason: 'unexpected-id', detail: `${theirs.id} expected ${theirs.to} here, and this is ${mine.id}` };
   }
   return null;
-}
-
-function isWhole(value: unknown): value is number {
-  return typeof value === 'number' && Number.isSafeInteger(value) && value > 0;
 }

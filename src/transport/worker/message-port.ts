@@ -53,45 +53,23 @@ export function checkPort(option: string, port: unknown): MessagePortLike {
 
 /** Begins to listen to a port. */
 export function openPort(port: MessagePortLike, events: PortEvents): OpenPort {
-  const stop = port.on === undefined ? listenToTarget(port, events) : listenToEmitter(port, events);
+  const { message, unreadable: messageerror, gone } = events;
+  // In Node what was posted comes as it is, and a `Worker` can exit. In browsers it is the data of an event.
+  const isEmitter = port.on !== undefined;
+  const listeners = Object.entries<(value: unknown) => void>(
+    isEmitter
+      ? { message, messageerror, close: gone, exit: gone }
+      : { message: (event) => message((event as { data: unknown }).data), messageerror, close: gone },
+  );
+  for (const [name, listener] of listeners) port[isEmitter ? 'on' : 'addEventListener']!(name, listener);
   port.start?.();
   // Only a MessagePort has both; `close` of the global scope of a worker would end the worker.
   const isMessagePort = port.start !== undefined && port.close !== undefined;
   return {
     post: (bytes) => port.postMessage(bytes, [bytes.buffer]),
     close() {
-      stop();
+      for (const [name, listener] of listeners) port[isEmitter ? 'off' : 'removeEventListener']?.(name, listener);
       if (isMessagePort) port.close!();
     },
-  };
-}
-
-/** As in Node: what was posted comes as it is, and the thread of a `Worker` can exit. */
-function listenToEmitter(port: MessagePortLike, { message, unreadable, gone }: PortEvents): () => void {
-  return subscribe(
-    { message, messageerror: unreadable, close: gone, exit: gone },
-    (name, listener) => port.on!(name, listener),
-    (name, listener) => port.off?.(name, listener),
-  );
-}
-
-/** As in browsers: what was posted is the data of an event. */
-function listenToTarget(port: MessagePortLike, { message, unreadable, gone }: PortEvents): () => void {
-  return subscribe(
-    { message: (event) => message((event as { data: unknown }).data), messageerror: unreadable, close: gone },
-    (name, listener) => port.addEventListener!(name, listener),
-    (name, listener) => port.removeEventListener?.(name, listener),
-  );
-}
-
-type Listener = (value: unknown) => void;
-type Subscription = (name: string, listener: Listener) => unknown;
-
-/** Adds all listeners, and returns what removes them. */
-function subscribe(listeners: Readonly<Record<string, Listener>>, add: Subscription, remove: Subscription): () => void {
-  const all = Object.entries(listeners);
-  for (const [name, listener] of all) add(name, listener);
-  return () => {
-    for (const [name, listener] of all) remove(name, listener);
   };
 }

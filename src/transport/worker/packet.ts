@@ -1,4 +1,5 @@
 import { MalformedError } from '../../core/index.js';
+import { readLength, writeLength } from '../stream/frame.js';
 
 /** The first byte of a packet, which is what one call of `postMessage` carries. */
 export const PacketKind = {
@@ -51,7 +52,7 @@ export class PacketWriter {
     let at = this.#reserve(packedBytes(channel, body));
     const bytes = this.#bytes;
     bytes[at++] = channel.length;
-    at = writeNumber(bytes, at, body.length);
+    at = writeLength(bytes, at, body.length);
     for (let i = 0; i < channel.length; i++) bytes[at++] = channel.charCodeAt(i);
     bytes.set(body, at);
   }
@@ -92,7 +93,7 @@ export class PacketReader {
   /** @throws MalformedError */
   constructor(bytes: Uint8Array, maxMessageBytes: number) {
     if (bytes.length < HEAD_BYTES) throw new MalformedError('a packet ends within its head');
-    this.taken = readNumber(bytes, 1);
+    this.taken = readLength(bytes, 1);
     this.#bytes = bytes;
     this.#maxMessageBytes = maxMessageBytes;
   }
@@ -112,7 +113,7 @@ export class PacketReader {
     const nameAt = this.#at + LENGTHS_BYTES;
     if (nameAt > bytes.length) throw new MalformedError('a packet ends within a message');
     const bodyAt = nameAt + bytes[this.#at]!;
-    const length = readNumber(bytes, this.#at + 1);
+    const length = readLength(bytes, this.#at + 1);
     if (length > this.#maxMessageBytes) {
       throw new MalformedError(`a message has ${length} bytes, and ${this.#maxMessageBytes} are the most allowed`);
     }
@@ -125,19 +126,6 @@ export class PacketReader {
 
 function fillHead(packet: Uint8Array<ArrayBuffer>, taken: number): Uint8Array<ArrayBuffer> {
   packet[0] = PacketKind.messages;
-  writeNumber(packet, 1, taken);
+  writeLength(packet, 1, taken);
   return packet;
-}
-
-/** Writes 32 bits, big-endian, and returns the place behind them. */
-function writeNumber(bytes: Uint8Array, at: number, value: number): number {
-  bytes[at++] = value >>> 24;
-  bytes[at++] = value >>> 16;
-  bytes[at++] = value >>> 8;
-  bytes[at++] = value;
-  return at;
-}
-
-function readNumber(bytes: Uint8Array, at: number): number {
-  return bytes[at]! * 0x100_0000 + ((bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!);
 }

@@ -153,12 +153,9 @@ function hasBody({ headers }: IncomingMessage): boolean {
 /** Why somebody is refused who speaks no HTTP. */
 function refusalOf(error: NodeJS.ErrnoException & { readonly rawPacket?: Buffer }): StreamRefusal {
   if (error.rawPacket?.[0] === TLS_HANDSHAKE) {
-    return {
-      reason: 'tls',
-      detail: 'it speaks TLS, and this node does not: dial ws://, or give this node the option tls',
-    };
+    const detail = 'it speaks TLS, and this node does not: dial ws://, or give this node the option tls';
+    return { reason: 'tls', detail };
   }
-  return (
-    refusalByTls(error) ?? { reason: 'malformed', detail: `it does not speak HTTP (${error.code ?? error.message})` }
-  );
+  const detail = `it does not speak HTTP (${error.code ?? error.message})`;
+  return refusalByTls(error) ?? { reason: 'malformed', detail };
 }

@@ -88,10 +88,7 @@ export function checkSecureUrl(option: string, address: unknown): string {
   throw new InvalidOptionError(option, address, 'a URL wss://..., because there is tls');
 }
 
-function checkPlace(listen: WebSocketListen | null): {
-  readonly listen: WebSocketListen | null;
-  readonly path: string;
-} {
+function checkPlace(listen: WebSocketListen | null): Pick<CheckedWebSocketOptions, 'listen' | 'path'> {
   if (listen === null) return { listen, path: '/' };
   checkOptionKeys('listen', listen, 'host port server path');
   const path = (listen as Partial<WebSocketListen> | undefined)?.path ?? '/';

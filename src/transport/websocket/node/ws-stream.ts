@@ -49,8 +49,9 @@ export class WsStream implements ByteStream {
     const ws = this.#ws;
     ws.once('open', () => listener.connected());
     ws.on('message', (data: Buffer, isBinary: boolean) => {
-      if (isBinary) listener.data(data);
-      else this.#refuse({ reason: 'malformed', detail: 'it sent a message that is not binary' });
+      if (isBinary) return listener.data(data);
+      this.#refusal ??= { reason: 'malformed', detail: 'it sent a message that is not binary' };
+      ws.terminate();
     });
     ws.once('close', () => listener.closed(this.#error, this.#refusal ?? refusalOf(this.#error)));
   }
@@ -79,11 +80,6 @@ export class WsStream implements ByteStream {
     // Read once: the side that dialed gets it from Node 20 the first time only.
     if (socket instanceof TLSSocket) this.#certificate = peerCertificate(socket);
     else this.#certificate = { names: { ids: [], hosts: [] }, problem: 'it came without TLS' };
-  }
-
-  #refuse(refusal: StreamRefusal): void {
-    this.#refusal ??= refusal;
-    this.#ws.terminate();
   }
 }
 
