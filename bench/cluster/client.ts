@@ -7,7 +7,7 @@ import { connectStore } from 'quorate/coordination/node';
 import type { NodeId } from 'quorate/core';
 import { systemClock } from 'quorate/core';
 import { openRequests, type Requests } from 'quorate/host';
-import { inBatches, LeaderRoute, openSession, type Proposer, type SessionAnswer } from 'quorate/host/sessions';
+import { openSession, type Proposer, type SessionAnswer } from 'quorate/host/sessions';
 import { connect } from 'quorate/state/node';
 import { openTcpTransport, type TcpTransport } from 'quorate/transport/tcp';
 import { put } from './put-machine.js';
@@ -85,10 +85,7 @@ async function openRaw(run: Run, i: number): Promise<Connection> {
 
 async function openWithSession(run: Run, i: number): Promise<Connection> {
   const { transport, requests } = await openLink(run, i);
-  const proposer: Proposer =
-    run.engine === 'batches'
-      ? inBatches(new LeaderRoute({ transport, requests, members: [run.leader] }))
-      : { propose: (command) => requests.request(run.leader, command) as Promise<SessionAnswer> };
+  const proposer: Proposer = { propose: (command) => requests.request(run.leader, command) as Promise<SessionAnswer> };
   const session = await openSession(proposer, { callTimeoutMs: CALL_TIMEOUT_MS });
   const close = (): Promise<void> => session.close().then(() => transport.close());
   return { put: (key, value) => session.propose(put(key, value)), close };
@@ -112,7 +109,6 @@ const connections = {
   raft: openRaw,
   paxos: openRaw,
   session: openWithSession,
-  batches: openWithSession,
   typed: openTyped,
   store: openStoreClient,
 };

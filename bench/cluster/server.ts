@@ -21,13 +21,12 @@ export interface ServerOptions extends Pick<
   'snapshotEveryEntries' | 'trailingEntries' | 'maxTrailingEntries'
 > {
   /**
-   * Which protocol replicates. `session` is Raft below a state machine with sessions, `batches` the same for clients with `inBatches`,
-   * `typed` Raft below a replicated state, `store` the
-   * store of `quorate/coordination`.
+   * Which protocol replicates. `session` is Raft below a state machine with sessions, `typed` Raft below a replicated state,
+   * `store` the store of `quorate/coordination`.
    *
    * @defaultValue `'raft'`
    */
-  readonly engine?: 'raft' | 'paxos' | 'session' | 'batches' | 'typed' | 'store';
+  readonly engine?: 'raft' | 'paxos' | 'session' | 'typed' | 'store';
 }
 
 /** What {@link Cluster} tells a server. */
@@ -91,7 +90,7 @@ type Members = Readonly<Record<NodeId, string>>;
 async function openNode(engine: ServerOptions['engine'], members: Members, options: NodeOptions): Promise<typeof node> {
   journal = await openFileJournal({ directory, cluster: 'bench', node: transport.id });
   const puts = new PutMachine();
-  const stateMachine: StateMachine = engine === 'session' || engine === 'batches' ? withSessions(puts) : puts;
+  const stateMachine: StateMachine = engine === 'session' ? withSessions(puts) : puts;
   const all = { ...options, transport, journal, stateMachine, members };
   const opened = engine === 'paxos' ? await MultiPaxosNode.open(all) : await RaftNode.open(all);
   serveClients(openRequests(transport.channel('put'), { clock: systemClock }), opened);

@@ -12,20 +12,17 @@ const suite: Suite = async () => {
   const typed = await Cluster.start(3, { engine: 'typed' });
   const raw = await Cluster.start();
   const session = await Cluster.start(3, { engine: 'session' });
-  const batches = await Cluster.start(3, { engine: 'batches' });
   const etcd = await Etcd.start();
   const cases = CLIENTS.flatMap((clients) => [
     ...casesWithCost(clients, typed, null),
     ...casesWithCost(clients, raw, 'raft-cluster'),
     ...casesWithCost(clients, session, 'raft-cluster with sessions'),
-    ...casesWithCost(clients, batches, 'raft-cluster with sessions in batches'),
     ...(etcd === null ? [] : casesOf(clients, etcd, etcd.name)),
   ]);
   const close = async (): Promise<void> => {
     await typed.stop();
     await raw.stop();
     await session.stop();
-    await batches.stop();
     await etcd?.stop();
   };
   return [{ ...cases[0]!, close }, ...cases.slice(1)];
