@@ -23,7 +23,6 @@ export {
   NotLeaderError,
 } from './log/log-errors.js';
 export type { LogMachineCommand, LogMachineOutput, Refusal } from './log/log-machine.js';
-export type { LogLimits, LogNodeEvents, LogNodeMetrics, LogNodeStatus } from './log/log-host.js';
 export type { LogMachineOptions } from './log/log-machine-options.js';
 export { resolveLogNodeOptions } from './log/log-options.js';
 export type { LogNodeOptions, ResolvedLogNodeOptions } from './log/log-options.js';
@@ -53,6 +52,7 @@ export type { ProposalsOptions } from './log/proposals.js';
 export type { MemberProblem, MemberProblemReason } from './log/problems.js';
 export { NotReadyError } from './log/ready.js';
 export type { ReadyOptions } from './log/ready.js';
+export type { LogLimits, LogNodeEvents, LogNodeMetrics, LogNodeStatus } from './log/replicated-log.js';
 export type { MembershipChange, MembershipRequest, ReplicatedLog, ReplicatedLogStatus } from './log/replicated-log.js';
 export { openRequests, RequestError } from './requests/request.js';
 export type { RequestOptions, Requests, RequestsOptions, RequestsStatus } from './requests/request.js';

@@ -12,16 +12,15 @@ export type { MultiPaxosNodeEvents } from './multi-paxos/node.js';
 export type { MultiPaxosNodeOptions } from './multi-paxos/node-options.js';
 export type { MultiPaxosNodeStatus, MultiPaxosPeerStatus, MultiPaxosQueues } from './multi-paxos/node-status.js';
 export { PaxosNode } from './single-decree/node.js';
-export type { PaxosNodeEvents, PaxosNodeStatus } from './single-decree/node.js';
-export type { PaxosNodeOptions } from './single-decree/node-options.js';
+export type { PaxosNodeEvents, PaxosNodeOptions, PaxosNodeStatus } from './single-decree/node.js';
 export type { Once } from './register/commands.js';
 export { ChangeRejectedError } from './register/errors.js';
-export type { RegisterNodeOptions } from './register/node-options.js';
 export { RegisterNode } from './register/node.js';
 export type {
   ChangeArguments,
   ChangeOptions,
   RegisterNodeEvents,
+  RegisterNodeOptions,
   RegisterNodeStatus,
   RegisterValue,
 } from './register/node.js';

@@ -1,11 +1,11 @@
-import { checkBoolean, checkOptionKeys, InvalidOptionError, systemSeed, type Channel } from '../core/index.js';
+import { checkBoolean, checkOptionKeys, systemSeed, type Channel } from '../core/index.js';
 import {
   maxPayloadBytes,
   resolveLogNodeOptions,
   type LogNodeOptions,
   type ResolvedLogNodeOptions,
 } from '../host/index.js';
-import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../host/internal.js';
+import { checkFits, LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../host/internal.js';
 import { raftCodec } from './message-codec.js';
 import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './options.js';
 
@@ -36,11 +36,7 @@ export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Resu
   readonly forwardProposals: boolean;
 }
 
-/**
- * Checks options and fills in the defaults.
- *
- * @throws InvalidOptionError naming the option, the value and what is allowed
- */
+/** @throws InvalidOptionError */
 export function resolveNodeOptions<Result>(options: RaftNodeOptions<Result>): ResolvedNodeOptions<Result> {
   checkOptionKeys('RaftNode.open', options, `${RAFT_TUNING_KEYS} ${LOG_NODE_KEYS} forwardProposals`);
   const node = resolveLogNodeOptions(options, 'raft');
@@ -52,13 +48,8 @@ export function resolveNodeOptions<Result>(options: RaftNodeOptions<Result>): Re
     incarnation: options.incarnation ?? systemSeed(),
   });
   const channel = options.transport.channel(node.group, { codec: raftCodec() });
-  checkFits('maxAppendBytes', raft.maxAppendBytes, channel);
-  checkFits('snapshotChunkBytes', raft.snapshotChunkBytes, channel);
+  checkFits('maxAppendBytes', raft.maxAppendBytes, maxPayloadBytes(channel));
+  checkFits('snapshotChunkBytes', raft.snapshotChunkBytes, maxPayloadBytes(channel));
   const forwardProposals = checkBoolean('forwardProposals', options.forwardProposals ?? false);
   return { ...node, raft, channel, forwardProposals };
-}
-
-function checkFits(name: 'maxAppendBytes' | 'snapshotChunkBytes', value: number, channel: Channel): void {
-  const most = maxPayloadBytes(channel);
-  if (value > most) throw new InvalidOptionError(name, value, `at most ${most}, which fits into one message here`);
 }

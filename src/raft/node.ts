@@ -12,7 +12,7 @@ import { Emitter, type NodeEmitter } from '../host/driver/emitter.js';
 import { checkCallOptions, commitRoleOf, LogHost, requireOwn, roundNumber } from '../host/internal.js';
 import { watchLimit, whileHeld } from '../waiting/index.js';
 import type { RaftCommand, RaftOutput, Role } from './commands.js';
-import { membersIn, memberIdsIn } from './configuration.js';
+import { memberIdsIn, membersIn } from './configuration.js';
 import type { Configuration, Entry, RaftRecord } from './entry.js';
 import { Forwarding } from './forwarding.js';
 import { isNew } from './log.js';
@@ -59,7 +59,6 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
   readonly #forwarding: Forwarding | null;
   /** Whoever met with an overload, of this server or of the leader that it forwards to. */
   readonly #held: HeldCallers;
-  #leader: NodeId | null = null;
   /** As of the last configuration that was applied, or was in force where the snapshot was taken. */
   #isMember: boolean;
   /** Whether the program was told that this server is no member any more, and it has not become one since. */
@@ -387,10 +386,7 @@ export class RaftNode<Result = unknown> extends Emitter<RaftNodeEvents> implemen
   #tellRole({ role, term, leader }: RaftOutput & { type: 'role' }): void {
     this.#held.drained(); // what refused in another term does so no longer
     tell(() => this.emit('role', { role, term, leader }));
-    if (leader === this.#leader) return;
-    this.#leader = leader;
-    if (leader !== null) this.#host.leaderChanges++;
-    tell(() => this.emit('leader', leader, term));
+    if (this.#host.noteLeader(leader)) tell(() => this.emit('leader', leader, term));
   }
 
   #applied(entries: readonly Entry[]): void {

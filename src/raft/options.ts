@@ -52,11 +52,7 @@ export interface RaftOptions extends LogMachineOptions {
 /** {@link RaftOptions} with nothing left open. */
 export type ResolvedRaftOptions = Required<RaftOptions>;
 
-/**
- * Checks options and fills in the defaults.
- *
- * @throws InvalidOptionError naming the option, the value and what is allowed
- */
+/** @throws InvalidOptionError */
 export function resolveOptions(options: RaftOptions): ResolvedRaftOptions {
   const own = {
     preVote: true,

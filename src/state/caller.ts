@@ -8,8 +8,8 @@ import {
   type Clock,
   type ReportOptions,
 } from '../core/index.js';
-import { openCall, type CallOptions, type OpenCall } from '../host/index.js';
-import { checkCallOptions } from '../host/internal.js';
+import { openCall, type CallOptions, type OpenCall, type RequestOptions, type TracedWork } from '../host/index.js';
+import { checkCallOptions, trace, tracingChannel } from '../host/internal.js';
 import { isWorthRepeating, openSession, type LeaderRoute, type Session } from '../host/sessions.js';
 import { backOffMs, checkSignal, Deadlines, pauseInBackground, unlessAborted } from '../waiting/index.js';
 import { valueOf, type CallResult } from './call-result.js';
@@ -17,7 +17,6 @@ import { encodeCall, type StateCall } from './command.js';
 import { CommandRequests } from './command-requests.js';
 import type { AnyState, Calls } from './define.js';
 import type { ServiceRequest } from './service.js';
-import { traceCall } from './traced.js';
 
 /** How calls are made. */
 export interface CallSettings {
@@ -61,6 +60,14 @@ interface Opening {
   calls: number;
 }
 
+/** What subscribers of the tracing channel `quorate:call` get: a call of a function of a state, with all its attempts. */
+export interface TracedCall extends TracedWork {
+  /** The name of the command or the query. */
+  readonly name: string;
+}
+
+const callChannel = /* @__PURE__ */ tracingChannel<TracedCall>('call');
+
 /** The pauses between the attempts of a query, as between those of a session. */
 const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
 
@@ -95,12 +102,19 @@ export class Caller {
     const { commands, queries } = this.#options.definition as Readonly<Record<'commands' | 'queries', object>>;
     const calls: Record<string, (...args: readonly unknown[]) => Promise<unknown>> = {};
     for (const name of Object.keys(commands)) {
-      calls[name] = (...args) => traceCall(name, () => this.#command({ name, args }, signal));
+      calls[name] = (...args) => trace(callChannel, { name }, () => this.#command({ name, args }, signal));
     }
     for (const name of Object.keys(queries)) {
-      calls[name] = (...args) => traceCall(name, () => this.#query({ name, args }, reads === 'local', signal));
+      calls[name] = (...args) =>
+        trace(callChannel, { name }, () => this.#query({ name, args }, reads === 'local', signal));
     }
     return Object.freeze(calls) as Calls<State>;
+  }
+
+  /** Asks the `onRequest` of the member that leads, once. */
+  ask(body: unknown, options: RequestOptions = {}): Promise<unknown> {
+    checkCallOptions('ask', options, 'signal timeoutMs');
+    return this.#options.route.ask(body, options.signal, options.timeoutMs);
   }
 
   /** Not async, which would cost each command a frame. */

@@ -5,19 +5,19 @@ import {
   checkOptions,
   InvalidOptionError,
   systemRandom,
-  type Cancel,
   type Clock,
   type NodeId,
   type ReportOptions,
   type Transport,
 } from '../core/index.js';
 import { checkGroup, type RequestOptions } from '../host/index.js';
-import { checkCallOptions, checkReporting } from '../host/internal.js';
+import { checkReporting } from '../host/internal.js';
 import { LeaderRoute } from '../host/sessions.js';
 import type { CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import type { AnyState, Calls } from './define.js';
 import { openStateRequests } from './service.js';
+import { every } from './every.js';
 
 /** What members and clients have in common. */
 export interface ClientSettings<State extends AnyState = AnyState> extends ReportOptions {
@@ -105,61 +105,29 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
 export function openClient<State extends AnyState>(options: ClientOptions<State>): StateClient<State> {
   checkOptionKeys('openClient', options, `${CLIENT_KEYS} state transport members`);
   const settings = checkClientSettings(options);
-  return new Client(settings, options.transport, options.members);
-}
-
-class Client<State extends AnyState> implements StateClient<State> {
-  readonly state: Calls<State>;
-  readonly #route: LeaderRoute<CallResult>;
-  readonly #caller: Caller;
-  readonly #clock: Clock;
-  readonly #closeRequests: () => Promise<void>;
-  #cancelLearning: Cancel = () => {};
-
-  constructor(settings: CheckedSettings, transport: Transport, members: Iterable<NodeId>) {
-    const { clock, random, callTimeoutMs, state: definition, reporting } = settings;
-    const requests = openStateRequests(transport, settings.group, { clock, random, ...reporting });
-    this.#closeRequests = () => requests.close();
-    try {
-      this.#route = new LeaderRoute({ transport, requests, members });
-    } catch (error) {
-      void requests.close();
-      throw error;
-    }
-    this.#caller = new Caller({ definition, route: this.#route, clock, random, callTimeoutMs, reporting });
-    this.#clock = clock;
-    this.state = this.#caller.calls();
-    this.#learnLater();
+  const { clock, random, group, state: definition, reporting } = settings;
+  const { transport, members } = options;
+  const requests = openStateRequests(transport, group, { clock, random, ...reporting });
+  let route: LeaderRoute<CallResult>;
+  try {
+    route = new LeaderRoute({ transport, requests, members });
+  } catch (error) {
+    void requests.close();
+    throw error;
   }
-
-  #learnLater(): void {
-    this.#cancelLearning = this.#clock.after(LEARN_EVERY_MS, () => {
-      this.#learnLater();
-      void this.#route.learnMembers();
-    });
-  }
-
-  with(settings: CallSettings): Calls<State> {
-    return this.#caller.calls(settings);
-  }
-
-  ask(body: unknown, options: RequestOptions = {}): Promise<unknown> {
-    checkCallOptions('ask', options, 'signal timeoutMs');
-    return this.#route.ask(body, options.signal, options.timeoutMs);
-  }
-
-  status(): ReturnType<StateClient['status']> {
-    const { members, leader, knownLeader } = this.#route;
-    return { members, leader, knownLeader };
-  }
-
-  async close(): Promise<void> {
-    this.#cancelLearning();
-    await this.#caller.close();
-    await this.#closeRequests();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
+  const caller = new Caller({ ...settings, definition, route });
+  const stopLearning = every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
+  const close = async (): Promise<void> => {
+    stopLearning();
+    await caller.close();
+    await requests.close();
+  };
+  return {
+    state: caller.calls(),
+    with: (given) => caller.calls(given),
+    ask: (body, given) => caller.ask(body, given),
+    status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
 }

@@ -1,5 +1,6 @@
 import type { Cancel, Clock, NodeId } from '../core/index.js';
 import type { MemberProblem } from '../host/index.js';
+import { every } from './every.js';
 
 /** What a {@link ClockCheck} needs. */
 export interface ClockCheckOptions {
@@ -21,25 +22,16 @@ const TOLERATED_MS = 1000;
 /** Finds members whose clocks differ from this one. The time of a state jumps or stands still when one of them begins to lead. */
 export class ClockCheck {
   readonly #options: ClockCheckOptions;
-  #problems: readonly MemberProblem[] = [];
-  #cancel: Cancel = () => {};
+  readonly #cancel: Cancel;
+  /** What the last comparison found. */
+  problems: readonly MemberProblem[] = [];
 
   constructor(options: ClockCheckOptions) {
     this.#options = options;
-    this.#checkAfter(FIRST_MS);
-  }
-
-  /** What the last comparison found. */
-  get problems(): readonly MemberProblem[] {
-    return this.#problems;
-  }
-
-  #checkAfter(ms: number): void {
-    this.#cancel = this.#options.clock.after(ms, () => {
-      this.#checkAfter(EVERY_MS);
-      const all = this.#options.others().map((member) => this.#compare(member));
-      void Promise.all(all).then((found) => (this.#problems = found.flat()));
-    });
+    const check = async (): Promise<void> => {
+      this.problems = (await Promise.all(options.others().map((member) => this.#compare(member)))).flat();
+    };
+    this.#cancel = every(options.clock, EVERY_MS, check, FIRST_MS);
   }
 
   /** The member read its clock between question and answer, so a slow answer is never taken for a wrong clock. */
@@ -58,6 +50,6 @@ export class ClockCheck {
 
   close(): void {
     this.#cancel();
-    this.#problems = [];
+    this.problems = [];
   }
 }

@@ -1,4 +1,4 @@
-import { checkOptions, InvalidOptionError } from '../core/index.js';
+import { checkFunction, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { CollectionKind } from './collections/collection.js';
 import type { CommandContext, QueryContext } from './context.js';
 
@@ -115,7 +115,5 @@ function checkNames(option: string, record: object, such: string): void {
 
 function checkFunctions(option: string, functions: object): void {
   checkNames(option, functions, '{ put: ({ values }, key, value) => values.set(key, value) }');
-  for (const [name, given] of Object.entries(functions)) {
-    if (typeof given !== 'function') throw new InvalidOptionError(`${option}.${name}`, given, 'a function');
-  }
+  for (const [name, given] of Object.entries(functions)) checkFunction(`${option}.${name}`, given as () => unknown);
 }

@@ -1,4 +1,6 @@
-import { crc32 } from '../core/index.js';
+import { crc32, QuorateError, type Cancel, type Clock, type NodeId } from '../core/index.js';
+import type { MemberProblem } from '../host/index.js';
+import { every } from './every.js';
 
 /** What a command did on one member: its place in the log, its name, and a checksum of its result and of what it changed. */
 export type Effect = readonly [index: number, name: string, checksum: number];
@@ -37,5 +39,61 @@ export class Effects {
       return own !== undefined && own[1] === name && own[2] !== checksum;
     });
     return first?.[1];
+  }
+}
+
+/** What a {@link Comparison} needs. */
+export interface ComparisonOptions {
+  readonly effects: Effects;
+  readonly clock: Clock;
+  readonly warn: (warning: QuorateError) => void;
+  /** The other members. */
+  readonly others: () => readonly NodeId[];
+  /** Asks one of them for its effects. */
+  readonly effectsOf: (member: NodeId) => Promise<unknown>;
+}
+
+/** How often members compare, in milliseconds, while commands are checked. */
+const EVERY_MS = 2000;
+
+/**
+ * Compares what commands did here and on other members: finds those that depend on what only one process knows, such as the order of
+ * a map that is no part of the state. For development.
+ */
+export class Comparison {
+  readonly #options: ComparisonOptions;
+  /** The first difference with each member. */
+  readonly #told = new Map<NodeId, MemberProblem>();
+  #comparedTo = 0;
+  readonly close: Cancel;
+
+  constructor(options: ComparisonOptions) {
+    this.#options = options;
+    this.close = every(options.clock, EVERY_MS, () => this.#compare());
+  }
+
+  /** What was found since this member started. */
+  get problems(): MemberProblem[] {
+    return [...this.#told.values()];
+  }
+
+  async #compare(): Promise<void> {
+    const { effects, others, effectsOf } = this.#options;
+    if (effects.lastIndex === this.#comparedTo) return;
+    this.#comparedTo = effects.lastIndex;
+    for (const member of others()) {
+      const theirs = await effectsOf(member).catch(() => null); // it may be away, or not in development
+      const name = effects.firstDifferingFrom(theirs);
+      if (name !== undefined) this.#tell(name, member);
+    }
+  }
+
+  #tell(name: string, member: NodeId): void {
+    if (this.#told.has(member)) return;
+    const message = `${name} had a different effect on member ${member}, so the members differ now`;
+    const remedy =
+      'run the same program everywhere, and let it depend on the state, its arguments and its context only';
+    this.#told.set(member, { member, reason: 'state-differs', message, remedy });
+    this.#options.warn(new QuorateError('not-deterministic', `${message}; ${remedy}`));
   }
 }

@@ -5,7 +5,7 @@
  * @module state
  */
 export type { CallResult, Refusal } from './call-result.js';
-export type { CallSettings } from './caller.js';
+export type { CallSettings, TracedCall } from './caller.js';
 export { openClient } from './client.js';
 export type { ClientOptions, ClientSettings, StateClient } from './client.js';
 export type { CollectionKind } from './collections/collection.js';
@@ -31,8 +31,7 @@ export type {
   QueryState,
   StateDefinition,
 } from './define.js';
-export type { Key } from './key.js';
+export type { Key } from '../core/index.js';
 export { openReplica, openReplicaOn } from './replica.js';
 export type { LogReplicaOptions, NodeParts, Replica, ReplicaNode, ReplicaOptions } from './replica.js';
 export type { OnRequest } from './service.js';
-export type { TracedCall } from './traced.js';

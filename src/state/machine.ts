@@ -1,58 +1,35 @@
 import { checkClock, isQuorateError, QuorateError, type Clock } from '../core/index.js';
 import type { CommittedCommand, StateMachine } from '../host/index.js';
 import type { SessionAnswer, SessionMachine, SessionMachineStatus } from '../host/sessions.js';
-import { isSmall, withSessionsOf } from '../host/sessions/with-sessions.js';
+import { isSmall, WrappedMachine } from '../host/sessions/with-sessions.js';
 import { soon } from '../waiting/index.js';
+import { messagePackCodec } from '../codec/index.js';
 import { refusalOf, type CallResult, type Refusal } from './call-result.js';
 import { commandsIn, isBatch } from './batch.js';
 import { decodeCall, nameOfCall, type StateCall } from './command.js';
 import type { AnyState } from './define.js';
 import { Effects } from './effects.js';
 import { withLogPlatform } from './log-platform.js';
-import { BATCHES, Programs } from './programs.js';
+import { ANNOUNCEMENT, BATCHES, Programs } from './programs.js';
 import { encodeSnapshot, readSnapshot } from './snapshot.js';
 import { stamped, Stamps, startOfCommand } from './stamp.js';
 import { Store, type Warn } from './store.js';
 
-/** Options of {@link createStateMachine}. */
+/** Options of a {@link CollectionMachine}. */
 export interface StateMachineOptions {
-  /** Tells queries the time. @defaultValue `systemClock` */
+  /** Tells queries the time. Default: `systemClock` */
   readonly clock?: Clock;
-  /**
-   * Told of commands that may do something else on other members, with a `QuorateError` of code `not-deterministic`. With it the
-   * first 100 runs of each command are done twice and compared: for development.
-   *
-   * @defaultValue none: nothing is checked
-   */
-  readonly onWarning?: Warn;
-  /** Told each time that commands were applied, or a snapshot was restored. It must not throw. @defaultValue none */
+  /** See `ReplicaOptions.onWarning`. */
+  readonly onWarning?: Warn | undefined;
+  /** Told each time that commands were applied, or a snapshot was restored. It must not throw. */
   readonly onApplied?: () => void;
-  /** @deprecated has no effect: commands are applied at once */
-  readonly maxApplyDelayMs?: () => number;
 }
 
 /** What came of a command of a client. */
 type Answer = SessionAnswer<CallResult>;
 
-/** A state machine made of collections and functions. Made by {@link createStateMachine}. */
-export interface CollectionMachine extends StateMachine<Answer> {
-  /** Runs a query on what this member has. */
-  query(call: StateCall): CallResult;
-  /** The commands that each member has announced, by member. */
-  readonly programs: Programs;
-  /** What commands did that were checked. */
-  readonly effects: Effects;
-  /** The sessions of clients, as of now. */
-  sessions(): SessionMachineStatus;
-}
-
-/** Makes the state machine of a state, for any replicated log. Commands come through sessions, see `quorate/host/sessions`. */
-export function createStateMachine(definition: AnyState, options: StateMachineOptions = {}): CollectionMachine {
-  return new StampedMachine(definition, options);
-}
-
-/** Hands the stamps of the commands to the state, and what is behind them to the sessions. */
-class StampedMachine implements CollectionMachine {
+/** The state machine of a state. Hands the stamps of the commands to the state, and what is behind them to the sessions. */
+export class CollectionMachine implements StateMachine<Answer> {
   readonly #stamps = new Stamps();
   readonly #calls: CallMachine;
   readonly #sessions: SessionMachine<CallResult>;
@@ -61,7 +38,7 @@ class StampedMachine implements CollectionMachine {
   constructor(definition: AnyState, { clock, onWarning, onApplied = () => {} }: StateMachineOptions) {
     this.#onApplied = onApplied;
     this.#calls = new CallMachine(definition, this.#stamps, checkClock(clock), onWarning ?? null);
-    this.#sessions = withSessionsOf(this.#calls, {
+    this.#sessions = new WrappedMachine(this.#calls, messagePackCodec(), {
       startOf: startOfCommand,
       isSmall: (result) => result !== undefined && 'value' in result && isSmall(result.value),
     });
@@ -170,7 +147,7 @@ class CallMachine implements StateMachine<CallResult> {
     this.#time = Math.max(this.#time, this.#stamps.at(index));
     const call = readCall(data);
     if ('error' in call) return call;
-    if (Programs.isAnnouncement(call)) return void this.programs.announce(call);
+    if (call.name === ANNOUNCEMENT) return void this.programs.announce(call);
     const refusal = this.programs.refusalOf(call.name);
     if (refusal !== null) return { error: refusal };
     if (call.name === BATCHES) return void this.programs.beginBatches();
@@ -187,12 +164,7 @@ class CallMachine implements StateMachine<CallResult> {
 
   checkCommand(data: Uint8Array): void {
     const name = nameOfCall(data);
-    if (
-      Programs.isAnnouncement({ name }) ||
-      name === BATCHES ||
-      Object.hasOwn(this.#definition.commands as object, name)
-    )
-      return;
+    if (name === ANNOUNCEMENT || name === BATCHES || Object.hasOwn(this.#definition.commands as object, name)) return;
     throw unknownFunction(name);
   }
 

@@ -3,7 +3,7 @@ import type { Refusal } from './call-result.js';
 import type { StateCall } from './command.js';
 
 /** No function of a user can have this name. */
-const ANNOUNCEMENT = '$program';
+export const ANNOUNCEMENT = '$program';
 
 /**
  * Announced among the commands by programs that can read batches. When all members have it, the call of it says that the log may hold batches
@@ -51,10 +51,6 @@ export class Programs {
   /** From here on the log may hold batches. */
   beginBatches(): void {
     this.#batches = true;
-  }
-
-  static isAnnouncement({ name }: Pick<StateCall, 'name'>): boolean {
-    return name === ANNOUNCEMENT;
   }
 
   /** Takes in an {@link announcement}; what is none changes nothing. */

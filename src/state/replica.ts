@@ -12,7 +12,7 @@ import {
   type Transport,
 } from '../core/index.js';
 import type { ReadyOptions, ReplicatedLog, RequestOptions, Requests, StateMachine } from '../host/index.js';
-import { checkCallOptions, isPromise } from '../host/internal.js';
+import { isPromise, type ChannelRequests } from '../host/internal.js';
 import { LeaderRoute, type SessionAnswer, type SessionMachineStatus } from '../host/sessions.js';
 import { RaftNode, type RaftNodeOptions } from '../raft/index.js';
 import { RAFT_TUNING_KEYS } from '../raft/node-options.js';
@@ -22,9 +22,9 @@ import { Caller, type CallSettings } from './caller.js';
 import { checkClientSettings, CLIENT_KEYS, type CheckedSettings, type ClientSettings } from './client.js';
 import type { AnyState, Calls, LocalQueries } from './define.js';
 import { ClockCheck } from './clock-check.js';
-import { Comparison } from './comparison.js';
+import { Comparison } from './effects.js';
 import { Housekeeping } from './housekeeping.js';
-import { createStateMachine, type CollectionMachine } from './machine.js';
+import { CollectionMachine } from './machine.js';
 import { openStateRequests, StateService, TIME_OF_DAY, type OnRequest, type ServiceRequest } from './service.js';
 import type { Warn } from './store.js';
 
@@ -168,11 +168,7 @@ export async function openLogReplica<State extends AnyState, Node extends Replic
   const onApplied = (): void => {
     for (const listener of listeners) listener();
   };
-  const machine = createStateMachine(settings.state, {
-    clock,
-    onApplied,
-    ...(onWarning && { onWarning }),
-  });
+  const machine = new CollectionMachine(settings.state, { clock, onApplied, onWarning });
   // Before the node is open clients are told to ask another member.
   const requests = openStateRequests(transport, group, { clock, ...reporting });
   try {
@@ -192,7 +188,7 @@ interface Parts<Node> extends Pick<Replica, 'transport' | 'journal'> {
   /** Told when commands were applied. */
   readonly listeners: Set<() => void>;
   /** On the transport of the node, to ask the other members and to serve clients. */
-  readonly requests: Requests;
+  readonly requests: ChannelRequests;
   /** Closes what belongs to the replica, after it. */
   readonly closeOthers: () => Promise<void>;
 }
@@ -204,14 +200,12 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
   readonly transport: Transport;
   readonly journal: Journal;
   readonly #settings: CheckedSettings;
-  readonly #closeOthers: () => Promise<void>;
-  readonly #machine: CollectionMachine;
-  readonly #listeners: Set<() => void>;
+  readonly #parts: Parts<Node>;
   readonly #service: StateService;
   readonly #route: LeaderRoute<CallResult>;
   readonly #caller: Caller;
   readonly #housekeeping: Housekeeping;
-  readonly #comparison: Comparison | null;
+  readonly #comparison: Comparison | undefined;
   readonly #clocks: ClockCheck;
   /** One for each transport on which clients are served. */
   readonly #served: Requests[] = [];
@@ -223,9 +217,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     this.transport = transport;
     this.journal = parts.journal;
     this.#settings = settings;
-    this.#closeOthers = parts.closeOthers;
-    this.#machine = machine;
-    this.#listeners = parts.listeners;
+    this.#parts = parts;
     this.local = localQueries<State>(definition, machine);
     this.#service = new StateService({ log: node, machine, clock, onRequest });
     const ask = (request: ServiceRequest, signal?: AbortSignal): Promise<unknown> => this.#service.ask(request, signal);
@@ -242,12 +234,11 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     const done = (): Promise<void> => this.#caller.open();
     const report = reporter({ clock, ...settings.reporting }, 'the upkeep of a replica failed');
     this.#housekeeping = new Housekeeping({ log: node, machine, definition, clock, propose, done, report });
-    const effectsOf = (member: NodeId): Promise<unknown> => requests.request(member, 'effects');
+    const others = (): NodeId[] => this.#others();
+    const asking = (body: string) => (member: NodeId) => requests.inBackground(() => requests.request(member, body));
     const { effects } = machine;
-    this.#comparison =
-      warn === undefined ? null : new Comparison({ effects, clock, warn, others: () => this.#others(), effectsOf });
-    const timeOf = (member: NodeId): Promise<unknown> => requests.request(member, TIME_OF_DAY);
-    this.#clocks = new ClockCheck({ id: transport.id, clock, others: () => this.#others(), timeOf });
+    this.#comparison = warn && new Comparison({ effects, clock, warn, others, effectsOf: asking('effects') });
+    this.#clocks = new ClockCheck({ id: transport.id, clock, others, timeOf: asking(TIME_OF_DAY) });
     this.#serve(requests, true);
     this.#keepHouse();
     node.on('members', () => this.#keepHouse());
@@ -272,14 +263,13 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     return this.#caller.calls(settings);
   }
 
-  ask(body: unknown, options: RequestOptions = {}): Promise<unknown> {
-    checkCallOptions('ask', options, 'signal timeoutMs');
-    return this.#route.ask(body, options.signal, options.timeoutMs);
+  ask(body: unknown, options?: RequestOptions): Promise<unknown> {
+    return this.#caller.ask(body, options);
   }
 
   onApplied(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
+    this.#parts.listeners.add(listener);
+    return () => this.#parts.listeners.delete(listener);
   }
 
   async applied<Value>(call: () => Value | Promise<Value>): Promise<Value> {
@@ -307,7 +297,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     if (problems.length > 0 && 'problems' in status) {
       Object.defineProperty(status, 'problems', { value: [...(status.problems as unknown[]), ...problems] });
     }
-    return Object.assign(status, { sessions: this.#machine.sessions() });
+    return Object.assign(status, { sessions: this.#parts.machine.sessions() });
   }
 
   ready(options?: ReadyOptions): Promise<void> {
@@ -333,7 +323,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     await this.node.close();
     await this.#caller.close();
     await Promise.all(this.#served.map((requests) => requests.close()));
-    await this.#closeOthers();
+    await this.#parts.closeOthers();
   }
 
   [Symbol.asyncDispose](): Promise<void> {

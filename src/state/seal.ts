@@ -1,6 +1,5 @@
 import { NotEncodableError } from '../codec/index.js';
-import { isBytes, isPlain } from '../core/index.js';
-import { wellFormed } from './key.js';
+import { isBytes, isPlain, wellFormed } from '../core/index.js';
 
 /** As deep as the codec goes. */
 const MAX_DEPTH = 64;

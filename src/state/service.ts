@@ -1,13 +1,6 @@
 import { isBytes, MalformedError, type Clock, type NodeId, type Transport } from '../core/index.js';
-import {
-  openRequests,
-  type CallOptions,
-  type ReplicatedLog,
-  type RequestContext,
-  type Requests,
-  type RequestsOptions,
-} from '../host/index.js';
-import { noBatches } from '../host/internal.js';
+import type { CallOptions, ReplicatedLog, RequestContext, RequestsOptions, TracedProposal } from '../host/index.js';
+import { ChannelRequests, noBatches, trace, tracingChannel } from '../host/internal.js';
 import type { SessionAnswer } from '../host/sessions.js';
 import { Batcher } from './batcher.js';
 import { decodeCall } from './command.js';
@@ -15,7 +8,6 @@ import type { CallResult } from './call-result.js';
 import type { CollectionMachine } from './machine.js';
 import { stamped } from './stamp.js';
 import { encodeBatch, isBatch, stampedBatch } from './batch.js';
-import { traceBatched } from './traced.js';
 
 /** What a client asks a member for, as it crosses the network. */
 export type ServiceRequest =
@@ -27,10 +19,8 @@ export type ServiceRequest =
 /** Asks a member for its wall clock. */
 export const TIME_OF_DAY = '$time';
 
-/** The channel on which members serve the clients of a group. */
-function channelOf(group: string): string {
-  return `${group}/calls`;
-}
+/** Of commands that may share an entry. The proposal of that entry belongs to the trace of the first one alone. */
+const batchChannel = /* @__PURE__ */ tracingChannel<TracedProposal>('batch');
 
 /** What a {@link StateService} stands on. */
 export interface ServiceOptions {
@@ -54,9 +44,9 @@ const MOST_BATCH_BYTES = 65_536;
 const ALONE: CallOptions = {};
 
 /** Opens the requests of members and clients of a group on a transport. */
-export function openStateRequests(transport: Transport, group: string, settings: RequestsOptions): Requests {
-  const channel = transport.channel(channelOf(group));
-  return openRequests(channel, { ...settings, maxPending: MOST_REQUESTS, maxServing: MOST_REQUESTS });
+export function openStateRequests(transport: Transport, group: string, settings: RequestsOptions): ChannelRequests {
+  const channel = transport.channel(`${group}/calls`);
+  return new ChannelRequests(channel, { ...settings, maxPending: MOST_REQUESTS, maxServing: MOST_REQUESTS });
 }
 
 /** What a member does for clients, and for itself. */
@@ -93,9 +83,8 @@ export class StateService {
   answerOther(body: unknown, signal?: AbortSignal): unknown {
     const { onRequest } = this.#options;
     if (onRequest !== undefined) return onRequest(body, signal);
-    throw new MalformedError(
-      'members do not know such a request; the client may have a newer version: upgrade the members',
-    );
+    const remedy = 'the client may have a newer version: upgrade the members';
+    throw new MalformedError(`members do not know such a request; ${remedy}`);
   }
 
   /** Proposes a command here, or runs a query on what this member has. */
@@ -117,7 +106,7 @@ export class StateService {
     }
     const entry = stamped(command, clock);
     if (!takesBatches) return log.propose(entry, options);
-    return traceBatched(entry, () => this.#batcher.propose(entry, options));
+    return trace(batchChannel, { bytes: entry.length }, () => this.#batcher.propose(entry, options));
   }
 
   /** As clients of any log are told: see `serveClients`. */

@@ -43,11 +43,7 @@ export function encodeSnapshot(head: SnapshotHead, collections: readonly NamedCo
   return blocksOf(head, contents);
 }
 
-interface Contents {
-  readonly name: string;
-  readonly kind: string;
-  readonly records: Iterable<readonly unknown[]>;
-}
+type Contents = Omit<NamedCollection, 'collection'> & { readonly records: Iterable<readonly unknown[]> };
 
 function* blocksOf(head: SnapshotHead, contents: readonly Contents[]): Generator<Uint8Array> {
   const writer = new ByteWriter();
@@ -110,10 +106,8 @@ async function readRecords(
   const { collection } = collections.find((known) => known.name === name && known.kind === kind) ?? {};
   if (collection === undefined) {
     const remedy = 'install the program that the other members have, and give a collection of another kind a new name';
-    throw new QuorateError(
-      'unknown-collection',
-      `this program has no ${kind} called ${name}, and the state has; ${remedy}`,
-    );
+    const found = `this program has no ${kind} called ${name}, and the state has`;
+    throw new QuorateError('unknown-collection', `${found}; ${remedy}`);
   }
   for (let count = 1; reader.left > 0; count++) {
     const record = new Array<unknown>(reader.byte()); // one that grows would reserve 17 places

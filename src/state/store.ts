@@ -73,10 +73,8 @@ export class Store {
     const [used, second] = [takeUsed(), this.#effectOf(result)];
     this.#effects.note(index, name, second);
     if (used !== null) {
-      this.#warnOf(
-        name,
-        `${name} calls ${used}, and got the time or randomness of the log; use context.time or context.random()`,
-      );
+      const remedy = 'use context.time or context.random()';
+      this.#warnOf(name, `${name} calls ${used}, and got the time or randomness of the log; ${remedy}`);
     } else if (!sameBytes(first, second)) {
       const why = 'so members will differ; let it depend on the state, its arguments and its context only';
       this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
@@ -96,7 +94,6 @@ export class Store {
     return codec.encode([result ?? null, this.#changes.effects(collections)]);
   }
 
-  /** Runs a query. */
   query({ name, args }: StateCall, time: number): CallResult {
     this.context.begin(0, time);
     return this.#resultOf(this.#definition.queries as Functions, name, args);

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
+import { isBefore, SortedKeys } from '../../src/state/collections/sorted-keys.js';
+import type { Key } from '../../src/core/index.js';
 import { describe, expect, it } from 'vitest';
-import { SortedKeys } from '../../src/state/collections/sorted-keys.js';
-import { isBefore, type Key } from '../../src/state/key.js';
 
 /** Few units, so that texts begin alike; among them the lowest, and some on both sides of what fits into a byte. */
 const unit = fc.constantFrom('\0', 'a', '\xfe', '\xff', '\u0100', '\uffff');

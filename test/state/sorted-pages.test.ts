@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { entriesOf, SortedPages, type Range } from '../../src/state/collections/sorted-pages.js';
-import { isBefore } from '../../src/state/key.js';
+import { isBefore } from '../../src/state/collections/sorted-keys.js';
 import { allCases, budget } from '../budget.js';
 
 /** The same with a plain map, sorted each time. */

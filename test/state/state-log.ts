@@ -3,7 +3,7 @@ import { plainCommand, resultOf, type SessionAnswer } from '../../src/host/sessi
 import { toError, valueOf, type CallResult } from '../../src/state/call-result.js';
 import { encodeCall } from '../../src/state/command.js';
 import type { AnyState } from '../../src/state/index.js';
-import { createStateMachine, type CollectionMachine, type StateMachineOptions } from '../../src/state/machine.js';
+import { CollectionMachine, type StateMachineOptions } from '../../src/state/machine.js';
 import { announcement } from '../../src/state/programs.js';
 import { stamped } from '../../src/state/stamp.js';
 
@@ -19,7 +19,7 @@ export class StateLog {
   constructor(state: AnyState, options: StateMachineOptions = {}) {
     this.#state = state;
     this.#options = options;
-    this.machine = createStateMachine(state, options);
+    this.machine = new CollectionMachine(state, options);
   }
 
   /** Applies calls in one batch; what a function threw is in its place. */

@@ -1,6 +1,7 @@
 import { checkOptionKeys, pickOptions } from '../../core/index.js';
 import { connect, openMember, type ConnectOptions, type MemberOptions } from '../../state/node.js';
-import { CONNECT_KEYS, MEMBER_KEYS } from '../../state/node/connection.js';
+import { CONNECT_KEYS } from '../../state/node/connect.js';
+import { MEMBER_KEYS } from '../../state/node/member.js';
 import { stopOnSignals } from '../../waiting/shutdown.js';
 import { storeOf } from '../embedded/client.js';
 import { GROUP, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';

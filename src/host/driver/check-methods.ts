@@ -13,3 +13,8 @@ export function checkMethods(option: string, value: unknown, methods: readonly s
   const remedy = typeof given.then === 'function' ? '; this is a promise: await it' : '';
   throw new InvalidOptionError(option, value, allowed + remedy);
 }
+
+/** Whether a value is a promise, also one of another library or realm, which `instanceof` does not recognise. */
+export function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof value === 'object' && value !== null && 'then' in value && typeof value.then === 'function';
+}

@@ -67,3 +67,8 @@ export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): s
   const place = member === false || member === undefined ? 'a message of this node' : `a message to ${member}`;
   return `${place}, whose transport sets the limit (maxFrameBytes over TCP and WebSocket)`;
 }
+
+/** @throws InvalidOptionError when an option allows more bytes than a message can carry */
+export function checkFits(option: string, bytes: number, most: number): void {
+  if (bytes > most) throw new InvalidOptionError(option, bytes, `at most ${most}, which fits into one message here`);
+}

@@ -66,11 +66,8 @@ export function checkMembers(
     throw new InvalidOptionError('members', list.length, `a record of at most ${MAX_MEMBERS} members`);
   }
   if (list.length > 0 && !list.some((member) => member.id === self)) {
-    throw new InvalidOptionError(
-      'members',
-      Object.keys(members).join(),
-      `a record that includes this node, such as { ${self}: 'host:port' }`,
-    );
+    const allowed = `a record that includes this node, such as { ${self}: 'host:port' }`;
+    throw new InvalidOptionError('members', Object.keys(members).join(), allowed);
   }
   return list;
 }

@@ -39,12 +39,8 @@ export function resolveNodeOptions(
   options: NodeOptions & { readonly members?: Readonly<Record<NodeId, string | null>> },
   protocol: string,
 ): Required<NodeOptions> & { readonly members: readonly Member[] } {
-  const {
-    transport,
-    journal,
-    group = protocol,
-    members = {},
-  } = checkOptions('options', options, 'an object with a transport and a journal');
+  checkOptions('options', options, 'an object with a transport and a journal');
+  const { transport, journal, group = protocol, members = {} } = options;
   checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
   checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
   return {

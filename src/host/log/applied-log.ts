@@ -1,13 +1,14 @@
 import { checkBytes, compactBytes, type Clock, type QuorateError } from '../../core/index.js';
 import { soon } from '../../waiting/index.js';
 import type { CallOptions } from '../requests/call-options.js';
+import { trace, traced } from '../requests/traced.js';
 import { applyError, tooLargeError } from './log-errors.js';
 import { PendingReads } from './pending-reads.js';
 import { PendingRequests, type ChangeCommand } from './pending-requests.js';
 import { Proposals } from './proposals.js';
 import { Serial } from './serial.js';
-import { trace, traced } from '../requests/traced.js';
 import { applyTo, checkBy, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';
+import type { LogMachineCommand } from './log-machine.js';
 
 /** How many entries the state machine gets at a time: a batch of small ones may have ten thousand. */
 const MOST_ENTRIES = 1000;
@@ -22,14 +23,7 @@ const REST_AFTER_MS = 10;
 const SMALL_BYTES = 1024;
 
 /** What an {@link AppliedLog} tells the machine of any protocol. */
-export type LogCommand =
-  /** Replicate payloads, each as one entry, in this order. */
-  | { readonly type: 'propose'; readonly id: number; readonly payloads: readonly Uint8Array[] }
-  /** Find an index from which a read is linearizable. */
-  | { readonly type: 'read'; readonly id: number }
-  /** The state machine has applied everything up to `index`. */
-  | { readonly type: 'applied'; readonly index: number }
-  | ChangeCommand;
+export type LogCommand = Extract<LogMachineCommand<never>, { type: 'propose' | 'read' | 'applied' }> | ChangeCommand;
 
 /** An entry of any protocol: a command with its bytes, or what only the protocol understands. */
 export interface AnyEntry {
@@ -224,10 +218,8 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     this.#hasCommands ||= commands.length > 0;
     this.reads.applied(this.#index);
     this.#options.submit({ type: 'applied', index: this.#index });
-    this.#options.applied(
-      entries,
-      commands.reduce((bytes, { data }) => bytes + data.length, 0),
-    );
+    const bytes = commands.reduce((sum, { data }) => sum + data.length, 0);
+    this.#options.applied(entries, bytes);
   }
 
   /** The state machine was restored from a snapshot as of `index`. */

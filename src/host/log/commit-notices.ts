@@ -11,14 +11,8 @@ const BUSY_AFTER = 16;
 export type CommitRole = 'notice' | 'append' | null;
 
 /** The role of a leader's message with entries, which is a heartbeat if it has a round. */
-export function commitRoleOf({
-  entries,
-  round,
-}: {
-  readonly entries: readonly unknown[];
-  readonly round: number;
-}): CommitRole {
-  return entries.length === 0 && round === 0 ? 'notice' : 'append';
+export function commitRoleOf(message: { readonly entries: readonly unknown[]; readonly round: number }): CommitRole {
+  return message.entries.length === 0 && message.round === 0 ? 'notice' : 'append';
 }
 
 /** What {@link CommitNotices} are made with. */

@@ -1,7 +1,8 @@
 import { isQuorateError, QuorateError, type NodeId, type QuorateErrorOptions } from '../../core/index.js';
-import type { Refusal } from './log-machine.js';
 import { MAX_MEMBERS } from '../driver/members.js';
+import type { Refusal } from './log-machine.js';
 import type { CommittedCommand } from './state-machine.js';
+import type { MemberProblem } from './problems.js';
 
 /** Another node leads, or none does. Code `not-leader`. Nothing of the request happened: ask `leader`. */
 export class NotLeaderError extends QuorateError {
@@ -108,4 +109,13 @@ export function journalLostError(id: NodeId, by: NodeId): QuorateError {
   const why = 'that one holds its votes and acknowledgements, and the member must not forget them';
   const remedy = 'give it that journal back; if it is lost, leave the member down, or replace it by a new member';
   return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`);
+}
+
+/** A new voter does not answer. Code `timeout`, outcome `unknown`. */
+export function silentError(id: NodeId, timeoutMs: number, problems: readonly MemberProblem[]): QuorateError {
+  const problem = problems.find(({ member }) => member === id);
+  const why = problem === undefined ? '' : ` (${problem.message})`;
+  const remedy = 'it stays a learner: start it and make the change again, or remove it';
+  const message = `the change of members was given up, since ${id} did not answer for ${timeoutMs} ms${why}; ${remedy}`;
+  return new QuorateError('timeout', message, { outcome: 'unknown' });
 }

@@ -1,30 +1,20 @@
-import {
-  checkBytes,
-  copyBytes,
-  QuorateError,
-  reporter,
-  trySend,
-  type HistogramStatus,
-  type JournalRecord,
-  type NodeId,
-  type Report,
-} from '../../core/index.js';
-import { pauseInBackground, whileHeld } from '../../waiting/index.js';
+import { checkBytes, checkNumber, checkOptions, copyBytes, QuorateError, reporter, trySend } from '../../core/index.js';
+import type { JournalRecord, NodeId, Report } from '../../core/index.js';
+import { checkSignal, linkAbort, onDeadline, pauseInBackground, watchLimit, whileHeld } from '../../waiting/index.js';
 import { appendRecords } from '../driver/append-records.js';
-import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
 import { checkCallOptions, type CallOptions } from '../requests/call-options.js';
-import { ChannelDriver, type ChannelDriverOptions, type NodeStatus } from '../driver/channel-driver.js';
+import { ChannelDriver, type ChannelDriverOptions } from '../driver/channel-driver.js';
 import { checkpointChunks } from '../driver/checkpoint.js';
-import { CommitNotices, type CommitRole } from './commit-notices.js';
 import { maxPayloadBytes, smallestMessage } from '../driver/group.js';
-import { journalLostError, lostChangeError, refusedError } from './log-errors.js';
+import { MemberAddresses } from '../driver/member-addresses.js';
+import { idsOf, type Member } from '../driver/members.js';
+import { isRoutine, tell } from '../driver/node-events.js';
+import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
+import { CommitNotices, type CommitRole } from './commit-notices.js';
+import { journalLostError, lostChangeError, refusedError, silentError } from './log-errors.js';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
 import type { ResolvedLogNodeOptions } from './log-options.js';
-import { MemberAddresses } from '../driver/member-addresses.js';
-import { changeMembers } from './member-change.js';
-import { idsOf, type Member } from '../driver/members.js';
-import { checkChange } from './membership.js';
-import { isRoutine, tell } from '../driver/node-events.js';
+import { checkChange, targetOf } from './membership.js';
 import {
   failureProblem,
   findProblems,
@@ -32,78 +22,15 @@ import {
   type MemberProblem,
   type ProtocolStanding,
 } from './problems.js';
-import { untilReady, type ReadyOptions } from './ready.js';
-import type { MembershipRequest, ReplicatedLogStatus } from './replicated-log.js';
+import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from './ready.js';
+import type { LogLimits, LogNodeMetrics, LogNodeStatus, MembershipRequest } from './replicated-log.js';
 import { RoundTrips, type RoundsOf } from './round-trips.js';
 import { openSnapshot } from './snapshot-header.js';
-import {
-  SnapshotTaking,
-  type LastSnapshot,
-  type SnapshotFailure,
-  type SnapshotTakingOptions,
-  type StoredSnapshot,
-} from './snapshot-taking.js';
+import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
 import { restoreFrom } from './state-machine.js';
 
-/** What the node of any replicated log tells, with the arguments of its listeners. */
-export interface LogNodeEvents {
-  /**
-   * Leaders: an entry is too large for a message to a member that lacks it, since that takes smaller ones than others did. The
-   * member lags until it gets a snapshot that covers the entry, which is taken at once. Without a listener it is
-   * reported: see `onError`.
-   */
-  tooLarge: [entry: { readonly member: NodeId; readonly index: number }];
-  /** A snapshot of this node is durable; the log before it may be gone. */
-  snapshot: [index: number];
-  /**
-   * A snapshot of this node failed: its state machine threw, or the journal had no room for it. The log before it stays, and the
-   * next one is taken when it would have been due in any case. Without a listener or a caller it is reported.
-   */
-  snapshotFailed: [error: unknown];
-  /** A snapshot of another member replaced the state machine's state. */
-  installed: [index: number];
-  /**
-   * The node has stopped: its journal or its state machine failed. Open it again. Without a listener `onError` gets the
-   * error, and without that it is uncaught.
-   */
-  failed: [error: unknown];
-}
-
-/** Where the node of any replicated log stands. */
-export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
-  /** What keeps this node or another member from its work; empty when all is well, and when the node was closed. */
-  readonly problems: readonly MemberProblem[];
-  /** On leaders: whether a change of members waits or is under way. */
-  readonly changing: boolean;
-  /** The last snapshot that this run took or got. */
-  readonly lastSnapshot: LastSnapshot | null;
-  /** Why the last attempt at a snapshot failed, so that the log goes on growing; `null` when it did not. */
-  readonly snapshotFailure: SnapshotFailure | null;
-  /** How much may wait here, before calls are refused as `overloaded`. */
-  readonly limits: LogLimits;
-  /** What this node counted and timed since it was opened. */
-  readonly metrics: LogNodeMetrics;
-}
-
-/** What the node of a replicated log counted and timed since it was opened. */
-export interface LogNodeMetrics {
-  /** How often a member began to lead, as far as this node noticed. */
-  readonly leaderChanges: number;
-  /** Proposals of callers here that were rejected, for whatever reason. */
-  readonly failedProposals: number;
-  /** How long the others took, from the call to the answer, in seconds. */
-  readonly proposalSeconds: HistogramStatus;
-  /** How long heartbeats of this node and their answers took, in seconds, by member. */
-  readonly roundTripSeconds: Readonly<Record<NodeId, HistogramStatus>>;
-}
-
-/** Limits of the queues of a {@link LogNodeStatus}. */
-export interface LogLimits {
-  /** Reads that are not answered: the option `maxPendingReads`. */
-  readonly reads: number;
-  /** On leaders: bytes of proposals that are not done: the option `maxUncommittedBytes`, of Multi-Paxos `maxOpenBytes`. */
-  readonly proposedBytes: number;
-}
+/** How often the silence of a new voter is looked at, within the time that it may last. */
+const LOOKS = 10;
 
 /** What of its status the host of a log knows, and not the machine. */
 export type HostStatus = Pick<
@@ -178,8 +105,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   readonly log: AppliedLog<Command, Entry, Result>;
   readonly snapshots: SnapshotTaking;
   readonly addresses: MemberAddresses;
-  /** See {@link LogNodeMetrics}. */
-  leaderChanges = 0;
+  #leader: NodeId | null = null;
+  #leaderChanges = 0;
   readonly #roundTrips: RoundTrips<Message>;
   readonly #notices: CommitNotices<Message>;
   readonly #options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>;
@@ -278,8 +205,12 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
         return this.log.requests.resolve(output.id, output.index);
       case 'lost':
         return this.log.requests.reject(output.id, lostChangeError);
-      case 'refused':
-        return this.#refused(output);
+      case 'refused': {
+        const { id, reason, leader } = output;
+        return reason === 'overloaded'
+          ? this.log.overloaded(id)
+          : this.log.refused(id, () => refusedError(reason, leader));
+      }
       case 'readLog':
         return this.#readLog(output);
       case 'tooLarge':
@@ -293,10 +224,8 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
 
   #tooLarge({ peer: member, index }: LogMachineOutput<Entry> & { type: 'tooLarge' }): void {
     const remedy = 'it gets a snapshot instead; give all members the same maxFrameBytes';
-    const error = new QuorateError(
-      'too-large',
-      `entry ${index} does not fit into a message to ${member}, so ${remedy}`,
-    );
+    const message = `entry ${index} does not fit into a message to ${member}, so ${remedy}`;
+    const error = new QuorateError('too-large', message);
     tell(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
   }
 
@@ -304,6 +233,14 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   unheard(error: unknown): void {
     if (this.driver.failed !== null && this.#options.onError === undefined) throw error;
     if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
+  }
+
+  /** Notes who leads. Returns whether that is news. */
+  noteLeader(leader: NodeId | null): boolean {
+    if (leader === this.#leader) return false;
+    this.#leader = leader;
+    if (leader !== null) this.#leaderChanges++;
+    return true;
   }
 
   /** Takes a snapshot for a caller. */
@@ -323,11 +260,6 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   async #snapshotNotTaken(): Promise<void> {
     await this.heartbeat();
     this.driver.command({ type: 'snapshotNotTaken' });
-  }
-
-  #refused({ id, reason, leader }: LogMachineOutput<Entry> & { type: 'refused' }): void {
-    if (reason === 'overloaded') this.log.overloaded(id);
-    else this.log.refused(id, () => refusedError(reason, leader));
   }
 
   #readLog({ reader, from, to, maxBytes }: LogMachineOutput<Entry> & { type: 'readLog' }): void {
@@ -370,38 +302,54 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     });
   }
 
-  /** Resolves when a linearizable read succeeded here. */
-  ready(options?: ReadyOptions): Promise<void> {
+  /** Resolves when a linearizable read succeeded here. @throws NotReadyError, ClosedError, and the reason of the signal */
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
+    if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+    checkCallOptions('ready', options, 'signal timeoutMs');
+    const signal = checkSignal(options.signal);
     const { transport, clock, standing, electionTimeoutMs } = this.#options;
     const isMember = (): boolean => standing(electionTimeoutMs).isMember; // those that were removed can read for a while
-    return untilReady(
-      {
-        id: transport.id,
-        clock,
-        takesPart: (call) => this.log.reads.read(call).then(isMember, () => false),
-        pause: (signal) => this.heartbeat(signal),
-        failed: () => this.driver.failed,
-        requireOpen: () => this.driver.requireOpen(),
-        problems: () => this.#problems(),
-      },
-      options,
-    );
+    const end = new AbortController();
+    const giveUp = (): void => end.abort();
+    const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);
+    try {
+      while (!end.signal.aborted) {
+        if (await this.log.reads.read({ signal: end.signal }).then(isMember, () => false)) return;
+        const cause = this.driver.failed;
+        if (cause !== null) throw new NotReadyError(`${transport.id} is over`, this.#problems(), { cause });
+        this.driver.requireOpen();
+        await this.heartbeat(end.signal);
+      }
+      signal?.throwIfAborted();
+      throw new NotReadyError(`${transport.id} is not ready after ${timeoutMs} ms`, this.#problems());
+    } finally {
+      unwatch();
+    }
   }
 
-  /** Changes the members. @throws what {@link checkChange} throws, and what {@link changeMembers} does */
-  async changeMembers(change: MembershipRequest, options?: CallOptions): Promise<void> {
+  /** Catching up may take long, and is waited for. A new voter that is silent for `callTimeoutMs` never will catch up. */
+  async changeMembers(request: MembershipRequest, options: CallOptions = {}): Promise<void> {
     checkCallOptions('changeMembers', options);
     const { requests } = this.requireOpen();
     const { clock, transport, callTimeoutMs: timeoutMs, standing } = this.#options;
-    const node = {
-      clock,
-      timeoutMs,
-      requests,
-      voters: () => standing(timeoutMs).voters,
-      silent: () => standing(timeoutMs).silent,
-      problems: () => this.#problems(),
+    const change = checkChange(request, transport);
+    const wanted = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
+    const end = new AbortController();
+    const unlink = linkAbort(end, [checkSignal(options.signal)]);
+    const look = (): void => {
+      const { voters, silent } = standing(timeoutMs);
+      const absent = silent.find((id) => wanted.includes(id) && !voters.includes(id));
+      if (absent === undefined) cancel = onDeadline(clock, timeoutMs / LOOKS, look);
+      else end.abort(silentError(absent, timeoutMs, this.#problems()));
     };
-    await changeMembers(node, checkChange(change, transport), options);
+    let cancel = onDeadline(clock, timeoutMs, look);
+    try {
+      await whileHeld(clock, requests.change(change, { signal: end.signal }));
+    } finally {
+      cancel();
+      unlink();
+    }
   }
 
   #problems(): MemberProblem[] {
@@ -449,7 +397,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   #metrics(): LogNodeMetrics {
     const { proposals } = this.log;
     return {
-      leaderChanges: this.leaderChanges,
+      leaderChanges: this.#leaderChanges,
       failedProposals: proposals.failed,
       proposalSeconds: proposals.seconds.status(),
       roundTripSeconds: this.#roundTrips.status(idsOf(this.#options.currentMembers())),

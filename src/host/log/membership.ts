@@ -91,12 +91,9 @@ export function checkChange(change: MembershipRequest, transport: Transport): Me
   checkOptions('change', change, "an object such as { type: 'remove', member: 'c' }");
   switch (change.type) {
     case 'set': {
-      const voters = checkList('voters', change.voters, 'members').map((member) =>
-        checkMember('voters', member, transport),
-      );
-      const learners = checkList('learners', change.learners, 'members').map((member) =>
-        checkMember('learners', member, transport),
-      );
+      const check = (option: 'voters' | 'learners'): Member[] =>
+        checkList(option, change[option], 'members').map((member) => checkMember(option, member, transport));
+      const [voters, learners] = [check('voters'), check('learners')];
       requireDistinct('voters', voters);
       requireDistinct('learners', learners);
       return { type: 'set', voters, learners };

@@ -3,11 +3,10 @@ import { checkSignal, onAbort } from '../../waiting/index.js';
 import type { CallOptions } from '../requests/call-options.js';
 import { openCall, type OpenCall } from '../requests/open-calls.js';
 import type { MembershipChange } from './replicated-log.js';
+import type { LogMachineCommand } from './log-machine.js';
 
 /** Changes of members, as every machine of a replicated log takes them. */
-export type ChangeCommand =
-  | { readonly type: 'changeMembers'; readonly id: number; readonly change: MembershipChange }
-  | { readonly type: 'cancelChange'; readonly id: number };
+export type ChangeCommand = Extract<LogMachineCommand<never>, { type: 'changeMembers' | 'cancelChange' }>;
 
 /**
  * The changes of members, and whatever else is asked of a machine, that callers of a node wait for. There is no limit of its

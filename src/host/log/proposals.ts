@@ -1,15 +1,13 @@
-import { copyBytes, doubling, Histogram, OverloadedError, type Clock, type QuorateError } from '../../core/index.js';
+import { copyBytes, Histogram, OverloadedError, type Clock, type QuorateError } from '../../core/index.js';
 import type { CallOptions } from '../requests/call-options.js';
-import { lostError, replacedError } from './log-errors.js';
 import { openCall, OpenCalls, type OpenCall } from '../requests/open-calls.js';
+import { lostError, replacedError } from './log-errors.js';
+import { LIMITS_SECONDS } from './round-trips.js';
 
 interface Proposal<Result> extends OpenCall<Result> {
   /** The term of its entry, or the round of its ballot: what tells it from what another leader puts in its place. */
   term: number;
 }
-
-/** From 0.1 ms to 3.3 s. */
-const LIMITS_SECONDS = doubling(0.0001, 16);
 
 /** Proposals of one turn of the event loop. */
 interface Gathering<Result> {

@@ -1,8 +1,10 @@
-import type { NodeId } from '../../core/index.js';
+import type { HistogramStatus, NodeId } from '../../core/index.js';
 import type { CallOptions } from '../requests/call-options.js';
 import type { Member } from '../driver/members.js';
+import type { NodeStatus } from '../driver/channel-driver.js';
 import type { MemberProblem } from './problems.js';
 import type { ReadyOptions } from './ready.js';
+import type { LastSnapshot, SnapshotFailure } from './snapshot-taking.js';
 
 /** How the members of a cluster are to change. Who is a voter anew gets the log first, without a vote. */
 export type MembershipChange =
@@ -91,4 +93,64 @@ export interface ReplicatedLogStatus {
   readonly lastIndex: number;
   /** The index that the last snapshot covers; 0 for none. */
   readonly snapshotIndex: number;
+}
+
+/** What the node of any replicated log tells, with the arguments of its listeners. */
+export interface LogNodeEvents {
+  /**
+   * Leaders: an entry is too large for a message to a member that lacks it, since that takes smaller ones than others did. The
+   * member lags until it gets a snapshot that covers the entry, which is taken at once. Without a listener it is
+   * reported: see `onError`.
+   */
+  tooLarge: [entry: { readonly member: NodeId; readonly index: number }];
+  /** A snapshot of this node is durable; the log before it may be gone. */
+  snapshot: [index: number];
+  /**
+   * A snapshot of this node failed: its state machine threw, or the journal had no room for it. The log before it stays, and the
+   * next one is taken when it would have been due in any case. Without a listener or a caller it is reported.
+   */
+  snapshotFailed: [error: unknown];
+  /** A snapshot of another member replaced the state machine's state. */
+  installed: [index: number];
+  /**
+   * The node has stopped: its journal or its state machine failed. Open it again. Without a listener `onError` gets the
+   * error, and without that it is uncaught.
+   */
+  failed: [error: unknown];
+}
+
+/** Where the node of any replicated log stands. */
+export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
+  /** What keeps this node or another member from its work; empty when all is well, and when the node was closed. */
+  readonly problems: readonly MemberProblem[];
+  /** On leaders: whether a change of members waits or is under way. */
+  readonly changing: boolean;
+  /** The last snapshot that this run took or got. */
+  readonly lastSnapshot: LastSnapshot | null;
+  /** Why the last attempt at a snapshot failed, so that the log goes on growing; `null` when it did not. */
+  readonly snapshotFailure: SnapshotFailure | null;
+  /** How much may wait here, before calls are refused as `overloaded`. */
+  readonly limits: LogLimits;
+  /** What this node counted and timed since it was opened. */
+  readonly metrics: LogNodeMetrics;
+}
+
+/** What the node of a replicated log counted and timed since it was opened. */
+export interface LogNodeMetrics {
+  /** How often a member began to lead, as far as this node noticed. */
+  readonly leaderChanges: number;
+  /** Proposals of callers here that were rejected, for whatever reason. */
+  readonly failedProposals: number;
+  /** How long the others took, from the call to the answer, in seconds. */
+  readonly proposalSeconds: HistogramStatus;
+  /** How long heartbeats of this node and their answers took, in seconds, by member. */
+  readonly roundTripSeconds: Readonly<Record<NodeId, HistogramStatus>>;
+}
+
+/** Limits of the queues of a {@link LogNodeStatus}. */
+export interface LogLimits {
+  /** Reads that are not answered: the option `maxPendingReads`. */
+  readonly reads: number;
+  /** On leaders: bytes of proposals that are not done: the option `maxUncommittedBytes`, of Multi-Paxos `maxOpenBytes`. */
+  readonly proposedBytes: number;
 }

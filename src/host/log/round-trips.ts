@@ -4,7 +4,7 @@ import { doubling, Histogram, type Clock, type HistogramStatus, type NodeId } fr
 const KEPT_ROUNDS = 64;
 
 /** From 0.1 ms to 3.3 s. */
-const LIMITS_SECONDS = doubling(0.0001, 16);
+export const LIMITS_SECONDS = /* @__PURE__ */ doubling(0.0001, 16);
 
 /** The number of a round of heartbeats, other than those of rounds in other terms; 0 for what belongs to none. */
 export function roundNumber(term: number, round: number): number {

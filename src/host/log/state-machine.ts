@@ -1,5 +1,5 @@
 import { describeValue, isBytes, QuorateError } from '../../core/index.js';
-import { isPromise } from '../driver/is-promise.js';
+import { isPromise } from '../driver/check-methods.js';
 
 /** A committed command, as a {@link StateMachine} gets it. */
 export interface CommittedCommand {

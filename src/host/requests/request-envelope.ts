@@ -47,8 +47,11 @@ export function parseEnvelope(value: unknown): Envelope | null {
       return { type, run, id, body };
     case 'cancel':
       return { type, run, id };
-    case 'error':
-      return parseError(run, id, value as Record<string, unknown>);
+    case 'error': {
+      const { code, message, outcome, details } = value as Record<string, unknown>;
+      if (typeof code !== 'string' || typeof message !== 'string') return null;
+      return outcome === 'failed' || outcome === 'unknown' ? { type, run, id, code, message, outcome, details } : null;
+    }
     default:
       return null;
   }
@@ -57,11 +60,4 @@ export function parseEnvelope(value: unknown): Envelope | null {
 /** Its form is for those who trace to judge. */
 function isTraceparent(value: unknown): value is string {
   return typeof value === 'string' && value.length <= MAX_TRACEPARENT_LENGTH;
-}
-
-function parseError(run: number, id: number, value: Record<string, unknown>): ErrorEnvelope | null {
-  const { code, message, outcome, details } = value;
-  if (typeof code !== 'string' || typeof message !== 'string') return null;
-  if (outcome !== 'failed' && outcome !== 'unknown') return null;
-  return { type: 'error', run, id, code, message, outcome, details };
 }

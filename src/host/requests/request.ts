@@ -13,15 +13,12 @@ import {
   systemRandom,
   TimeoutError,
   trySend,
-  type LogOptions,
 } from '../../core/index.js';
-import type { Cancel, Channel, Clock, DropReason, NodeId, QuorateErrorOptions } from '../../core/index.js';
+import type { Cancel, Channel, Clock, DropReason, LogOptions, NodeId, QuorateErrorOptions } from '../../core/index.js';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../waiting/index.js';
 import { checkCallOptions } from './call-options.js';
-import { parseEnvelope } from './request-envelope.js';
-import type { Envelope, ErrorEnvelope } from './request-envelope.js';
-import { Server } from './serve.js';
-import type { RequestContext, RequestHandler } from './serve.js';
+import { parseEnvelope, type Envelope } from './request-envelope.js';
+import { Server, type RequestContext, type RequestHandler } from './serve.js';
 import { trace, traced, type TracedRequest } from './traced.js';
 
 /** What {@link openRequests} takes. */
@@ -163,6 +160,7 @@ interface Pending {
   readonly timeoutMs: number;
   readonly deadline: number;
   readonly waiter: Waiter;
+  readonly holdsProcess: boolean;
 }
 
 /** What {@link openRequests} makes. */
@@ -177,7 +175,9 @@ export class ChannelRequests implements Requests {
   /** By id. */
   readonly #pending = new NumberMap<Pending>();
   readonly #deadlines: Deadlines<Pending>;
-  /** The process stays alive while a request is pending. */
+  /** How many pending requests keep the process alive. */
+  #holding = 0;
+  #isInBackground = false;
   #releaseProcess: Cancel = () => {};
   #lastId = 0;
   #lateReplies = 0;
@@ -195,13 +195,11 @@ export class ChannelRequests implements Requests {
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#maxPending = checkNumber('maxPending', maxPending, { min: 1 });
     this.#run = Math.floor(random() * 2 ** 32) + Math.floor(random() * 2 ** 20) * 2 ** 32;
+    const about = ({ from }: RequestContext) => ({ channel: channel.name, from });
     this.#server = new Server(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
-      onError: reporter(options, 'a handler of requests failed', ({ from }: RequestContext) => ({
-        channel: channel.name,
-        from,
-      })),
+      onError: reporter(options, 'a handler of requests failed', about),
       maxServingPerPeer: checkNumber('maxServingPerPeer', maxServingPerPeer, { min: 1 }),
       send: (to, envelope) => (this.#closed ? 'closed' : trySend(channel, to, envelope)),
     });
@@ -239,8 +237,19 @@ export class ChannelRequests implements Requests {
     const plain = { type: 'request', run: this.#run, id, body };
     const reason = trySend(this.#channel, to, traceparent === undefined ? plain : { ...plain, traceparent });
     if (reason !== null) throw notSent(this.#channel, to, reason);
-    const pending: Pending = { to, id, timeoutMs, deadline: this.#clock.now() + timeoutMs, waiter };
+    const deadline = this.#clock.now() + timeoutMs;
+    const pending: Pending = { to, id, timeoutMs, deadline, waiter, holdsProcess: !this.#isInBackground };
     this.#add(signal === undefined ? pending : this.#watch(pending, signal));
+  }
+
+  /** The requests that `ask` makes before it returns let the process end: the program does not wait for them. */
+  inBackground<Result>(ask: () => Result): Result {
+    this.#isInBackground = true;
+    try {
+      return ask();
+    } finally {
+      this.#isInBackground = false;
+    }
   }
 
   /** See {@link Server.tryReply}. */
@@ -290,24 +299,22 @@ export class ChannelRequests implements Requests {
     const envelope = parseEnvelope(message);
     switch (envelope?.type) {
       case 'request':
-        this.#server.request(from, envelope);
-        break;
+        return this.#server.request(from, envelope);
       case 'cancel':
-        this.#server.cancel(from, envelope);
-        break;
+        return this.#server.cancel(from, envelope);
       case 'reply':
-        this.#take(from, envelope)?.waiter.resolve(envelope.body);
-        break;
-      case 'error':
-        this.#take(from, envelope)?.waiter.reject(toError(envelope));
-        break;
+        return this.#take(from, envelope)?.waiter.resolve(envelope.body);
+      case 'error': {
+        const { code, message: text, outcome, details } = envelope;
+        return this.#take(from, envelope)?.waiter.reject(new RequestError(code, text, { outcome, details }));
+      }
       default:
         this.#malformed++;
     }
   }
 
   #add(pending: Pending): void {
-    if (this.#pending.size === 0) this.#releaseProcess = holdProcess(this.#clock);
+    if (pending.holdsProcess && this.#holding++ === 0) this.#releaseProcess = holdProcess(this.#clock);
     this.#pending.set(pending.id, pending);
     this.#deadlines.add(pending, pending.deadline);
   }
@@ -323,7 +330,7 @@ export class ChannelRequests implements Requests {
     const pending = this.#pending.get(id);
     if (pending?.to !== to) return undefined;
     this.#pending.delete(id);
-    if (this.#pending.size === 0) this.#releaseProcess();
+    if (pending.holdsProcess && --this.#holding === 0) this.#releaseProcess();
     return pending;
   }
 
@@ -375,8 +382,4 @@ function notSent(channel: Channel, to: NodeId, reason: DropReason): QuorateError
         `${to} cannot be reached now: the request was not sent; status().peers of the transport says why`,
       );
   }
-}
-
-function toError({ code, message, outcome, details }: ErrorEnvelope): RequestError {
-  return new RequestError(code, message, { outcome, details });
 }

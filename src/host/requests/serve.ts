@@ -1,6 +1,6 @@
-import { isQuorateError, meaningOf, QuorateError, type Report } from '../../core/index.js';
-import type { DropReason, NodeId } from '../../core/index.js';
-import { isPromise } from '../driver/is-promise.js';
+import { isQuorateError, meaningOf, QuorateError } from '../../core/index.js';
+import type { DropReason, NodeId, Report } from '../../core/index.js';
+import { isPromise } from '../driver/check-methods.js';
 import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
 import { ServedRequests, type Requester } from './served-requests.js';
 import { trace, traced, type TracedService } from './traced.js';
@@ -62,12 +62,10 @@ export class Server {
     this.#options = options;
   }
 
-  /** Requests being served now. */
   get serving(): number {
     return this.#requests.size;
   }
 
-  /** Takes a request in. */
   request(from: NodeId, { run, id, body, traceparent }: RequestEnvelope): void {
     const handler = this.handler && this.#traced(this.handler, traceparent);
     const { maxServing, maxServingPerPeer } = this.#options;
@@ -76,10 +74,11 @@ export class Server {
       this.duplicates++;
     } else if (handler === null) {
       this.#refuse(from, run, id, 'not-served', 'this node serves no requests on this channel');
-    } else if (this.serving >= maxServing) {
-      this.#overload(from, run, id, `the node reached its limit of ${maxServing} requests`);
-    } else if (requester.serving >= maxServingPerPeer) {
-      this.#overload(from, run, id, `the node reached its limit of ${maxServingPerPeer} requests for one peer`);
+    } else if (this.serving >= maxServing || requester.serving >= maxServingPerPeer) {
+      this.overloaded++;
+      const limit =
+        this.serving >= maxServing ? `${maxServing} requests` : `${maxServingPerPeer} requests for one peer`;
+      this.#refuse(from, run, id, 'overloaded', `the node reached its limit of ${limit}; try again later`);
     } else {
       this.#begin(handler, body, new Served(requester, run, id));
     }
@@ -154,9 +153,8 @@ export class Server {
   #reply(served: Served, value: unknown): void {
     if (!this.#requests.delete(served) || served.aborted) return;
     const { from, run, id } = served;
-    const body = value === undefined ? null : value;
     try {
-      const reason = this.#options.send(from, { type: 'reply', run, id, body });
+      const reason = this.#options.send(from, { type: 'reply', run, id, body: value ?? null });
       if (reason !== null) this.#send(from, unsent(reason, run, id));
     } catch (cause) {
       const message = 'the handler returned what the codec of the channel cannot encode; it must return plain data';
@@ -182,11 +180,6 @@ export class Server {
     }
     const { details: _, ...rest } = envelope;
     this.#send(from, { ...rest, message: rest.message.slice(0, MAX_MESSAGE_LENGTH) });
-  }
-
-  #overload(from: NodeId, run: number, id: number, limit: string): void {
-    this.overloaded++;
-    this.#refuse(from, run, id, 'overloaded', `${limit}; try again later`);
   }
 
   #refuse(from: NodeId, run: number, id: number, code: string, message: string): void {

@@ -26,7 +26,6 @@ export class ServedRequests<Request extends ServedRequest> {
   #many = MANY;
   #size = 0;
 
-  /** How many there are. */
   get size(): number {
     return this.#size;
   }
@@ -36,7 +35,6 @@ export class ServedRequests<Request extends ServedRequest> {
     return this.#requesters.size;
   }
 
-  /** The node with that id. */
   requester(from: NodeId): Requester {
     const known = this.#requesters.get(from);
     if (known !== undefined) return known;

@@ -1,11 +1,10 @@
 import { causesOf, isQuorateError, isTemporary, QuorateError, TimeoutError } from '../../core/index.js';
 import type { Cancel, Clock, Outcome } from '../../core/index.js';
-import { backOffMs } from '../../waiting/index.js';
+import { backOffMs, Deadlines, holdProcess } from '../../waiting/index.js';
 import type { CallOptions } from '../requests/call-options.js';
 import { RequestError } from '../requests/request.js';
 import { currentTrace } from '../requests/traced.js';
 import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
-import type { OpenAttempts } from './open-attempts.js';
 
 /**
  * Whatever takes a command to a log whose state machine is wrapped by {@link withSessions}: a `ReplicatedLog` is one, and
@@ -96,12 +95,13 @@ export class Attempts<Call, Result> {
   readonly #inOwnTrace = currentTrace();
   /** When it is given up. */
   readonly deadline: number;
+  /** Whether `cancel` was called. */
+  isEnded = false;
   #attempts = 0;
   /** An attempt had an unknown outcome: from then on the command may have been applied. */
   #unknown = false;
   #isUnderWay = false;
   #over = false;
-  #isEnded = false;
   #lastFailure: unknown;
   #cancelPause: Cancel | null = null;
 
@@ -112,11 +112,6 @@ export class Attempts<Call, Result> {
     this.#options = options;
     this.deadline = rules.clock.now() + rules.callTimeoutMs;
     open.add(this);
-  }
-
-  /** Whether `cancel` was called. */
-  get isEnded(): boolean {
-    return this.#isEnded;
   }
 
   /**
@@ -132,8 +127,8 @@ export class Attempts<Call, Result> {
 
   /** Gives up: neither `answered` nor `failed` is called any more. An attempt under way may still have its effect. */
   cancel(): void {
-    if (!this.#isEnded) this.#owner.open.remove();
-    this.#over = this.#isEnded = true;
+    if (!this.isEnded) this.#owner.open.remove();
+    this.#over = this.isEnded = true;
     this.#cancelPause?.();
   }
 
@@ -179,11 +174,12 @@ export class Attempts<Call, Result> {
   }
 
   #failed(error: unknown): void {
-    const { repeat, clock } = this.#owner.rules;
+    const { repeat, clock, random, minPauseMs, maxPauseMs } = this.#owner.rules;
     if (!repeat(error)) return this.#fail(this.#unknown ? asUnknown(error) : error);
     this.#lastFailure = error;
     this.#unknown ||= !isQuorateError(error) || error.outcome === 'unknown';
-    this.#cancelPause = clock.after(this.#pauseMs(), () => this.#attempt());
+    const pauseMs = backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attempts, random);
+    this.#cancelPause = clock.after(pauseMs, () => this.#attempt());
   }
 
   /** The time is up. */
@@ -197,11 +193,6 @@ export class Attempts<Call, Result> {
     this.#over = true;
     this.#owner.failed(this.#call, error);
   }
-
-  #pauseMs(): number {
-    const { minPauseMs, maxPauseMs, random } = this.#owner.rules;
-    return backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attempts, random);
-  }
 }
 
 /** The last attempt failed, but an earlier one may have been applied. */
@@ -209,4 +200,39 @@ function asUnknown(error: unknown): unknown {
   if (!isQuorateError(error) || error.outcome === 'unknown') return error;
   const message = `${error.message}; an earlier attempt may have been applied`;
   return new QuorateError(error.code, message, { cause: error, outcome: 'unknown' });
+}
+
+type Timed = Pick<Attempts<never, never>, 'deadline' | 'isEnded' | 'timeOut'>;
+
+/** The commands that have not ended: the process stays alive for them, and one timer ends those that take too long. */
+export class OpenAttempts {
+  readonly #clock: Clock;
+  readonly #deadlines: Deadlines<Timed>;
+  #count = 0;
+  #releaseProcess: Cancel = () => {};
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#count,
+      isOpen: (command) => !command.isEnded,
+      expire: (command) => command.timeOut(),
+    });
+  }
+
+  add(command: Timed): void {
+    if (this.#count++ === 0) this.#releaseProcess = holdProcess(this.#clock);
+    if (command.deadline < Infinity) this.#deadlines.add(command, command.deadline);
+  }
+
+  /** One of them has ended. The timer stays for the next one: a new one for each command would cost more than the rest of a session. */
+  remove(): void {
+    if (--this.#count === 0) this.#releaseProcess();
+  }
+
+  /** Stops the timer, once all have ended. */
+  close(): void {
+    this.#deadlines.close();
+  }
 }

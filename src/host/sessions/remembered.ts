@@ -13,17 +13,16 @@ export class Remembered {
   /** How large its result may be, by the limit that held when its turn came. */
   readonly maxResultBytes: number;
   /** Its place among the commands that are being applied; -1 once it has its result. */
-  #place: number;
+  place: number;
   /** `undefined` while nobody has needed the bytes of `#value`. */
-  #bytes: Uint8Array | null | undefined;
+  #bytes: Uint8Array | null | undefined = null;
   #value: unknown = undefined;
 
   constructor(sequence: number, order: number, maxResultBytes: number, place: number) {
     this.sequence = sequence;
     this.order = order;
     this.maxResultBytes = maxResultBytes;
-    this.#place = place;
-    this.#bytes = null;
+    this.place = place;
   }
 
   /** What a snapshot has of a command. */
@@ -31,10 +30,6 @@ export class Remembered {
     const remembered = new Remembered(sequence, order, 0, -1);
     remembered.#bytes = bytes;
     return remembered;
-  }
-
-  get place(): number {
-    return this.#place;
   }
 
   /** The bytes of the result, or {@link NO_RESULT}; `null` when it cannot be kept. */
@@ -45,13 +40,13 @@ export class Remembered {
 
   /** The command was applied. */
   keep(bytes: Uint8Array | null): void {
-    this.#place = -1;
+    this.place = -1;
     this.#bytes = bytes;
   }
 
   /** As `keep`, of a value that never changes and can be encoded. Most are forgotten before anybody needs their bytes. */
   keepValue(value: unknown): void {
-    this.#place = -1;
+    this.place = -1;
     this.#bytes = undefined;
     this.#value = value;
   }

@@ -1,5 +1,13 @@
-import { checkBytes, checkOptions, joinBytes, readCount, type Cursor } from '../../core/index.js';
-import { packCounts } from './bytes.js';
+import {
+  allocateBytes,
+  checkBytes,
+  checkOptions,
+  joinBytes,
+  MAX_COUNT_BYTES,
+  readCount,
+  writeCount,
+} from '../../core/index.js';
+import type { Cursor } from '../../core/index.js';
 import { limitCounts, limitsOf, resolveLimits, type SessionLimits } from './limits.js';
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
 
@@ -176,10 +184,8 @@ export function plainCommand(payload: Uint8Array): Uint8Array {
  * @throws InvalidOptionError
  */
 export function sessionLimits(limits: Partial<SessionLimits>): Uint8Array {
-  return encodeSessionCommand({
-    type: 'limits',
-    limits: resolveLimits(checkOptions('limits', limits, 'an object of limits')),
-  });
+  checkOptions('limits', limits, 'an object of limits');
+  return encodeSessionCommand({ type: 'limits', limits: resolveLimits(limits) });
 }
 
 /**
@@ -190,4 +196,23 @@ export function sessionLimits(limits: Partial<SessionLimits>): Uint8Array {
  */
 export function sessionRules(): Uint8Array {
   return encodeSessionCommand({ type: 'rules', rules: NEWEST_RULES, payload: null });
+}
+
+const NO_BYTES = new Uint8Array(0);
+
+/** The head of a snapshot has the most, 11. */
+const MOST_COUNTS = 16;
+
+/** Where counts are written before it is known how many bytes they take. */
+const scratch = /* @__PURE__ */ new Uint8Array(1 + MOST_COUNTS * MAX_COUNT_BYTES);
+
+/** At most {@link MOST_COUNTS} counts and what follows them, in bytes of their own; before them a byte that marks them, if there is one. */
+export function packCounts(counts: readonly number[], tail: Uint8Array = NO_BYTES, mark?: number): Uint8Array {
+  let length = 0;
+  if (mark !== undefined) scratch[length++] = mark;
+  for (let i = 0; i < counts.length; i++) length = writeCount(scratch, length, counts[i]!);
+  const bytes = allocateBytes(length + tail.length);
+  for (let i = 0; i < length; i++) bytes[i] = scratch[i]!;
+  bytes.set(tail, length);
+  return bytes;
 }

@@ -17,8 +17,7 @@ import { checkMethods } from '../driver/check-methods.js';
 import { isRoutine } from '../driver/node-events.js';
 import { openCall } from '../requests/open-calls.js';
 import { parseAnswer, SessionExpiredError, strange, type SessionAnswer } from './answer.js';
-import { Attempts, type CallOwner, type Proposer, type RepeatRules } from './attempts.js';
-import { OpenAttempts } from './open-attempts.js';
+import { Attempts, OpenAttempts, type CallOwner, type Proposer, type RepeatRules } from './attempts.js';
 import { encodeSessionCommand, type SessionCommand } from './session-command.js';
 import { resolveOptions, type ResolvedOptions, type SessionOptions } from './session-options.js';
 
@@ -129,10 +128,8 @@ async function open(
   const answer = await untilAnswered(proposer, rules, command, signal);
   if (answer.type !== 'opened') throw strange(answer);
   if (answer.used) {
-    throw new QuorateError(
-      'session-in-use',
-      `commands of session ${id} were applied before; every session needs its own id`,
-    );
+    const message = `commands of session ${id} were applied before; every session needs its own id`;
+    throw new QuorateError('session-in-use', message);
   }
   return answer;
 }
@@ -169,8 +166,6 @@ async function untilAnswered<Result>(
   }
 }
 
-function doNothing(): void {}
-
 /** A command that was proposed here, until its promise is settled. */
 class Call<Result> {
   /** Once an attempt was sent, the caller may use these bytes for something else. */
@@ -182,7 +177,7 @@ class Call<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (reason: unknown) => void;
   /** No longer listens to the signal. */
-  unwatch: () => void = doNothing;
+  unwatch: Cancel | undefined = undefined;
   /** 0 while it waits for its turn. */
   sequence = 0;
   /** Begin when its turn has come. */
@@ -266,7 +261,7 @@ class ClientSession<Result> implements Session<Result> {
         throw new OverloadedError('commands that wait in the session', maxWaiting);
       }
       const call = new Call(this.#owner, payload, options, resolve, reject);
-      this.#watch(call, signal);
+      call.unwatch = signal && onAbort(signal, () => this.#reject(call, signal.reason));
       if (mayBegin) return this.#begin(call);
       call.payload = copyBytes(payload);
       this.#waiting.set(call, call);
@@ -307,11 +302,6 @@ class ClientSession<Result> implements Session<Result> {
     return !this.#expired && this.#nextSequence - this.#lowest < most;
   }
 
-  #watch(call: Call<Result>, signal: AbortSignal | undefined): void {
-    if (signal === undefined) return;
-    call.unwatch = onAbort(signal, () => this.#reject(call, signal.reason));
-  }
-
   /** Lets those go whose turn it is. */
   #admit(): void {
     if (this.#expired) return this.#openAnew();
@@ -346,9 +336,7 @@ class ClientSession<Result> implements Session<Result> {
   #failed(call: Call<Result>, error: unknown): void {
     const isExpired = error instanceof SessionExpiredError;
     if (isExpired || isQuorateError(error, 'already-answered')) this.#expire(); // another session has its number
-    if (!isExpired || error.outcome === 'unknown' || !this.#opensAnew) {
-      return this.#reject(call, error);
-    }
+    if (!isExpired || error.outcome === 'unknown' || !this.#opensAnew) return this.#reject(call, error);
     this.#takeBack(call);
     this.#postponed.add(call);
     this.#openAnew();
@@ -361,7 +349,7 @@ class ClientSession<Result> implements Session<Result> {
 
   /** The promise of a call is settled. From here on its sequence number counts as answered: the log applies it no more. */
   #end(call: Call<Result>): void {
-    call.unwatch();
+    call.unwatch?.();
     call.attempts.cancel();
     if (!this.#takeBack(call)) {
       this.#waiting.delete(call);

@@ -1,4 +1,5 @@
 import { joinBytes, MalformedError, MAX_COUNT_BYTES, readCount, type Cursor } from '../../core/index.js';
+import { prepend } from '../log/snapshot-header.js';
 
 /** Reads counts and bytes off pieces that may be cut anywhere. Holds no more than one piece and what is being read. */
 export class SnapshotReader {
@@ -10,11 +11,7 @@ export class SnapshotReader {
     this.#pieces = pieces[Symbol.asyncIterator]();
   }
 
-  /**
-   * The next count.
-   *
-   * @throws MalformedError when there is none, or one above `most`
-   */
+  /** @throws MalformedError when there is none, or one above `most` */
   async count(what: string, most = Number.MAX_SAFE_INTEGER): Promise<number> {
     await this.#fill(MAX_COUNT_BYTES);
     const count = readCount(this.#bytes, this.#cursor);
@@ -33,10 +30,8 @@ export class SnapshotReader {
   }
 
   /** All that follows. */
-  async *rest(): AsyncGenerator<Uint8Array> {
-    const left = this.#bytes.subarray(this.#cursor.at);
-    if (left.length > 0) yield left;
-    for (let next = await this.#pieces.next(); next.done !== true; next = await this.#pieces.next()) yield next.value;
+  rest(): AsyncGenerator<Uint8Array> {
+    return prepend(this.#bytes.subarray(this.#cursor.at), this.#pieces);
   }
 
   /** Sees to it that so many bytes are at hand, or all that there are. */

@@ -1,10 +1,9 @@
 import { joinBytes } from '../../core/index.js';
-import { packCounts } from './bytes.js';
+import { idBytes, idOf, packCounts } from './session-command.js';
 import { limitCounts, limitsOf, MOST_RESULT_BYTES, MOST_RESULTS, MOST_SESSIONS } from './limits.js';
 import { unknownClock, type ClientClock } from './log-time.js';
 import { NO_RESULT, Remembered } from './remembered.js';
 import { FIRST_RULES, NEWEST_RULES } from './rules.js';
-import { idBytes, idOf } from './session-command.js';
 import { malformed, type SnapshotReader } from './snapshot-reader.js';
 import { newSession, SessionTable, type SessionState } from './table.js';
 

@@ -86,14 +86,6 @@ export interface SessionTraits<Result> {
   readonly isSmall: (result: Result) => boolean;
 }
 
-/** As {@link withSessions}, for a state machine of this package. */
-export function withSessionsOf<Result>(
-  stateMachine: StateMachine<Result>,
-  traits: SessionTraits<Result>,
-): SessionMachine<Result> {
-  return new WrappedMachine(stateMachine, messagePackCodec(), traits);
-}
-
 /** An object with a field of five letters that has a number. */
 const SMALL_BYTES = 16;
 
@@ -120,7 +112,8 @@ function answerOf<Result>(result: Result): SessionAnswer<Result> {
   return result === undefined ? NOTHING : { type: 'result', result };
 }
 
-class WrappedMachine<Result> implements SessionMachine<Result> {
+/** What {@link withSessions} makes. */
+export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #machine: StateMachine<Result>;
   readonly #codec: Codec;
   readonly #startOf: (data: Uint8Array) => number;

@@ -5,7 +5,7 @@ import {
   type LogNodeOptions,
   type ResolvedLogNodeOptions,
 } from '../../host/index.js';
-import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../../host/internal.js';
+import { checkFits, LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../../host/internal.js';
 import { flexible } from '../../quorum/index.js';
 import { multiPaxosCodec } from './message-codec.js';
 import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.js';
@@ -27,11 +27,7 @@ export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Resu
   readonly channel: Channel;
 }
 
-/**
- * Checks options and fills in the defaults.
- *
- * @throws InvalidOptionError naming the option, the value and what is allowed
- */
+/** @throws InvalidOptionError */
 export function resolveNodeOptions<Result>(options: MultiPaxosNodeOptions<Result>): ResolvedNodeOptions<Result> {
   checkOptionKeys('MultiPaxosNode.open', options, KEYS);
   const node = resolveLogNodeOptions(options, 'multi-paxos');
@@ -44,14 +40,7 @@ export function resolveNodeOptions<Result>(options: MultiPaxosNodeOptions<Result
     ...(options.quorums === undefined ? {} : { quorums: checkedQuorums(options.quorums) }),
   });
   const channel = options.transport.channel(node.group, { codec: multiPaxosCodec() });
-  const most = maxPayloadBytes(channel);
-  if (paxos.maxAcceptBytes > most) {
-    throw new InvalidOptionError(
-      'maxAcceptBytes',
-      paxos.maxAcceptBytes,
-      `at most ${most}, which fits into one message`,
-    );
-  }
+  checkFits('maxAcceptBytes', paxos.maxAcceptBytes, maxPayloadBytes(channel));
   return { ...node, paxos, channel };
 }
 

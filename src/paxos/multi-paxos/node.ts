@@ -58,7 +58,6 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   readonly #state: MultiPaxosState;
   readonly #host: Host<Result>;
   readonly #transfers: CheckpointTransfers;
-  #leader: NodeId | null = null;
 
   /**
    * Brings the state back from the journal, restores the state machine, and takes part. A node whose journal is blank becomes
@@ -232,14 +231,12 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   /** Of the log behind the snapshot less stays where commands are large. */
-  #storeSnapshot({
-    header: { index, membership, firstIndex: first },
-    carry,
-  }: MultiPaxosOutput & { type: 'checkpoint' }): void {
+  #storeSnapshot(output: MultiPaxosOutput & { type: 'checkpoint' }): void {
+    const { index, membership, firstIndex: first } = output.header;
     const firstIndex = this.#host.snapshots.firstToKeep(index, first);
     const keepFrom = firstNumberFrom(this.#state.log, firstIndex);
     const header = snapshotHeader.encode({ index, firstIndex, voteCount: keepFrom - 1, membership });
-    this.#host.storeSnapshot({ index, header, keepFrom }, firstIndex, carry);
+    this.#host.storeSnapshot({ index, header, keepFrom }, firstIndex, output.carry);
   }
 
   #fetchCheckpoint(output: MultiPaxosOutput & { type: 'fetchCheckpoint' }): void {
@@ -257,10 +254,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
 
   #tellRole({ role, ballot, leader }: MultiPaxosOutput & { type: 'role' }): void {
     tell(() => this.emit('role', { role, ballot, leader }));
-    if (leader === this.#leader) return;
-    this.#leader = leader;
-    if (leader !== null) this.#host.leaderChanges++;
-    tell(() => this.emit('leader', leader));
+    if (this.#host.noteLeader(leader)) tell(() => this.emit('leader', leader));
   }
 }
 

@@ -27,11 +27,7 @@ export interface MultiPaxosOptions extends LogMachineOptions {
 /** {@link MultiPaxosOptions} with nothing left open. */
 export type ResolvedMultiPaxosOptions = Required<MultiPaxosOptions>;
 
-/**
- * Checks options and fills in the defaults.
- *
- * @throws InvalidOptionError naming the option, the value and what is allowed
- */
+/** @throws InvalidOptionError */
 export function resolveOptions(options: MultiPaxosOptions): ResolvedMultiPaxosOptions {
   const own = { quorums: majorities, maxAcceptBytes: 256 * 1024, maxOpenBytes: 16 * 1024 * 1024 };
   return resolveLogMachineOptions(options, own, {});

@@ -1,31 +1,112 @@
-import { ClosedError, InvalidOptionError, isNodeId, reporter, type NodeId } from '../../core/index.js';
+import {
+  checkNumber,
+  checkOptionKeys,
+  ClosedError,
+  InvalidOptionError,
+  isNodeId,
+  reporter,
+  systemSeed,
+} from '../../core/index.js';
+import type { Channel, NodeId, ReportOptions } from '../../core/index.js';
 import {
   ChannelDriver,
   maxPayloadBytes,
   openCall,
   OpenCalls,
+  setAddresses,
   tell,
   tellFailure,
-  type CallOptions,
-  type NodeStatus,
-  type OpenCall,
 } from '../../host/index.js';
+import type { CallOptions, NodeOptions, NodeStatus, OpenCall } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/driver/emitter.js';
-import { checkCallOptions, RecordCheckpoints } from '../../host/internal.js';
+import {
+  checkCallOptions,
+  checkFits,
+  checkReporting,
+  RecordCheckpoints,
+  resolveNodeOptions,
+} from '../../host/internal.js';
 import type { Once, RegisterCommand, RegisterOutput } from './commands.js';
 import { callError, type CallType } from './errors.js';
 import { checkpointOf, encodeRecords, recoverRegisters } from './journal.js';
 import { RegisterMachine } from './machine.js';
 import type { RegisterMessage } from './messages.js';
-import {
-  resolveRegisterNodeOptions,
-  type RegisterNodeOptions,
-  type ResolvedRegisterNodeOptions,
-} from './node-options.js';
-import type { ChangeFunctions } from './options.js';
+import { MAX_MS, resolveRegisterOptions } from './options.js';
+import type { ChangeFunctions, RegisterOptions, ResolvedRegisterOptions } from './options.js';
 import { isRegisterKey, parseRegisterMessage } from './parse.js';
 import type { RegisterRecord, RegisterState } from './state.js';
 import { copyOf, getOwn, sizeOf } from './value.js';
+
+/** Options of a {@link RegisterNode}. */
+export interface RegisterNodeOptions<Changes extends ChangeFunctions = ChangeFunctions>
+  extends NodeOptions, ReportOptions, Omit<RegisterOptions, 'id' | 'members' | 'changes' | 'changeTimeoutMs'> {
+  /**
+   * All nodes that hold the registers, by id, with the addresses at which the others reach them (`null` when the transport
+   * knows them already). The same on each, for good.
+   */
+  readonly members: Readonly<Record<NodeId, string | null>>;
+  /** The functions by which registers are changed, by name. Each node needs only those that it is asked for. */
+  readonly changes: Changes;
+  /**
+   * After how long a change or read is given up: with outcome `unknown` if it was proposed, else as failed.
+   * @defaultValue 10000
+   */
+  readonly callTimeoutMs?: number;
+  /**
+   * The same.
+   * @deprecated Use `callTimeoutMs`, as for other nodes.
+   */
+  readonly changeTimeoutMs?: number;
+  /**
+   * After how many bytes of records the journal is replaced by a checkpoint of all registers; or after as many as the last
+   * checkpoint had, if that is more. So the journal takes at most about three times what the registers do, and this.
+   * @defaultValue 16 MiB: a restart reads so much in a fraction of a second
+   */
+  readonly checkpointEveryBytes?: number;
+}
+
+const KEYS = `transport journal clock group onError log members changes callTimeoutMs changeTimeoutMs
+  checkpointEveryBytes quorums repeatMs backoffMs backOffMs collectEveryMs maxRegisters maxValueBytes maxClients
+  maxPendingChanges maxMessageBytes maxUnstoredBytes seed`;
+
+/** {@link RegisterNodeOptions}, checked and complete. */
+interface ResolvedRegisterNodeOptions extends Required<NodeOptions>, ReportOptions {
+  readonly registers: ResolvedRegisterOptions;
+  readonly channel: Channel;
+  readonly checkpointEveryBytes: number;
+}
+
+/**
+ * Checks options, fills in the defaults, and tells the transport where the members are.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no member in common
+ */
+function resolveRegisterNodeOptions(options: RegisterNodeOptions): ResolvedRegisterNodeOptions {
+  checkOptionKeys('RegisterNode.open', options, KEYS);
+  const node = resolveNodeOptions(options, 'registers');
+  const { transport, members } = node;
+  const { callTimeoutMs } = options;
+  if (callTimeoutMs !== undefined) checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: MAX_MS, integer: false });
+  const registers = resolveRegisterOptions({
+    ...options,
+    ...(callTimeoutMs !== undefined && { changeTimeoutMs: callTimeoutMs }),
+    id: transport.id,
+    members: members.map(({ id }) => id).sort(),
+    seed: options.seed ?? systemSeed(),
+  });
+  const channel = transport.channel(node.group);
+  const most = maxPayloadBytes(channel) - APPLIED_BYTES * (registers.maxClients + members.length);
+  checkFits('maxValueBytes', registers.maxValueBytes, most);
+  checkFits('maxMessageBytes', registers.maxMessageBytes, most);
+  setAddresses(transport, members);
+  const checkpointEveryBytes = options.checkpointEveryBytes ?? 16 * 1024 * 1024;
+  checkNumber('checkpointEveryBytes', checkpointEveryBytes, { min: 1 });
+  return { ...node, ...checkReporting(options), registers, channel, checkpointEveryBytes };
+}
+
+/** What the last change of a client or a member takes in a message. */
+const APPLIED_BYTES = 160;
 
 type OpenRegisterCall = OpenCall<unknown> & { readonly type: CallType };
 

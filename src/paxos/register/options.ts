@@ -85,12 +85,7 @@ const MAX_MEMBERS = 64;
 /** The longest time that may be set: a day. */
 export const MAX_MS = 86_400_000;
 
-/**
- * Checks options and fills in the defaults.
- *
- * @throws InvalidOptionError naming the option, the value and what is allowed
- * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no member in common
- */
+/** @throws InvalidOptionError, and DisjointQuorumsError when quorums of the two phases do not meet */
 export function resolveRegisterOptions(options: RegisterOptions): ResolvedRegisterOptions {
   const { members, changes } = checkOptions('options', options, 'an object with an id, members and changes');
   const id = checkNodeId('id', options.id);

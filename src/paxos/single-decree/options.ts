@@ -34,12 +34,7 @@ export type ResolvedPaxosOptions = Required<PaxosOptions>;
 /** The most members that a decree may have. */
 const MAX_MEMBERS = 64;
 
-/**
- * Checks options and fills in the defaults.
- *
- * @throws InvalidOptionError naming the option, the value and what is allowed
- * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member
- */
+/** @throws InvalidOptionError, and DisjointQuorumsError when quorums of the two phases do not meet */
 export function resolveOptions(options: PaxosOptions): ResolvedPaxosOptions {
   const { members, attemptMs = 100, inquiryMs = 1000, seed = 0 } = options;
   const id = checkNodeId('id', options.id);

@@ -1,4 +1,4 @@
-import type { Key } from '../key.js';
+import type { Key } from '../../core/index.js';
 
 const PARTS = 256;
 

@@ -1,5 +1,5 @@
+import { checkKey, type Key } from '../../core/index.js';
 import type { ChangeLog } from '../change-log.js';
-import { checkKey, type Key } from '../key.js';
 import type { Collection } from './collection.js';
 import { keptValue } from './kept-value.js';
 import type { Range } from './sorted-pages.js';

@@ -1,4 +1,4 @@
-import type { Key } from '../key.js';
+import type { Key } from '../../core/index.js';
 import type { CollectionKind } from './collection.js';
 import { keptValue } from './kept-value.js';
 import { KeyIndex } from './key-index.js';

@@ -1,4 +1,4 @@
-import { isBefore, type Key } from '../key.js';
+import type { Key } from '../../core/index.js';
 
 /** Fewer keys are not abbreviated: there is little to look at anyway. */
 const MIN_ABBREVIATED = 32;
@@ -110,4 +110,10 @@ function abbreviated(key: Key, from: number): number {
     number = number * 0x100 + unit;
   }
   return number;
+}
+
+/** Whether one key stands before another one. Texts and numbers are compared in places of their own, which engines compile better. */
+export function isBefore(a: Key, b: Key): boolean {
+  if (typeof a === 'string') return typeof b === 'string' && a < b;
+  return typeof b === 'string' || a < b;
 }

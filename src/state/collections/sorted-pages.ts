@@ -1,6 +1,5 @@
-import { checkOptions } from '../../core/index.js';
-import { isBefore, type Key } from '../key.js';
-import { insert, placeOf, SortedKeys } from './sorted-keys.js';
+import { checkOptions, type Key } from '../../core/index.js';
+import { insert, isBefore, placeOf, SortedKeys } from './sorted-keys.js';
 
 /** How many entries a page has at most. A change copies its page once after each snapshot and each loop. */
 const PAGE_ENTRIES = 256;
@@ -140,10 +139,8 @@ export class SortedPages<K extends Key, V> {
       const [left, right] = [this.#pages[first], this.#pages[first + 1]];
       if (left === undefined || right === undefined) continue;
       if (left.keys.length + right.keys.length > PAGE_ENTRIES / 2) continue;
-      const [keys, values] = [
-        [...left.keys, ...right.keys],
-        [...left.values, ...right.values],
-      ];
+      const keys = [...left.keys, ...right.keys];
+      const values = [...left.values, ...right.values];
       this.#pages[first + 1] = new OwnPage(keys, values, this.#epoch);
       this.#removePage(first);
       return;

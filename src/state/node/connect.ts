@@ -1,8 +1,26 @@
 import { checkOptionKeys, checkOptions, checkRecord, pickOptions, type NodeId } from '../../core/index.js';
-import { openTcpTransport } from '../../transport/tcp.js';
+import { openTcpTransport, type TcpTransportOptions } from '../../transport/tcp.js';
 import { CLIENT_KEYS, openClient, type ClientSettings, type StateClient } from '../client.js';
 import type { AnyState } from '../define.js';
-import { CLUSTER, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connection.js';
+
+/** The cluster that members and clients belong to when they do not say which. */
+export const CLUSTER = 'quorate';
+
+/** What members and clients say of their transport: `secret` and `tls` are the same on all of them. */
+export interface ConnectionOptions extends Omit<
+  TcpTransportOptions,
+  'id' | 'cluster' | 'listen' | 'addresses' | 'incarnation'
+> {
+  /** The name of the cluster, 1 to 128 printable ASCII characters; others are refused. @defaultValue `'quorate'` */
+  readonly cluster?: string;
+}
+
+/** The options that members and clients pass on to their transport. */
+export const TRANSPORT_KEYS = `cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections
+  handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
+  onConnectionProblem onRefused onError log`;
+/** The options of `connect`, without `state`. */
+export const CONNECT_KEYS = `${TRANSPORT_KEYS} ${CLIENT_KEYS} members` as const;
 
 /** Options of {@link connect}. */
 export interface ConnectOptions<State extends AnyState = AnyState> extends ClientSettings<State>, ConnectionOptions {
@@ -30,9 +48,7 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
       await client.close();
       await transport.close();
     };
-    const { state } = client;
-    const [status, ask, withSettings] = [client.status.bind(client), client.ask.bind(client), client.with.bind(client)];
-    return { state, with: withSettings, ask, status, close, [Symbol.asyncDispose]: close };
+    return { ...client, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     await transport.close();
     throw error;

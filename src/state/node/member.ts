@@ -28,7 +28,11 @@ import {
   type ReplicaNode,
   type ReplicaOptions,
 } from '../replica.js';
-import { CLUSTER, MEMBER_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connection.js';
+import { CLUSTER, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+
+/** The options of `openMember`, without `STATE_KEYS`. */
+export const MEMBER_KEYS =
+  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join stopOnSignals` as const;
 
 /** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
 export interface MemberOptions<State extends AnyState = AnyState>
