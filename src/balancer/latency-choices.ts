@@ -2,7 +2,7 @@ import { checkNumber, checkOptions, systemNow, systemRandom } from '../core/inde
 import type { Lease, RequestResult } from './balancer.js';
 import { checkFunction } from './checks.js';
 import { CountedMember } from './members.js';
-import { TwoChoices } from './two-choices.js';
+import { TwoChoices } from './power-of-two-choices.js';
 
 /** What a request takes at least, for some clocks stand still meanwhile. */
 const LEAST_MS = 0.001;

@@ -14,8 +14,7 @@ import { Deadlines, holdProcess, unlessAborted, withLimit } from '../waiting/ind
 import { AnswerWatch, FetchAttempt } from './answered.js';
 import { Attempts, isRepeatable } from './attempts.js';
 import { checkRequest, readRequest, type BalancedRequest } from './request.js';
-import { parseOrigin, type HttpServer } from './server-list.js';
-import { checkSticky, SERVERS_KEYS, type ServersOptions } from './server-options.js';
+import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
 import { ServerPool } from './server-pool.js';
 import type { ServerStatus, Turn } from './server.js';
 

@@ -8,6 +8,5 @@ export { balancedFetch, BalancedFetch } from './balanced-fetch.js';
 export type { BalancedFetchOptions, Fetch, StickyBy } from './balanced-fetch.js';
 export { NoAnswerError, NoServerError } from './errors.js';
 export type { FailedAttempt } from './errors.js';
-export type { HttpServer } from './server-list.js';
-export type { HttpChecks, ServersOptions } from './server-options.js';
+export type { HttpChecks, HttpServer, ServersOptions } from './server-options.js';
 export type { ServerStatus } from './server.js';

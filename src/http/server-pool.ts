@@ -24,8 +24,7 @@ import { HealthChecks, type Endpoint, type HealthCheck, type HealthChecksOptions
 import { deferred, onAbort, waitAtMost, whileHeld } from '../waiting/index.js';
 import { isRepeatable, type Repeatable } from './attempts.js';
 import { innermost, NoServerError } from './errors.js';
-import { parseServers, rotate, type HttpServer } from './server-list.js';
-import type { ServersOptions } from './server-options.js';
+import { parseServers, rotate, type HttpServer, type ServersOptions } from './server-options.js';
 import { Servers, Turn, type Server, type ServerStatus } from './server.js';
 
 /** What a pool is made with besides the options. */

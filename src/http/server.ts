@@ -2,7 +2,7 @@ import type { Balancer, HttpRequest, Lease, RequestResult } from '../balancer/in
 import { InvalidOptionError } from '../core/index.js';
 import type { HealthChecks } from '../health/index.js';
 import type { Deferred } from '../waiting/index.js';
-import { parseOrigin } from './server-list.js';
+import { parseOrigin } from './server-options.js';
 
 /** What is known of a server. */
 export interface ServerStatus {

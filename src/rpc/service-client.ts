@@ -60,7 +60,7 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
   const handler = compose(middleware, isStream ? send : checked(method, send));
   const path = `${service}/${name}`;
   const called = { service, name, head: new Head(path), method };
-  const begin = (input: unknown, options?: CallOptions, onItems?: OutgoingCall['onItems']): Promise<unknown> => {
+  const begin: Begin = (input, options, onItems) => {
     try {
       const call = new OutgoingCall(called, timeoutMs, options);
       if (streamsInput(stream)) checkItems(input);
@@ -76,27 +76,23 @@ function callOf(service: string, name: string, method: Method, settings: ClientS
       if (options === undefined) return begin(input);
       const hasTwo =
         checkOptionKeys(path, options, CALL_KEYS).signal !== undefined && options.within?.signal !== undefined;
-      return hasTwo ? withBothSignals(options, (own) => begin(input, own)) : begin(input, options);
+      return hasTwo ? withBothSignals(begin, input, options) : begin(input, options);
     };
   }
   return (input, options) =>
     checkedItems(itemsOf(begin, input, checkOptionKeys(path, options, CALL_KEYS)), output, 'output');
 }
 
-type Begin = (options?: CallOptions) => Promise<unknown>;
+type Begin = (input: unknown, options?: CallOptions, onItems?: OutgoingCall['onItems']) => Promise<unknown>;
 
 /** A call that has a signal of its own, and belongs to another one, ends with the first of them. */
-async function withBothSignals(options: CallOptions, begin: Begin): Promise<unknown> {
+async function withBothSignals(begin: Begin, input: unknown, options: CallOptions): Promise<unknown> {
   const signals = [checkSignal(options.signal), checkSignal(options.within?.signal)];
-  return withAnySignal(signals, (signal) => begin({ ...options, signal }));
+  return withAnySignal(signals, (signal) => begin(input, { ...options, signal }));
 }
 
 /** What a server streams, from when it is first read. */
-async function* itemsOf(
-  begin: (input: unknown, options: CallOptions, onItems: OutgoingCall['onItems']) => Promise<unknown>,
-  input: unknown,
-  options: CallOptions = {},
-): AsyncGenerator<unknown, void, undefined> {
+async function* itemsOf(begin: Begin, input: unknown, options: CallOptions = {}): AsyncGenerator<unknown, void> {
   const left = new AbortController();
   let ended: Promise<unknown>;
   const opened = new Promise<AsyncIterable<unknown>>((resolve, reject) => {

@@ -96,14 +96,14 @@ export const loadMutants: readonly Mutant[] = [
   {
     name: 'both choices may be the same node',
     suite: 'test/balancer/power-of-two-choices.test.ts',
-    file: 'balancer/two-choices.ts',
+    file: 'balancer/power-of-two-choices.ts',
     find: 'active[other < place ? other : other + 1]!',
     replace: 'active[other]!',
   },
   {
     name: 'the second choice is never the last node',
     suite: 'test/balancer/power-of-two-choices.test.ts',
-    file: 'balancer/two-choices.ts',
+    file: 'balancer/power-of-two-choices.ts',
     find: 'other < place ? other : other + 1',
     replace: 'other === place ? length - 1 : Math.min(other, length - 2)',
   },
@@ -159,7 +159,7 @@ export const loadMutants: readonly Mutant[] = [
   {
     name: 'the second choice depends on which node was first',
     suite: 'test/balancer/power-of-two-choices.test.ts',
-    file: 'balancer/two-choices.ts',
+    file: 'balancer/power-of-two-choices.ts',
     find: '(drawn - place) * (length - 1)',
     replace: '(drawn / length) * (length - 1)',
   },

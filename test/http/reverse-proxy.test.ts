@@ -876,4 +876,14 @@ describe('reverseProxy', () => {
   ])('refuses what is wrong: %s', (message, options) => {
     expect(() => reverseProxy(options as ReverseProxyOptions)).toThrow(message);
   });
+
+  it('leaves no checks running when its cookie is refused', async () => {
+    const clock = new VirtualClock();
+    let checks = 0;
+    const check = (): Promise<void> => Promise.resolve(void checks++);
+    const options = { servers: ['a:80'], checks: { path: '/', check }, clock };
+    expect(() => reverseProxy({ ...options, sticky: { cookie: 'a', secret: 'short' } })).toThrow('length of secret');
+    await clock.run(60_000);
+    expect(checks).toBe(0);
+  });
 });

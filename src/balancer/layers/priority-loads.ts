@@ -1,4 +1,5 @@
 import { checkNumber, checkOptionKeys } from '../../core/index.js';
+import type { Group } from './grouped.js';
 
 /** Options of {@link priorityLoads}. */
 export interface PriorityLoadsOptions {
@@ -9,15 +10,6 @@ export interface PriorityLoadsOptions {
    * @defaultValue 1.4, as in Envoy: a level bears the loss of 28 % of its servers
    */
   readonly overprovisioning?: number;
-}
-
-/** A level as its nodes are counted. */
-export interface LevelCounts {
-  /** From 1. */
-  readonly hosts: number;
-  readonly available: number;
-  /** How many nodes that is, when those that start slowly count in part. */
-  readonly ready: number;
 }
 
 /** How load is divided among levels, in their order. */
@@ -53,7 +45,7 @@ export function priorityLoads(healthShares: readonly number[], options: Priority
  * as the healths of all levels together are below 100. When all panic they share by numbers of nodes.
  */
 export function divideLoad(
-  levels: readonly LevelCounts[],
+  levels: readonly Pick<Group<number, never>, 'hosts' | 'available' | 'ready'>[],
   overprovisioning: number,
   panicThreshold: number,
 ): LoadDivision {

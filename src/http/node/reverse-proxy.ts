@@ -20,8 +20,7 @@ import type { HealthCheck } from '../../health/index.js';
 import { httpCheck } from '../../health/node.js';
 import { canonicalIp } from '../../id/index.js';
 import { Deadlines, deferred, onAbort, waitAtMost } from '../../waiting/index.js';
-import type { HttpServer } from '../server-list.js';
-import { checkSticky, SERVERS_KEYS, type ServersOptions } from '../server-options.js';
+import { checkSticky, SERVERS_KEYS, type HttpServer, type ServersOptions } from '../server-options.js';
 import { ServerPool } from '../server-pool.js';
 import type { ServerStatus } from '../server.js';
 import { Connections, targetOf } from './connections.js';
@@ -128,6 +127,8 @@ export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
 const KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage` as const;
 const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
 
+type Fields = Record<string, string>;
+
 /** The servers, the connections to them, and what is under way. */
 export class ProxyHost {
   readonly pool: ServerPool;
@@ -169,7 +170,12 @@ export class ProxyHost {
       stickyKey: stickyHeader(sticky),
     });
     const { clock } = this.pool;
-    this.sessions = sticky !== undefined && 'cookie' in sticky ? sessionsOf(this.pool, sticky) : undefined;
+    try {
+      this.sessions = sticky !== undefined && 'cookie' in sticky ? sessionsOf(this.pool, sticky) : undefined;
+    } catch (error) {
+      void this.pool.close(); // its checks and its source have begun
+      throw error;
+    }
     this.connections = new Connections(clock, tls);
     this.deadlines = new Deadlines({
       clock,
@@ -242,18 +248,12 @@ export class ProxyHost {
     if (status !== 400 || this.#hearsAll) this.report(error, request);
   }
 
-  #pageFor(
-    request: IncomingMessage,
-    error: unknown,
-  ): { status: number; headers: Record<string, string>; body: string } {
+  #pageFor(request: IncomingMessage, error: unknown): { status: number; headers: Fields; body: string } {
     const failure = failureOf(error);
     const { type, body } = this.#ownPage(failure, request) ?? errorPage(failure, request);
     const length = String(Buffer.byteLength(body));
-    return {
-      status: failure.status,
-      headers: { 'Content-Type': type, 'Content-Length': length, 'Cache-Control': 'no-store' },
-      body,
-    };
+    const headers = { 'Content-Type': type, 'Content-Length': length, 'Cache-Control': 'no-store' };
+    return { status: failure.status, headers, body };
   }
 
   /** The page of the program; undefined when there is an error in it. */

@@ -253,19 +253,11 @@ function cookiesOf(context: unknown): string | null {
   return (headers && fieldValue(headers, 'cookie', '; ')) ?? null;
 }
 
-/** A `Set-Cookie` field in parts that make it up again. */
-export interface SetCookie {
-  /** Without the white space around it. Empty for what has no equals sign. */
-  readonly name: string;
-  /** What is before the value, with the equals sign. */
-  readonly before: string;
-  readonly value: string;
-  /** What is behind it: attributes. */
-  readonly behind: string;
-}
-
-/** Reads it as user agents do (RFC 6265, section 5.2), and loses nothing. O(length). Never throws. */
-function parseSetCookie(field: string): SetCookie {
+/**
+ * Reads a `Set-Cookie` field as user agents do (RFC 6265, section 5.2): `before`, `value` and `behind` make it up again.
+ * The name is empty for what has no equals sign. O(length). Never throws.
+ */
+function parseSetCookie(field: string): { name: string; before: string; value: string; behind: string } {
   const semicolon = field.indexOf(';');
   const end = semicolon === -1 ? field.length : semicolon;
   const equals = field.slice(0, end).indexOf('=');
@@ -273,10 +265,6 @@ function parseSetCookie(field: string): SetCookie {
   const rest = field.slice(equals + 1, end);
   const value = rest.trim();
   const start = equals + 1 + rest.indexOf(value);
-  return {
-    name: before.slice(0, -1).trim(),
-    before: field.slice(0, start),
-    value,
-    behind: field.slice(start + value.length),
-  };
+  const name = before.slice(0, -1).trim();
+  return { name, before: field.slice(0, start), value, behind: field.slice(start + value.length) };
 }

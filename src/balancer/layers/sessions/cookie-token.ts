@@ -143,12 +143,10 @@ export class NodeIds {
     for (const node of this.#balancer.nodes) {
       const id = this.#ids.get(node) ?? this.#checked(node);
       const other = byId.get(id);
-      if (other !== undefined)
-        throw new InvalidOptionError(
-          'idOf',
-          this.#make,
-          `a function that returns different ids for ${other} and ${node}`,
-        );
+      if (other !== undefined) {
+        const allowed = `a function that returns different ids for ${other} and ${node}`;
+        throw new InvalidOptionError('idOf', this.#make, allowed);
+      }
       ids.set(node, id);
       byId.set(id, node);
     }
