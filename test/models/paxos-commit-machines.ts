@@ -2,11 +2,12 @@ import type { Input, NodeId } from '../../src/core/index.js';
 import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/testing/index.js';
 import type { CommitDecision, Vote } from '../../src/transaction/commit/participant.js';
 import type { CommitCommand, CommitOutput } from '../../src/transaction/commit/protocol.js';
-import type * as PaxosCommit from '../../src/transaction/paxos-commit/index.js';
-import * as paxosCommitModule from '../../src/transaction/paxos-commit/index.js';
+import type { PaxosCommitMessage, PaxosCommitRecord } from '../../src/transaction/paxos-commit/messages.js';
+import * as paxosCommitModule from '../../src/transaction/paxos-commit/protocol.js';
+import type { PaxosCommitState } from '../../src/transaction/paxos-commit/state.js';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
-export type ExploredPaxosCommit = Pick<typeof PaxosCommit, 'paxosCommit'>;
+export type ExploredPaxosCommit = Pick<typeof paxosCommitModule, 'paxosCommit'>;
 
 /** What a {@link paxosCommitMachines} model allows. */
 export interface PaxosCommitModelOptions {
@@ -35,14 +36,14 @@ export interface PaxosCommitHistory {
 }
 
 /** Besides what the machine knows, whether the participant has no work that it could prepare. */
-type State = PaxosCommit.PaxosCommitState & { isSpent?: boolean };
+type State = PaxosCommitState & { isSpent?: boolean };
 
 /** The real machine of Paxos Commit. */
 export type PaxosCommitModel = MachineModel<
-  PaxosCommit.PaxosCommitMessage,
+  PaxosCommitMessage,
   CommitCommand,
   CommitOutput,
-  PaxosCommit.PaxosCommitRecord,
+  PaxosCommitRecord,
   State,
   PaxosCommitHistory
 >;
@@ -101,7 +102,7 @@ export function paxosCommitMachines(options: PaxosCommitModelOptions = {}): Paxo
 /** A participant prepares its work once. When that has ended, or was lost in a crash, it votes no. */
 function withParticipant<M extends ReturnType<PaxosCommitModel['create']>>(machine: M, state: State): M {
   const step = machine.step.bind(machine);
-  machine.step = (input: Input<PaxosCommit.PaxosCommitMessage, CommitCommand>, now) => {
+  machine.step = (input: Input<PaxosCommitMessage, CommitCommand>, now) => {
     const isVote = input.type === 'command' && input.command.type === 'voted';
     const refuses = isVote && state.isSpent === true;
     if (input.type === 'command' && input.command.type !== 'commit') state.isSpent = true;
@@ -118,7 +119,7 @@ function normalize(state: State): void {
 
 function noteBallot(
   history: PaxosCommitHistory,
-  { message }: { readonly message: PaxosCommit.PaxosCommitMessage },
+  { message }: { readonly message: PaxosCommitMessage },
 ): PaxosCommitHistory {
   if (message.type !== 'begin') return history;
   const ballot = `${message.ballot.round} ${message.ballot.proposer}`;

@@ -1,5 +1,5 @@
 import { messagePackCodec } from '../../codec/index.js';
-import { MalformedError, type Journal, type JournalRecord, type Report } from '../../core/index.js';
+import { MalformedError, type Journal, type Report } from '../../core/index.js';
 import { blocksIn, recordChunks, RecordCheckpoints, replayGroup } from '../../host/internal.js';
 import type { CommitProtocol } from './protocol.js';
 import { parseSettlement, Settlements, type Settlement, type SettlementRecord } from './settlements.js';
@@ -11,8 +11,8 @@ const CHECKPOINT_EVERY_BYTES = 4 * 1024 * 1024;
 const codec = messagePackCodec();
 
 /** The journal of a node, in a group of its own: the records of its protocol, and of what operators did. */
-export class CommitJournal<Write, State> {
-  readonly settlements: Settlements;
+export class CommitJournal<Write = unknown, State = unknown> {
+  readonly settlements = new Settlements();
   readonly #journal: Journal;
   readonly #group: string;
   readonly #protocol: CommitProtocol<unknown, Write, State>;
@@ -31,11 +31,11 @@ export class CommitJournal<Write, State> {
     state: State,
     report: Report,
   ): Promise<CommitJournal<Write, State>> {
-    const settlements = new Settlements();
+    const recovered = new CommitJournal(journal, group, protocol, state, report);
     const replay = (data: Uint8Array): void => {
       const value = codec.decode(data);
       const settlement = parseSettlement(value);
-      if (settlement !== undefined) return settlements.set(settlement);
+      if (settlement !== undefined) return recovered.settlements.set(settlement);
       const record = protocol.parseRecord(value);
       if (record === undefined) throw foreign(group, protocol.name);
       protocol.replay(state, record);
@@ -48,7 +48,7 @@ export class CommitJournal<Write, State> {
         for await (const block of blocksIn(chunks, 'a checkpoint of transactions')) replay(block);
       },
     );
-    return new CommitJournal(journal, group, protocol, state, settlements, report);
+    return recovered;
   }
 
   private constructor(
@@ -56,10 +56,8 @@ export class CommitJournal<Write, State> {
     group: string,
     protocol: CommitProtocol<unknown, Write, State>,
     state: State,
-    settlements: Settlements,
     report: Report,
   ) {
-    this.settlements = settlements;
     this.#journal = journal;
     this.#group = group;
     this.#protocol = protocol;
@@ -69,25 +67,17 @@ export class CommitJournal<Write, State> {
   }
 
   /** Makes records durable, which the state has already. */
-  append(writes: readonly Write[]): Promise<void> {
-    return this.#append(writes);
+  append(writes: readonly (Write | SettlementRecord)[]): Promise<void> {
+    const records = writes.map((write) => ({ group: this.#group, index: 0, data: codec.encode(write) }));
+    const stored = this.#journal.append(records);
+    this.#checkpoints.appended(records);
+    return stored;
   }
 
   /** Makes durable what an operator did. */
   async addSettlement(settlement: Settlement): Promise<void> {
-    await this.#append([{ type: 'settlement', ...settlement } satisfies SettlementRecord]);
+    await this.append([{ type: 'settlement', ...settlement }]);
     this.settlements.set(settlement);
-  }
-
-  #append(writes: readonly unknown[]): Promise<void> {
-    const records: JournalRecord[] = writes.map((write) => ({
-      group: this.#group,
-      index: 0,
-      data: codec.encode(write),
-    }));
-    const stored = this.#journal.append(records);
-    this.#checkpoints.appended(records);
-    return stored;
   }
 
   *#presentRecords(): Generator<Uint8Array> {

@@ -1,4 +1,5 @@
-import { BaseMachine, type Input, type NodeId } from '../../core/index.js';
+import { BaseMachine, checkNumber, type Input, type NodeId } from '../../core/index.js';
+import type { HeuristicOutcome, Vote } from './participant.js';
 import type { CommitCommand, CommitOutput } from './protocol.js';
 
 /** What a {@link LoopingMachine} needs of its state. */
@@ -12,12 +13,54 @@ interface RoundState {
   readonly timers: { round: number };
 }
 
+/** The options of all protocols that work in rounds, checked and complete. */
+export interface RoundOptions {
+  readonly retryMs: number;
+  /** How often the timer comes before those are given up who are silent. */
+  readonly maxRounds: number;
+  readonly maxTransactions: number;
+}
+
+/** @throws InvalidOptionError */
+export function resolveRoundOptions({
+  prepareTimeoutMs = 5000,
+  retryMs = 500,
+  maxTransactions = 10_000,
+}): RoundOptions {
+  checkNumber('retryMs', retryMs, { min: 1, integer: false });
+  checkNumber('prepareTimeoutMs', prepareTimeoutMs, { min: 1, integer: false });
+  checkNumber('maxTransactions', maxTransactions, { min: 1 });
+  return { retryMs, maxRounds: Math.ceil(prepareTimeoutMs / retryMs), maxTransactions };
+}
+
 /** The coordinator or the participant of a node. */
-export interface Role {
+export abstract class Role<State, Options, Message, Write> {
+  protected readonly state: State;
+  protected readonly options: Options;
+  protected readonly effects: RoleEffects<Message, Write>;
+
+  constructor(state: State, options: Options, effects: RoleEffects<Message, Write>) {
+    this.state = state;
+    this.options = options;
+    this.effects = effects;
+  }
+
   /** Begins again with what the journal holds. */
-  start?(): void;
+  start(): void {}
+
   /** Repeats what was not answered, and gives up those who are silent for too long. */
-  round(): void;
+  abstract round(): void;
+}
+
+interface Coordinating extends Role<unknown, unknown, never, never> {
+  begin(command: CommitCommand & { type: 'commit' }): void;
+  recorded?(command: CommitCommand & { type: 'recorded' }): void;
+}
+
+interface Participating extends Role<unknown, unknown, never, never> {
+  voted(transaction: string, vote: Vote): void;
+  ended(transaction: string, heuristic: HeuristicOutcome | null): void;
+  found(transaction: string): void;
 }
 
 /**
@@ -32,6 +75,8 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
   Write,
   State
 > {
+  protected abstract readonly coordination: Coordinating;
+  protected abstract readonly participation: Participating;
   readonly #retryMs: number;
   readonly #toSelf: Message[] = [];
 
@@ -39,9 +84,6 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
     super(state);
     this.#retryMs = retryMs;
   }
-
-  /** The roles of this node, the coordinator first. */
-  protected abstract get roles(): readonly Role[];
 
   /** For the roles. */
   protected readonly effects: RoleEffects<Message, Write> = {
@@ -68,11 +110,20 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
     if (timers.round === Infinity && !(isEmpty(coordinated) && isEmpty(joined))) timers.round = now + this.#retryMs;
   }
 
+  protected override onCommand(command: CommitCommand): void {
+    if (command.type === 'commit') this.coordination.begin(command);
+    else if (command.type === 'recorded') this.coordination.recorded?.(command);
+    else if (command.type === 'voted') this.participation.voted(command.transaction, command.vote);
+    else if (command.type === 'ended') this.participation.ended(command.transaction, command.heuristic);
+    else this.participation.found(command.transaction);
+  }
+
   protected override onWake(now: number): void {
     const { timers } = this.state();
     if (timers.round > now) return;
-    if (timers.round === -Infinity) for (const role of this.roles) role.start?.();
-    for (const role of this.roles) role.round();
+    const roles = [this.coordination, this.participation];
+    if (timers.round === -Infinity) for (const role of roles) role.start();
+    for (const role of roles) role.round();
     timers.round = Infinity;
   }
 }

@@ -21,14 +21,14 @@ export function checkTransaction(transaction: unknown): string {
   throw new InvalidOptionError('transaction', transaction, allowed);
 }
 
-/**
- * The participants of a transaction, each once and in order.
- *
- * @throws InvalidOptionError
- */
+/** @throws InvalidOptionError */
+export function checkNodeIds(option: string, ids: Iterable<NodeId>): readonly NodeId[] {
+  return checkList(option, ids, 'node ids').map((id) => checkNodeId(option, id));
+}
+
+/** The participants of a transaction, each once and in order. @throws InvalidOptionError */
 export function checkParticipants(participants: Iterable<NodeId>): readonly NodeId[] {
-  const ids = checkList('participants', participants, 'node ids').map((id) => checkNodeId('participants', id));
-  const distinct = [...new Set(ids)].sort();
+  const distinct = [...new Set(checkNodeIds('participants', participants))].sort();
   if (distinct.length > 0 && distinct.length <= MAX_PARTICIPANTS) return distinct;
   throw new InvalidOptionError('participants', distinct.length, `a list of 1 to ${MAX_PARTICIPANTS} node ids`);
 }

@@ -28,7 +28,7 @@ import { serveOperators } from './operator.js';
 import type { CommitDecision } from './participant.js';
 import type { CommitCommand, CommitOutput, CommitProblem, CommitStatus, HeuristicReport } from './protocol.js';
 import { Recorder } from './recorder.js';
-import type { ReportProblem } from './repeated-calls.js';
+import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 import { Resource, type StuckTransaction } from './resource.js';
 import { checkSettlement, type Settlement } from './settlements.js';
 
@@ -53,15 +53,6 @@ export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitSt
   readonly pendingCalls: number;
 }
 
-/** What a node runs on. */
-interface Parts {
-  readonly options: ResolvedCommitNodeOptions;
-  readonly journal: CommitJournal<unknown, unknown>;
-  readonly state: unknown;
-  /** What the participant has prepared. */
-  readonly found: readonly string[];
-}
-
 /**
  * One node of a group that commits transactions atomically: all participants of a transaction commit it, or all abort it. Each
  * node may coordinate, take part with its {@link Participant}, or both. Made by {@link CommitNode.open}.
@@ -73,8 +64,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #options: ResolvedCommitNodeOptions;
   readonly #state: unknown;
   readonly #driver: ChannelDriver<unknown, CommitCommand, CommitOutput, unknown, unknown>;
-  readonly #journal: CommitJournal<unknown, unknown>;
+  readonly #journal: CommitJournal;
   readonly #operators: Requests | undefined;
+  readonly #repeated: RepeatedCalls;
   readonly #resource: Resource;
   readonly #recorder: Recorder | null;
   readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
@@ -94,10 +86,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const report = reporter(resolved, 'a checkpoint of the journal failed');
     const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report);
     const found = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
-    return new CommitNode({ options: resolved, journal, state, found });
+    return new CommitNode(resolved, journal, state, found);
   }
 
-  private constructor({ options, journal, state, found }: Parts) {
+  /** @param found - what the participant has prepared */
+  private constructor(options: ResolvedCommitNodeOptions, journal: CommitJournal, state: unknown, found: string[]) {
     super();
     const { transport, clock, group, participant, protocol, callTimeoutMs } = options;
     this.#options = options;
@@ -110,9 +103,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
         if (!this.emit('problem', { transaction, message: error.message })) this.#report(error);
       });
     const answer = (command: CommitCommand): void => this.#driver.command(command);
-    this.#resource = new Resource(participant, journal, clock, answer, report);
+    this.#repeated = new RepeatedCalls(clock);
+    this.#resource = new Resource(participant, journal, this.#repeated, answer, report);
     const { decisions } = protocol;
-    this.#recorder = decisions ? new Recorder(decisions, clock, answer, report) : null;
+    this.#recorder = decisions ? new Recorder(decisions, this.#repeated, answer, report) : null;
     const machine = protocol.create(transport.id, state);
     for (const transaction of found)
       machine.step({ type: 'command', command: { type: 'found', transaction } }, clock.now());
@@ -228,11 +222,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       case 'end':
         return this.#resource.end(output.transaction, output.decision);
       case 'decided':
-        return this.#settle(output.transaction, (call) => call.resolve(output.decision));
+        return this.#calls.take(output.transaction)?.resolve(output.decision);
       case 'refused':
-        return this.#settle(output.transaction, (call) =>
-          call.reject(new OverloadedError('the number of open transactions', output.limit)),
-        );
+        return this.#calls.take(output.transaction)?.reject(tooMany(output.limit));
       case 'record':
         return this.#recorder?.record(output);
       case 'forget':
@@ -244,15 +236,9 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     }
   }
 
-  #settle(transaction: string, settle: (call: OpenCall<CommitDecision>) => void): void {
-    const call = this.#calls.take(transaction);
-    if (call !== undefined) settle(call);
-  }
-
   #ended(reason: Error): void {
     void this.#operators?.close();
-    this.#resource.close();
-    this.#recorder?.close();
+    this.#repeated.close();
     this.#calls.rejectAll(reason);
     this.#calls.close();
   }
@@ -266,6 +252,10 @@ function heuristicError({ transaction, participant, decision, outcome }: Heurist
 function notInDoubt(transaction: string, inDoubt: readonly string[]): QuorateError {
   const others = inDoubt.length === 0 ? 'none is' : `these are: ${inDoubt.slice(0, 10).join(', ')}`;
   return new QuorateError('not-in-doubt', `${transaction} is not in doubt at this node; ${others}`);
+}
+
+function tooMany(limit: number): OverloadedError {
+  return new OverloadedError('the number of open transactions', limit);
 }
 
 function pendingError(transaction: string): QuorateError {

@@ -129,3 +129,9 @@ export interface DecisionLog {
   /** The transactions that were committed, but perhaps not by all participants yet. */
   unfinished(): Promise<readonly DecisionRecord[]>;
 }
+
+/** The status of a node at which these wait. */
+export function statusOf([...waiting]: Iterable<WaitingTransaction>): CommitStatus {
+  const inDoubt = waiting.filter(({ role }) => role === 'participant').map(({ transaction }) => transaction);
+  return { coordinating: waiting.length - inDoubt.length, inDoubt, waiting };
+}

@@ -1,6 +1,5 @@
-import type { Clock } from '../../core/index.js';
-import type { CommitCommand, DecisionLog, DecisionRecord } from './protocol.js';
-import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
+import type { DecisionLog, DecisionRecord } from './protocol.js';
+import type { Answer, RepeatedCalls, ReportProblem } from './repeated-calls.js';
 
 /** After how many attempts in a row a failure is reported: after 3 to 6 seconds, since an election takes some. */
 const REPORTED_AFTER = 7;
@@ -8,19 +7,15 @@ const REPORTED_AFTER = 7;
 /** Asks a {@link DecisionLog} for a machine, until it answers. */
 export class Recorder {
   readonly #decisions: DecisionLog;
-  readonly #answer: (command: CommitCommand) => void;
+  readonly #answer: Answer;
   readonly #report: ReportProblem;
   readonly #repeated: RepeatedCalls;
 
-  /**
-   * @param answer - is told what counts
-   * @param report - is told why the log fails
-   */
-  constructor(decisions: DecisionLog, clock: Clock, answer: (command: CommitCommand) => void, report: ReportProblem) {
+  constructor(decisions: DecisionLog, repeated: RepeatedCalls, answer: Answer, report: ReportProblem) {
     this.#report = report;
     this.#decisions = decisions;
     this.#answer = answer;
-    this.#repeated = new RepeatedCalls(clock);
+    this.#repeated = repeated;
   }
 
   /** Records a decision, and answers with the one that counts. */
@@ -46,11 +41,6 @@ export class Recorder {
     this.#repeat(async () => {
       for (const found of await this.#decisions.unfinished()) this.#answer({ type: 'recorded', ...found });
     });
-  }
-
-  /** Repeats nothing from now on. */
-  close(): void {
-    this.#repeated.close();
   }
 
   #repeat(call: () => Promise<void>): void {

@@ -1,5 +1,9 @@
 import { reasonOf, type Clock } from '../../core/index.js';
 import { retryForever } from '../../waiting/index.js';
+import type { CommitCommand } from './protocol.js';
+
+/** Tells the machine what came of a call. */
+export type Answer = (command: CommitCommand) => void;
 
 /** Reports that something failed: the message says what, and `cause` is the error. */
 export type ReportProblem = (transaction: string | null, error: Error) => void;
@@ -35,7 +39,7 @@ export class RepeatedCalls {
     await retryForever({ ...BACK_OFF, clock: this.#clock, signal }, attempt, report).catch(() => {}); // it was closed
   }
 
-  /** Repeats nothing from now on. */
+  /** Repeats nothing from now on. A call that is under way ends, and its answer counts for nothing. */
   close(): void {
     this.#closing.abort();
   }

@@ -1,8 +1,7 @@
-import { reasonOf, type Clock } from '../../core/index.js';
+import { reasonOf } from '../../core/index.js';
 import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
 import type { CommitJournal } from './journal.js';
-import type { CommitCommand } from './protocol.js';
-import { problemOf, RepeatedCalls, type ReportProblem } from './repeated-calls.js';
+import { problemOf, type Answer, type RepeatedCalls, type ReportProblem } from './repeated-calls.js';
 import type { Settlement } from './settlements.js';
 
 /** A transaction that a participant does not commit or abort, though it was told to: it is told again and again. */
@@ -16,35 +15,28 @@ export interface StuckTransaction {
   readonly reason: string;
 }
 
-/** Where a {@link Resource} finds and keeps what operators did. */
-export type SettlementJournal = Pick<CommitJournal<unknown, unknown>, 'settlements' | 'addSettlement'>;
-
 /** Calls a {@link Participant} for a machine: one thing at a time for each transaction, and endings until they succeed. */
 export class Resource {
   readonly #participant: Participant;
-  readonly #journal: SettlementJournal;
-  readonly #answer: (command: CommitCommand) => void;
+  readonly #journal: CommitJournal;
+  readonly #answer: Answer;
   readonly #report: ReportProblem;
   /** The last call for each transaction that has one. */
   readonly #calls = new Map<string, Promise<void>>();
   readonly #stuck = new Map<string, StuckTransaction>();
   readonly #repeated: RepeatedCalls;
 
-  /**
-   * @param answer - is told what the participant answered
-   * @param report - is told what it throws
-   */
   constructor(
     participant: Participant,
-    journal: SettlementJournal,
-    clock: Clock,
-    answer: (command: CommitCommand) => void,
+    journal: CommitJournal,
+    repeated: RepeatedCalls,
+    answer: Answer,
     report: ReportProblem,
   ) {
     this.#report = report;
     this.#participant = participant;
     this.#journal = journal;
-    this.#repeated = new RepeatedCalls(clock);
+    this.#repeated = repeated;
     this.#answer = answer;
   }
 
@@ -92,11 +84,6 @@ export class Resource {
         await done.then(() => this.#call(transaction, settled)).then(() => resolve(), reject);
       });
     });
-  }
-
-  /** Repeats nothing from now on. A call that is under way ends, and its answer counts for nothing. */
-  close(): void {
-    this.#repeated.close();
   }
 
   #queue(transaction: string, call: () => Promise<void>): void {

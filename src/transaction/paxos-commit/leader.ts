@@ -112,12 +112,8 @@ export function countAccepted(pc: PaxosCommit, from: NodeId, { transaction, ball
   attempt.acceptors.push(from);
   if (attempt.acceptors.length < majoritySize(pc.options.acceptors.length)) return;
   learn(pc, known, votes.includes('no') ? 'aborted' : 'committed');
-  const { participants } = known.roles;
-  announce(
-    pc,
-    known,
-    participants.filter((_, i) => votes[i] === 'read-only'),
-  );
+  const done = known.roles.participants.filter((_, i) => votes[i] === 'read-only');
+  announce(pc, known, done);
 }
 
 /** A participant has voted no: the transaction is aborted, whatever acceptors say. */

@@ -1,11 +1,14 @@
 import { takeEffects } from '../../consensus/index.js';
 import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../core/index.js';
 import type { CommitCommand, CommitOutput } from '../commit/protocol.js';
-import type { PaxosCommit } from './context.js';
+import { answerBegin, answerPropose, answerVote } from './acceptor.js';
+import { awaitLeader, type PaxosCommit } from './context.js';
+import { announce, answerEnd, answerForget, countEnded, end, remind } from './ending.js';
+import { askAgain, begin, commit, countAccepted, countNo, countPromise, yieldTo } from './leader.js';
 import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.js';
 import type { ResolvedPaxosCommitOptions } from './options.js';
-import { hearOneself, receive, runCommand, wake } from './rules.js';
-import type { PaxosCommitState } from './state.js';
+import { answerPrepare, recover, vote } from './participant.js';
+import type { PaxosCommitState, Transaction } from './state.js';
 
 /**
  * One node of Paxos Commit as a {@link Machine}, after "Consensus on Transaction Commit" (Gray and Lamport 2006): participant,
@@ -59,4 +62,85 @@ export class PaxosCommitMachine implements Machine<
 function notePeer(state: PaxosCommitState, id: NodeId, up: boolean): void {
   const others = state.away.filter((other) => other !== id);
   state.away = up ? others : [...others, id].sort();
+}
+
+function receive(pc: PaxosCommit, from: NodeId, message: PaxosCommitMessage): void {
+  switch (message.type) {
+    case 'prepare':
+      return answerPrepare(pc, from, message);
+    case 'vote':
+      return message.vote === 'no' ? countNo(pc, from, message.transaction) : answerVote(pc, from, message);
+    case 'begin':
+      return answerBegin(pc, from, message);
+    case 'promise':
+      return countPromise(pc, from, message);
+    case 'propose':
+      return answerPropose(pc, from, message);
+    case 'accepted':
+      return countAccepted(pc, from, message);
+    case 'refused':
+      return yieldTo(pc, from, message);
+    case 'end':
+      return answerEnd(pc, from, message);
+    case 'ended':
+      return countEnded(pc, from, message);
+    case 'forget':
+      return answerForget(pc, message);
+  }
+}
+
+/** The host asks for something, or answers. */
+function runCommand(pc: PaxosCommit, command: CommitCommand): void {
+  switch (command.type) {
+    case 'commit':
+      return commit(pc, command.transaction, command.participants);
+    case 'voted':
+      return vote(pc, command.transaction, command.vote);
+    case 'ended':
+      return end(pc, command.transaction, command.heuristic);
+    case 'found':
+      return recover(pc, command.transaction);
+    case 'recorded': // answers `record`, which this machine never puts out
+  }
+}
+
+/** Looks at the transactions for which something is due. */
+function wake(pc: PaxosCommit): void {
+  const { state } = pc;
+  const { timers, transactions } = state;
+  state.wakeAt = Infinity;
+  for (const name of Object.keys(timers)) {
+    const at = timers[name]!;
+    if (at > pc.now) {
+      state.wakeAt = Math.min(state.wakeAt, at);
+      continue;
+    }
+    timers[name] = Infinity;
+    if (at === -Infinity)
+      awaitLeader(pc, transactions[name]!); // this node has just started
+    else proceed(pc, transactions[name]!);
+  }
+}
+
+/** No answer came, or no word of the leader. */
+function proceed(pc: PaxosCommit, known: Transaction): void {
+  const { attempt, decision, owing, work } = known;
+  if (owing !== null) {
+    known.attempts++;
+    remind(pc, known);
+  } else if (attempt !== null) askAgain(pc, known);
+  else if (decision === null) begin(pc, known);
+  else if (work !== 'ending') announce(pc, known, []);
+}
+
+/** This node hears what it has told itself, as far as that is durable. */
+function hearOneself(pc: PaxosCommit): void {
+  const { inbox, id, state } = pc;
+  const { toSelf } = state;
+  for (;;) {
+    const next =
+      inbox.shift() ?? (toSelf.length > 0 && toSelf[0]!.after <= state.storedCount ? toSelf.shift()!.message : null);
+    if (next === null) return;
+    receive(pc, id, next);
+  }
 }

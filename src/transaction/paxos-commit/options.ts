@@ -1,4 +1,5 @@
-import { checkList, checkNodeId, checkNumber, InvalidOptionError, type NodeId } from '../../core/index.js';
+import { checkNumber, InvalidOptionError, type NodeId } from '../../core/index.js';
+import { checkNodeIds } from '../commit/names.js';
 
 /** Options of `paxosCommit`. */
 export interface PaxosCommitOptions {
@@ -45,8 +46,7 @@ export const MAX_ACCEPTORS = 15;
  */
 export function resolveOptions(options: PaxosCommitOptions): ResolvedPaxosCommitOptions {
   const { retryMs = 250, prepareTimeoutMs = 5000, leaderTimeoutMs = 2000, maxTransactions = 10_000 } = options;
-  const given = checkList('acceptors', options.acceptors, 'node ids').map((id) => checkNodeId('acceptors', id));
-  const acceptors = [...new Set(given)];
+  const acceptors = [...new Set(checkNodeIds('acceptors', options.acceptors))];
   if (acceptors.length % 2 === 0 || acceptors.length > MAX_ACCEPTORS) {
     const allowed = `1, 3, 5 or another odd number of nodes, at most ${MAX_ACCEPTORS}: an even number survives no more failures`;
     throw new InvalidOptionError('acceptors', acceptors.join(), allowed);

@@ -1,7 +1,7 @@
 import { seedRandom, streamOf, type NodeId, type RandomState } from '../../core/index.js';
 import { compareBallots, type Ballot } from '../../paxos/core.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
-import type { CommitStatus, WaitingTransaction } from '../commit/protocol.js';
+import type { WaitingTransaction } from '../commit/protocol.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 
 /** An attempt of a leader to learn what is chosen, or to have it chosen: one ballot. */
@@ -172,21 +172,10 @@ export function* recordsOf({ transactions, remembered }: PaxosCommitState): Gene
   }
 }
 
-/** What can be seen of the transactions on a node. A majority of the acceptors is enough to go on. */
-export function statusOf({ transactions }: PaxosCommitState, acceptors: readonly NodeId[]): CommitStatus {
-  const all = Object.values(transactions);
-  const waiting = all.flatMap(({ name: transaction, work, decision, attempt, owing }): WaitingTransaction[] => {
-    const isInDoubt = work === 'prepared' && decision === null;
-    return [
-      ...(attempt === null && owing === null
-        ? []
-        : [{ transaction, role: 'coordinator', waitsFor: owing ?? acceptors } as const]),
-      ...(isInDoubt ? [{ transaction, role: 'participant', waitsFor: acceptors } as const] : []),
-    ];
-  });
-  return {
-    coordinating: all.filter(({ attempt, owing }) => attempt !== null || owing !== null).length,
-    inDoubt: waiting.filter(({ role }) => role === 'participant').map(({ transaction }) => transaction),
-    waiting,
-  };
+/** For whom a node waits. A majority of the acceptors is enough to go on. */
+export function* waitingIn(state: PaxosCommitState, acceptors: readonly NodeId[]): Generator<WaitingTransaction> {
+  for (const { name: transaction, work, decision, attempt, owing } of Object.values(state.transactions)) {
+    if (attempt !== null || owing !== null) yield { transaction, role: 'coordinator', waitsFor: owing ?? acceptors };
+    if (work === 'prepared' && decision === null) yield { transaction, role: 'participant', waitsFor: acceptors };
+  }
 }

@@ -1,14 +1,11 @@
 import { NOTHING, type NodeId } from '../../../src/core/index.js';
 import type { CommitCommand, CommitOutput, HeuristicReport } from '../../../src/transaction/commit/protocol.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../../../src/transaction/commit/participant.js';
-import {
-  paxosCommit,
-  type PaxosCommitMachine,
-  type PaxosCommitMessage,
-  type PaxosCommitOptions,
-  type PaxosCommitRecord,
-  type PaxosCommitState,
-} from '../../../src/transaction/paxos-commit/index.js';
+import type { PaxosCommitMachine } from '../../../src/transaction/paxos-commit/machine.js';
+import type { PaxosCommitMessage, PaxosCommitRecord } from '../../../src/transaction/paxos-commit/messages.js';
+import type { PaxosCommitOptions } from '../../../src/transaction/paxos-commit/options.js';
+import { paxosCommit } from '../../../src/transaction/paxos-commit/protocol.js';
+import type { PaxosCommitState } from '../../../src/transaction/paxos-commit/state.js';
 
 /** A message on its way. */
 export interface Envelope {

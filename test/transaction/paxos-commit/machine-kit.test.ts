@@ -2,12 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { Input } from '../../../src/core/index.js';
 import { machineCases, type MachineSetup } from '../../../src/testing/index.js';
 import type { CommitCommand, CommitOutput } from '../../../src/transaction/commit/protocol.js';
-import {
-  paxosCommit,
-  type PaxosCommitMessage,
-  type PaxosCommitRecord,
-  type PaxosCommitState,
-} from '../../../src/transaction/paxos-commit/index.js';
+import type { PaxosCommitMessage, PaxosCommitRecord } from '../../../src/transaction/paxos-commit/messages.js';
+import { paxosCommit } from '../../../src/transaction/paxos-commit/protocol.js';
+import type { PaxosCommitState } from '../../../src/transaction/paxos-commit/state.js';
 import { budget } from '../../budget.js';
 import { runCases } from '../../testing/conformance/run-cases.js';
 

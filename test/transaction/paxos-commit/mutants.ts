@@ -138,7 +138,7 @@ export const paxosCommitMutants: readonly Mutant[] = [
   {
     name: 'Paxos Commit waits for a leader that is gone',
     suite: machine,
-    file: `${folder}/rules.ts`,
+    file: `${folder}/machine.ts`,
     find: 'else if (decision === null) begin(pc, known);',
     replace: 'else if (decision === null) awaitLeader(pc, known);',
   },

@@ -10,14 +10,11 @@ import {
 } from '../../../src/testing/index.js';
 import type { CommitDecision, Vote } from '../../../src/transaction/commit/participant.js';
 import type { CommitCommand, CommitOutput } from '../../../src/transaction/commit/protocol.js';
-import {
-  paxosCommit,
-  type PaxosCommitMachine,
-  type PaxosCommitMessage,
-  type PaxosCommitOptions,
-  type PaxosCommitRecord,
-  type PaxosCommitState,
-} from '../../../src/transaction/paxos-commit/index.js';
+import type { PaxosCommitMachine } from '../../../src/transaction/paxos-commit/machine.js';
+import type { PaxosCommitMessage, PaxosCommitRecord } from '../../../src/transaction/paxos-commit/messages.js';
+import type { PaxosCommitOptions } from '../../../src/transaction/paxos-commit/options.js';
+import { paxosCommit } from '../../../src/transaction/paxos-commit/protocol.js';
+import type { PaxosCommitState } from '../../../src/transaction/paxos-commit/state.js';
 import type { RunResult, SeededRun } from '../../commands/simulations.js';
 
 type Random = () => number;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Ballot } from '../../../src/paxos/core.js';
 import { votesToPropose } from '../../../src/transaction/paxos-commit/leader.js';
-import type { PaxosCommitMessage } from '../../../src/transaction/paxos-commit/index.js';
+import type { PaxosCommitMessage } from '../../../src/transaction/paxos-commit/messages.js';
 import { Cluster } from './cluster.js';
 
 const NODES = ['a', 'b', 'c'];

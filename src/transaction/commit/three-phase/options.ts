@@ -1,4 +1,6 @@
-import { checkNumber, InvalidOptionError } from '../../../core/index.js';
+import { InvalidOptionError } from '../../../core/index.js';
+import { majoritySize } from '../../../quorum/index.js';
+import { resolveRoundOptions, type RoundOptions } from '../looping-machine.js';
 import { MAX_PARTICIPANTS } from '../names.js';
 
 /** How many participants must help towards each decision. */
@@ -23,16 +25,12 @@ export interface ThreePhaseOptions {
 }
 
 /** {@link ThreePhaseOptions}, checked and complete. */
-export interface ResolvedThreePhaseOptions {
-  readonly retryMs: number;
-  readonly maxRounds: number;
-  readonly maxTransactions: number;
+export interface ResolvedThreePhaseOptions extends RoundOptions {
   readonly quorums: (participants: number) => CommitQuorums;
 }
 
 function majorities(participants: number): CommitQuorums {
-  const majority = Math.floor(participants / 2) + 1;
-  return { commit: majority, abort: majority };
+  return { commit: majoritySize(participants), abort: majoritySize(participants) };
 }
 
 /**
@@ -41,7 +39,8 @@ function majorities(participants: number): CommitQuorums {
  * @throws InvalidOptionError when quorums are too small, or another option is wrong
  */
 export function resolveThreePhaseOptions(options: ThreePhaseOptions): ResolvedThreePhaseOptions {
-  const resolved = withoutQuorumChecks(options);
+  const { quorums = majorities } = options;
+  const resolved = { ...resolveRoundOptions(options), quorums };
   for (let participants = 1; participants <= MAX_PARTICIPANTS; participants++) {
     const { commit, abort } = resolved.quorums(participants);
     if (commit + abort > participants && Math.max(commit, abort) <= participants) continue;
@@ -49,13 +48,4 @@ export function resolveThreePhaseOptions(options: ThreePhaseOptions): ResolvedTh
     throw new InvalidOptionError('quorums', `${commit} and ${abort}`, allowed);
   }
   return resolved;
-}
-
-/** As {@link resolveThreePhaseOptions}, for quorums of any size. */
-export function withoutQuorumChecks(options: ThreePhaseOptions): ResolvedThreePhaseOptions {
-  const { prepareTimeoutMs = 5000, retryMs = 500, maxTransactions = 10_000, quorums = majorities } = options;
-  checkNumber('retryMs', retryMs, { min: 1, integer: false });
-  checkNumber('prepareTimeoutMs', prepareTimeoutMs, { min: 1, integer: false });
-  checkNumber('maxTransactions', maxTransactions, { min: 1 });
-  return { retryMs, maxRounds: Math.ceil(prepareTimeoutMs / retryMs), maxTransactions, quorums };
 }

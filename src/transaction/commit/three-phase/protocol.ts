@@ -1,14 +1,11 @@
 import { count, parseKind, type Kinds } from '../../../consensus/index.js';
-import { checkOptionKeys } from '../../../core/index.js';
+import { checkOptionKeys, type NodeId } from '../../../core/index.js';
+import { LoopingMachine, resolveRoundOptions } from '../looping-machine.js';
 import { decision, oneOf, participants, transaction } from '../names.js';
-import type { CommitProtocol, CommitStatus } from '../protocol.js';
-import { ThreePhaseMachine } from './machine.js';
-import {
-  resolveThreePhaseOptions,
-  withoutQuorumChecks,
-  type ResolvedThreePhaseOptions,
-  type ThreePhaseOptions,
-} from './options.js';
+import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
+import { Coordination } from './coordination.js';
+import { resolveThreePhaseOptions, type ResolvedThreePhaseOptions, type ThreePhaseOptions } from './options.js';
+import { Participation } from './participation.js';
 import {
   initialThreePhaseState,
   isDecided,
@@ -61,7 +58,7 @@ export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCom
  */
 export function threePhaseCommitThatMaySplit(options: Omit<ThreePhaseOptions, 'quorums'> = {}): ThreePhaseCommit {
   checkOptionKeys('threePhaseCommitThatMaySplit', options, KEYS);
-  return protocolOf(withoutQuorumChecks({ ...options, quorums: () => ({ commit: 1, abort: 1 }) }));
+  return protocolOf({ ...resolveRoundOptions(options), quorums: () => ({ commit: 1, abort: 1 }) });
 }
 
 function protocolOf(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
@@ -73,25 +70,46 @@ function protocolOf(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
     parseMessage: (given) => parseKind(given, MESSAGES),
     parseRecord: (given) => parseKind(given, RECORDS),
     recordsOf: recordsOfThreePhase,
-    status: statusOf,
+    status: (state) => statusOf(waitingIn(state)),
   };
 }
 
-function statusOf({ id, coordinated, joined }: ThreePhaseState): CommitStatus {
-  const inDoubt = Object.keys(joined).filter((name) => {
-    const { phase } = joined[name]!;
-    return phase !== 'preparing' && !isDecided(phase);
-  });
-  const coordinating = Object.entries(coordinated).map(([transaction, { participants, reached }]) => {
-    return {
-      transaction,
-      role: 'coordinator',
-      waitsFor: participants.filter((one) => !reached.includes(one)),
-    } as const;
-  });
-  const doubts = inDoubt.map((transaction) => {
-    const others = joined[transaction]!.participants.filter((one) => one !== id);
-    return { transaction, role: 'participant', waitsFor: others } as const;
-  });
-  return { coordinating: coordinating.length, inDoubt, waiting: [...coordinating, ...doubts] };
+function* waitingIn({ id, coordinated, joined }: ThreePhaseState): Generator<WaitingTransaction> {
+  for (const [transaction, { participants, reached }] of Object.entries(coordinated)) {
+    yield { transaction, role: 'coordinator', waitsFor: participants.filter((one) => !reached.includes(one)) };
+  }
+  for (const [transaction, { phase, participants }] of Object.entries(joined)) {
+    if (phase === 'preparing' || isDecided(phase)) continue;
+    yield { transaction, role: 'participant', waitsFor: participants.filter((one) => one !== id) };
+  }
+}
+
+/** Three-phase commit as a machine: a coordinator, and a participant that can take its place. */
+class ThreePhaseMachine extends LoopingMachine<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState> {
+  protected readonly coordination: Coordination;
+  protected readonly participation: Participation;
+
+  constructor(options: ResolvedThreePhaseOptions, state: ThreePhaseState) {
+    super(state, options.retryMs);
+    this.coordination = new Coordination(state, options, this.effects);
+    this.participation = new Participation(state, options, this.effects);
+  }
+
+  protected override onMessage(from: NodeId, message: ThreePhaseMessage): void {
+    switch (message.type) {
+      case 'prepare':
+        return this.participation.prepare(from, message);
+      case 'vote':
+        return this.coordination.vote(from, message);
+      case 'pre':
+        return this.participation.pre(from, message);
+      case 'decision':
+        return this.participation.decided(message);
+      case 'poll':
+        return this.participation.poll(from, message);
+      case 'standing':
+        this.coordination.hear(from, message);
+        this.participation.hear(from, message);
+    }
+  }
 }

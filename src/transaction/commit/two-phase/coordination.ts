@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../core/index.js';
-import type { RoleEffects } from '../looping-machine.js';
+import { Role } from '../looping-machine.js';
 import type { CommitDecision } from '../participant.js';
 import type { CommitCommand } from '../protocol.js';
 import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
@@ -10,33 +10,19 @@ import { committedBefore, committing, end, type Coordinated, type TwoPhaseState 
  * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It writes down nothing but that it
  * commits: a transaction of which it knows nothing was aborted.
  */
-export class Coordination {
-  readonly #state: TwoPhaseState;
-  readonly #options: ResolvedTwoPhaseOptions;
-  readonly #effects: RoleEffects<TwoPhaseMessage, TwoPhaseRecord>;
-  #open: number;
-
-  constructor(
-    state: TwoPhaseState,
-    options: ResolvedTwoPhaseOptions,
-    effects: RoleEffects<TwoPhaseMessage, TwoPhaseRecord>,
-  ) {
-    this.#state = state;
-    this.#options = options;
-    this.#effects = effects;
-    this.#open = Object.keys(state.coordinated).length;
-  }
+export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
+  #open = Object.keys(this.state.coordinated).length;
 
   /** A program wants a transaction committed. */
   begin({ transaction, attempt, participants }: CommitCommand & { type: 'commit' }): void {
-    const open = this.#state.coordinated[transaction];
+    const open = this.state.coordinated[transaction];
     if (open?.phase === 'voting' || open?.phase === 'recording') return;
-    if (open !== undefined || committedBefore(this.#state, transaction) !== undefined) {
+    if (open !== undefined || committedBefore(this.state, transaction) !== undefined) {
       return this.#answer(transaction, 'committed');
     }
-    const { maxTransactions: limit } = this.#options;
-    if (this.#open >= limit) return this.#effects.output({ type: 'refused', transaction, limit });
-    this.#state.coordinated[transaction] = {
+    const { maxTransactions: limit } = this.options;
+    if (this.#open >= limit) return this.effects.output({ type: 'refused', transaction, limit });
+    this.state.coordinated[transaction] = {
       attempt,
       participants,
       phase: 'voting',
@@ -67,15 +53,15 @@ export class Coordination {
    * again.
    */
   committedAlone(from: NodeId, { transaction, attempt }: Attempt): void {
-    if (this.#state.coordinated[transaction] !== undefined) this.#open--;
-    if (committedBefore(this.#state, transaction) === undefined) {
-      this.#effects.write({ type: 'ended', transaction, attempt });
-      end(this.#state, { transaction, attempt });
+    if (this.state.coordinated[transaction] !== undefined) this.#open--;
+    if (committedBefore(this.state, transaction) === undefined) {
+      this.effects.write({ type: 'ended', transaction, attempt });
+      end(this.state, { transaction, attempt });
     }
     // Another node has made that durable.
-    if (from === this.#state.id) this.#answer(transaction, 'committed');
-    else this.#effects.outputAtOnce({ type: 'decided', transaction, decision: 'committed' });
-    this.#effects.sendAtOnce(from, { type: 'settled', transactions: [transaction] });
+    if (from === this.state.id) this.#answer(transaction, 'committed');
+    else this.effects.outputAtOnce({ type: 'decided', transaction, decision: 'committed' });
+    this.effects.sendAtOnce(from, { type: 'settled', transactions: [transaction] });
   }
 
   /** A participant has committed, or did otherwise than was decided. */
@@ -83,15 +69,15 @@ export class Coordination {
     const { transaction, attempt, decision, heuristic } = ack;
     if (heuristic !== null) {
       const report = { transaction, participant: from, decision, outcome: heuristic };
-      this.#effects.outputAtOnce({ type: 'heuristic', report });
+      this.effects.outputAtOnce({ type: 'heuristic', report });
     }
     const open = this.#find({ transaction, attempt });
     if (open?.phase !== 'committing') return;
     open.waiting = open.waiting.filter((id) => id !== from);
     if (open.waiting.length > 0) return;
-    this.#effects.write({ type: 'ended', transaction, attempt });
-    if (this.#options.decisions !== null) this.#effects.outputAtOnce({ type: 'forget', transaction });
-    end(this.#state, { transaction, attempt });
+    this.effects.write({ type: 'ended', transaction, attempt });
+    if (this.options.decisions !== null) this.effects.outputAtOnce({ type: 'forget', transaction });
+    end(this.state, { transaction, attempt });
     this.#open--;
   }
 
@@ -100,11 +86,11 @@ export class Coordination {
    * it.
    */
   recorded({ transaction, attempt, decision, participants }: CommitCommand & { type: 'recorded' }): void {
-    const open = this.#state.coordinated[transaction];
+    const open = this.state.coordinated[transaction];
     if (open?.phase === 'committing') return;
     if (open !== undefined && (decision === 'committed' || open.attempt === attempt)) this.#leave(transaction);
     if (decision === 'committed') {
-      this.#state.coordinated[transaction] = committing(attempt, participants);
+      this.state.coordinated[transaction] = committing(attempt, participants);
       this.#open++;
     }
     for (const id of participants) this.#tell(id, { transaction, attempt }, decision);
@@ -115,22 +101,22 @@ export class Coordination {
   ask(from: NodeId, { transaction, attempt }: Attempt): void {
     const open = this.#find({ transaction, attempt });
     if (open?.phase === 'voting' || open?.phase === 'recording') return;
-    if (open === undefined && this.#options.decisions !== null) {
+    if (open === undefined && this.options.decisions !== null) {
       return this.#record({ transaction, attempt }, 'aborted', [from]);
     }
-    const isCommitted = open !== undefined || committedBefore(this.#state, transaction) === attempt;
+    const isCommitted = open !== undefined || committedBefore(this.state, transaction) === attempt;
     this.#tell(from, { transaction, attempt }, isCommitted ? 'committed' : 'aborted');
   }
 
   /** Which of these transactions are over everywhere. */
   settled(transactions: readonly string[]): readonly string[] {
-    return transactions.filter((transaction) => this.#state.coordinated[transaction] === undefined);
+    return transactions.filter((transaction) => this.state.coordinated[transaction] === undefined);
   }
 
   /** Repeats what was not answered, and gives up those who do not vote. */
   round(): void {
-    const { maxRounds } = this.#options;
-    for (const [transaction, open] of Object.entries(this.#state.coordinated)) {
+    const { maxRounds } = this.options;
+    for (const [transaction, open] of Object.entries(this.state.coordinated)) {
       const { attempt, phase, rounds, waiting, participants } = open;
       open.rounds = phase === 'voting' ? rounds + 1 : 1;
       if (rounds === 0) continue;
@@ -142,37 +128,36 @@ export class Coordination {
     }
   }
 
-  /** Begins again with what the journal holds. */
-  start(): void {
-    for (const open of Object.values(this.#state.coordinated)) open.rounds = 1;
+  override start(): void {
+    for (const open of Object.values(this.state.coordinated)) open.rounds = 1;
   }
 
   #leave(transaction: string): void {
-    delete this.#state.coordinated[transaction];
+    delete this.state.coordinated[transaction];
     this.#open--;
   }
 
   #find({ transaction, attempt }: Attempt): Coordinated | undefined {
-    const open = this.#state.coordinated[transaction];
+    const open = this.state.coordinated[transaction];
     return open?.attempt === attempt ? open : undefined;
   }
 
   #askForVotes(attempt: Attempt, participants: readonly NodeId[], of: readonly NodeId[]): void {
-    for (const id of of) this.#effects.sendAtOnce(id, { type: 'prepare', ...attempt, participants });
+    for (const id of of) this.effects.sendAtOnce(id, { type: 'prepare', ...attempt, participants });
   }
 
   #commit(transaction: string, open: Coordinated): void {
     const { attempt, prepared } = open;
-    if (prepared.length > 0 && this.#options.decisions !== null) {
+    if (prepared.length > 0 && this.options.decisions !== null) {
       open.phase = 'recording';
       return this.#record({ transaction, attempt }, 'committed', prepared);
     }
     if (prepared.length === 0) {
-      end(this.#state, { transaction, attempt }); // all have only read
+      end(this.state, { transaction, attempt }); // all have only read
       this.#open--;
     } else {
-      this.#effects.write({ type: 'decided', transaction, attempt, participants: prepared });
-      this.#state.coordinated[transaction] = committing(attempt, prepared);
+      this.effects.write({ type: 'decided', transaction, attempt, participants: prepared });
+      this.state.coordinated[transaction] = committing(attempt, prepared);
       for (const id of prepared) this.#tell(id, { transaction, attempt }, 'committed');
     }
     this.#answer(transaction, 'committed');
@@ -181,7 +166,7 @@ export class Coordination {
   /** Those who voted no, or read-only, need not be told. */
   #abort(transaction: string, open: Coordinated): void {
     const { attempt, prepared, waiting } = open;
-    if (this.#options.decisions !== null) {
+    if (this.options.decisions !== null) {
       open.phase = 'recording'; // another coordinator may have had the same transaction committed
       return this.#record({ transaction, attempt }, 'aborted', [...prepared, ...waiting]);
     }
@@ -191,18 +176,18 @@ export class Coordination {
   }
 
   #record(attempt: Attempt, decision: CommitDecision, participants: readonly NodeId[]): void {
-    this.#effects.outputAtOnce({ type: 'record', ...attempt, decision, participants });
+    this.effects.outputAtOnce({ type: 'record', ...attempt, decision, participants });
   }
 
   #tell(to: NodeId, attempt: Attempt, decision: CommitDecision): void {
     const message = { type: 'decision', ...attempt, decision } as const;
-    if (decision === 'committed') this.#effects.send(to, message);
-    else this.#effects.sendAtOnce(to, message);
+    if (decision === 'committed') this.effects.send(to, message);
+    else this.effects.sendAtOnce(to, message);
   }
 
   #answer(transaction: string, decision: CommitDecision): void {
     const answer = { type: 'decided', transaction, decision } as const;
-    if (decision === 'committed') this.#effects.output(answer);
-    else this.#effects.outputAtOnce(answer);
+    if (decision === 'committed') this.effects.output(answer);
+    else this.effects.outputAtOnce(answer);
   }
 }

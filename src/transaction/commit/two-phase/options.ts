@@ -1,5 +1,7 @@
-import { checkList, checkNodeId, checkNumber, type NodeId } from '../../../core/index.js';
+import type { NodeId } from '../../../core/index.js';
 import { checkMethods } from '../../../host/internal.js';
+import { resolveRoundOptions, type RoundOptions } from '../looping-machine.js';
+import { checkNodeIds } from '../names.js';
 import type { DecisionLog } from '../protocol.js';
 
 /** Options of two-phase commit. */
@@ -34,11 +36,7 @@ export interface TwoPhaseOptions {
 }
 
 /** {@link TwoPhaseOptions}, checked and complete. */
-export interface ResolvedTwoPhaseOptions {
-  readonly retryMs: number;
-  /** How often the timer comes before a coordinator gives up those who do not vote. */
-  readonly maxRounds: number;
-  readonly maxTransactions: number;
+export interface ResolvedTwoPhaseOptions extends RoundOptions {
   readonly decisions: DecisionLog | null;
   readonly coordinators: readonly NodeId[];
 }
@@ -48,15 +46,9 @@ export interface ResolvedTwoPhaseOptions {
  *
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
-export function resolveTwoPhaseOptions(options: TwoPhaseOptions = {}): ResolvedTwoPhaseOptions {
-  const { prepareTimeoutMs = 5000, retryMs = 500, maxTransactions = 10_000, decisions = null } = options;
-  checkNumber('retryMs', retryMs, { min: 1, integer: false });
-  checkNumber('prepareTimeoutMs', prepareTimeoutMs, { min: 1, integer: false });
-  checkNumber('maxTransactions', maxTransactions, { min: 1 });
+export function resolveTwoPhaseOptions(options: TwoPhaseOptions): ResolvedTwoPhaseOptions {
+  const rounds = resolveRoundOptions(options);
+  const { decisions = null } = options;
   if (decisions !== null) checkMethods('decisions', decisions, ['record'], 'a DecisionLog: see replicatedDecisions');
-  const coordinators = checkList('coordinators', options.coordinators ?? [], 'node ids').map((id) =>
-    checkNodeId('coordinators', id),
-  );
-  const maxRounds = Math.ceil(prepareTimeoutMs / retryMs);
-  return { retryMs, maxRounds, maxTransactions, decisions, coordinators };
+  return { ...rounds, decisions, coordinators: checkNodeIds('coordinators', options.coordinators ?? []) };
 }
