@@ -21,9 +21,6 @@ export async function decisionOf(store: DecisionStore, transaction: string): Pro
 /** @throws InvalidOptionError */
 export function checkStore(store: DecisionStore): DecisionStore {
   if (typeof (Object(store) as DecisionStore).get === 'function') return store;
-  throw new InvalidOptionError(
-    'store',
-    store,
-    'where the coordinator keeps its decisions, such as its TransactionStore',
-  );
+  const allowed = 'where the coordinator keeps its decisions, such as its TransactionStore';
+  throw new InvalidOptionError('store', store, allowed);
 }

@@ -35,8 +35,10 @@ export async function workOn<Result>(
   work: () => Result | Promise<Result>,
 ): Promise<Result> {
   try {
-    await enterBranch(fence, query, names);
-    return await work();
+    const verdict = await fence.enter(query, runOf(names));
+    if (verdict === 'first') return await work();
+    const how = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
+    throw new QuorateError('branch-ended', `${nameOf(names)} was ${how}; begin another transaction`);
   } catch (error) {
     throw isLockTimeout(error) ? lockTimeout(names, error) : error;
   }
@@ -46,13 +48,6 @@ export async function workOn<Result>(
 export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
   const message = `${nameOf(names)} waited too long for a row that another transaction has changed; cancel this one, and begin another`;
   return new QuorateError('lock-timeout', message, { cause });
-}
-
-async function enterBranch(fence: BranchFence, query: Query, names: BranchNames): Promise<void> {
-  const verdict = await fence.enter(query, runOf(names));
-  if (verdict === 'first') return;
-  const how = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
-  throw new QuorateError('branch-ended', `${nameOf(names)} was ${how}; begin another transaction`);
 }
 
 /** Limits how long the statements of a transaction wait for locks. */

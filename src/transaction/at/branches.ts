@@ -87,12 +87,9 @@ export class AtBranches {
       const described = await describeTable(this.#database, query, table);
       await refuseCascades(this.#database, query, table);
       await this.#remove(query, described);
-      for (const text of [
-        ...createImages(described, columnTypes[this.#database.dialect].name),
-        ...recorders[this.#database.dialect].create(described),
-      ]) {
-        await query(text);
-      }
+      const { dialect } = this.#database;
+      const images = createImages(described, columnTypes[dialect].name);
+      for (const text of [...images, ...recorders[dialect].create(described)]) await query(text);
     });
   }
 

@@ -69,7 +69,6 @@ const CASCADES: Readonly<Record<SqlDialect, string | null>> = {
 /** Longest name that has room for `old_` and `new_`. */
 const MAX_COLUMN_LENGTH = 59;
 
-/** Quotes the name of a column. */
 function quoted(dialect: SqlDialect, name: string): string {
   return dialect === 'mysql' ? `\`${name.replaceAll('`', '``')}\`` : `"${name.replaceAll('"', '""')}"`;
 }
@@ -90,15 +89,15 @@ export async function describeTable({ dialect }: Database, query: Query, name: s
         const allowed = `a table whose columns have names of at most ${MAX_COLUMN_LENGTH} characters, unlike ${column}`;
         throw new InvalidOptionError('table', name, allowed);
       }
-      const [isKey, isIdentity, isText] = [row['is_key'], row['is_identity'], row['is_text']].map(
-        (flag) => !!Number(flag),
-      );
-      const names = {
+      return {
         name: quoted(dialect, column),
         old: quoted(dialect, `old_${column}`),
         new: quoted(dialect, `new_${column}`),
+        type: String(row['type']),
+        isKey: !!Number(row['is_key']),
+        isIdentity: !!Number(row['is_identity']),
+        isText: !!Number(row['is_text']),
       };
-      return { ...names, type: String(row['type']), isKey: isKey!, isIdentity: isIdentity!, isText: isText! };
     });
   if (columns.length === 0) throw new InvalidOptionError('table', name, 'the name of a table in this database');
   const key = columns.filter(({ isKey }) => isKey);

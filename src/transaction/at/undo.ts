@@ -137,8 +137,7 @@ export async function undoChanges(database: Database, query: Query, names: Branc
 
 /** Frees the rows that a branch has changed, and forgets what they were. */
 export async function forgetChanges({ dialect }: Database, query: Query, names: BranchNames): Promise<void> {
-  const values = [names.transaction, names.branch] as const;
-  const run = (text: string) => statement(dialect, text)(query, ...values);
+  const run = (text: string) => statement(dialect, text)(query, names.transaction, names.branch);
   for (const row of await run(`SELECT DISTINCT l.table_name FROM ${LOG} l WHERE ${OF_BRANCH}`)) {
     const name = String(row['table_name']);
     const at = name.lastIndexOf('.') + 1;

@@ -131,7 +131,8 @@ export interface DecisionLog {
 }
 
 /** The status of a node at which these wait. */
-export function statusOf([...waiting]: Iterable<WaitingTransaction>): CommitStatus {
+export function statusOf(transactions: Iterable<WaitingTransaction>): CommitStatus {
+  const waiting = [...transactions];
   const inDoubt = waiting.filter(({ role }) => role === 'participant').map(({ transaction }) => transaction);
   return { coordinating: waiting.length - inDoubt.length, inDoubt, waiting };
 }

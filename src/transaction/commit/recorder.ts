@@ -24,10 +24,8 @@ export class Recorder {
     this.#repeat(async () => {
       const found = await this.#decisions.record(wanted);
       // Who asked about an abort must hear of it, and who takes part in a commit.
-      this.#answer({
-        type: 'recorded',
-        ...(found.decision === 'aborted' ? { ...wanted, decision: 'aborted' } : found),
-      });
+      const counts = found.decision === 'aborted' ? { ...wanted, decision: found.decision } : found;
+      this.#answer({ type: 'recorded', ...counts });
     });
   }
 

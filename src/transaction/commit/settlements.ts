@@ -46,12 +46,9 @@ export function parseSettlement(given: unknown): SettlementRecord | undefined {
 export function checkSettlement(decision: CommitDecision, reason: string): void {
   if (decision !== 'committed' && decision !== 'aborted')
     throw new InvalidOptionError('decision', decision, 'committed or aborted');
+  const allowed = `a text of 1 to ${MAX_REASON_LENGTH} characters: who does it and why`;
   if (typeof reason !== 'string' || reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
-    throw new InvalidOptionError(
-      'reason',
-      reason,
-      `a text of 1 to ${MAX_REASON_LENGTH} characters: who does it and why`,
-    );
+    throw new InvalidOptionError('reason', reason, allowed);
 }
 
 /** What operators ended by hand on a node: the last thousand. */

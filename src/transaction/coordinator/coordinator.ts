@@ -374,9 +374,7 @@ function needsAttention(message: string): QuorateError {
 }
 
 /** A transaction as it is right after it was stored. */
-function historyOf(
-  transaction: Begun & { readonly owner: string | null; readonly dueInMs: number },
-): TransactionHistory {
+function historyOf(transaction: Begun & Pick<TransactionRecord, 'owner' | 'dueInMs'>): TransactionHistory {
   const rest = { state: 'open', token: 1, output: null, attempts: 0, problem: null, ageMs: 0, steps: [] } as const;
   return { ...transaction, ...rest };
 }

@@ -79,12 +79,6 @@ export function noteStep(error: unknown, step: string): void {
   if (error instanceof Error) origins.set(error, step);
 }
 
-function stepOf(error: unknown): string | undefined {
-  return causesOf(error)
-    .map((cause) => origins.get(cause))
-    .find((step) => step !== undefined);
-}
-
 /** An error as it is stored. */
 export interface StoredError {
   /** The step that it came from. */
@@ -96,7 +90,8 @@ export interface StoredError {
 }
 
 export function storedError(error: unknown): StoredError {
-  const step = stepOf(error);
+  const steps = causesOf(error).map((cause) => origins.get(cause));
+  const step = steps.find((found) => found !== undefined);
   const from = step === undefined ? {} : { step };
   if (!isQuorateError(error)) return { ...from, code: 'failed', message: fullReasonOf(error), outcome: 'unknown' };
   const { code, message, outcome } = error;

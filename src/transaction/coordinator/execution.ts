@@ -1,10 +1,11 @@
-import { checkOptionKeys, InvalidOptionError, isQuorateError, QuorateError, type Clock } from '../../core/index.js';
+import { checkOptionKeys, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
 import { backOffMs, pauseInBackground, waitAtMost } from '../../waiting/index.js';
 import { preparedBranches, type Branch, type JointWork, type RecallingBranch } from '../branch.js';
 import { fullReasonOf } from '../sql/errors.js';
 import type { Query } from '../sql/query.js';
 import { checkResponse, isFinal, restoredError } from './errors.js';
 import { ClaimLost, encodeResult, MARK, NotCommitted, type Ledger, type StoredResult } from './ledger.js';
+import type { CoordinatorSettings } from './options.js';
 import type { AnySaga, FunctionStepOptions, SagaOptions, Step, StepContext } from './saga.js';
 
 /** A step that the function of a transaction has called. */
@@ -38,12 +39,6 @@ export type ExecutionEnd =
   | { readonly type: 'threw'; readonly error: unknown }
   | Interruption;
 
-/** What an execution needs of its coordinator. */
-export interface ExecutionSettings {
-  readonly clock: Clock;
-  readonly random: () => number;
-}
-
 /** Pauses up to this length are waited for in memory; for longer ones the transaction gives its place to others. */
 const HELD_PAUSE_MS = 1000;
 
@@ -53,21 +48,23 @@ const REPLAY_MS = 5000;
 /** What a step gets that must not go on: its function stands still there, as if the process had ended. */
 const never = <T>(): Promise<T> => new Promise<T>(() => {});
 
+const ignore = (): void => {};
+
 /** Runs the function of a transaction once, with the results that are stored. */
 export class Execution {
   /** In the order in which they were called. */
   readonly steps: ExecutedStep[] = [];
   readonly #definition: AnySaga;
   readonly #ledger: Ledger;
-  readonly #settings: ExecutionSettings;
+  readonly #settings: CoordinatorSettings;
   readonly #controller = new AbortController();
   readonly #counts = new Map<string, number>();
   readonly #running = new Set<Promise<unknown>>();
   #isRewinding = false;
   #interruption: Interruption | null = null;
-  #end: (end: ExecutionEnd) => void = () => {};
+  #end: (end: ExecutionEnd) => void = ignore;
 
-  constructor(definition: AnySaga, ledger: Ledger, settings: ExecutionSettings) {
+  constructor(definition: AnySaga, ledger: Ledger, settings: CoordinatorSettings) {
     this.#definition = definition;
     this.#ledger = ledger;
     this.#settings = settings;
@@ -125,31 +122,14 @@ export class Execution {
   }
 
   readonly #step: Step = <Result>(name: string, action: unknown, options: FunctionStepOptions<Result> = {}) => {
-    const running = this.#enter(name, action, options as FunctionStepOptions<unknown>);
-    const { done, result } = running;
+    const work = this.#begin(name, action, options as FunctionStepOptions<unknown>);
+    const result = work.then((value) => (value === STOPPED ? never() : value));
+    result.catch(ignore); // the function may wait for it later; until then Node.js would end the process
+    const done = work.then(ignore, ignore);
     this.#running.add(done);
     void done.then(() => this.#running.delete(done));
     return result as Promise<Result>;
   };
-
-  /** @returns what the function gets, and when the step is over: a function that is not to go on gets nothing */
-  #enter(
-    name: string,
-    action: unknown,
-    options: FunctionStepOptions<unknown>,
-  ): { done: Promise<void>; result: Promise<unknown> } {
-    const work = this.#begin(name, action, options);
-    const isStopped = (value: unknown): boolean => value === STOPPED;
-    const result = work.then((value) => (isStopped(value) ? never() : value));
-    result.catch(() => {}); // the function may wait for it later; until then Node.js would end the process
-    return {
-      done: work.then(
-        () => {},
-        () => {},
-      ),
-      result,
-    };
-  }
 
   async #begin(name: string, action: unknown, options: FunctionStepOptions<unknown>): Promise<unknown> {
     const label = this.#labelOf(name);
@@ -177,12 +157,8 @@ export class Execution {
   /** Steps are known by name and count, so that others can be added. */
   #labelOf(name: string): string {
     const isName = typeof name === 'string' && /^[^~\s](.*\S)?$/s.test(name) && name.length <= 100;
-    if (!isName)
-      throw new InvalidOptionError(
-        'the name of a step',
-        name,
-        'a text of 1 to 100 characters without ~ or spaces at its ends',
-      );
+    const allowed = 'a text of 1 to 100 characters without ~ or spaces at its ends';
+    if (!isName) throw new InvalidOptionError('the name of a step', name, allowed);
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
     return count === 1 ? name : `${name} ${MARK}${count}`;

@@ -4,7 +4,8 @@ import { fullReasonOf } from '../sql/errors.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, isFinal } from './errors.js';
 import { MARK, type Ledger } from './ledger.js';
-import { contextOf, pauseMsAfter, type ExecutedStep, type ExecutionSettings } from './execution.js';
+import { contextOf, pauseMsAfter, type ExecutedStep } from './execution.js';
+import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
 
 /** What came of confirming or undoing steps. */
@@ -28,7 +29,7 @@ export async function finishSteps(
   operation: 'confirm' | 'cancel',
   steps: readonly ExecutedStep[],
   ledger: Ledger,
-  settings: ExecutionSettings & { readonly options: Required<SagaOptions>; readonly signal: AbortSignal },
+  settings: CoordinatorSettings & { readonly options: Required<SagaOptions>; readonly signal: AbortSignal },
 ): Promise<Finished> {
   const { clock, random, options, signal } = settings;
   const done: StepRecord[] = [];

@@ -1,6 +1,6 @@
 import { checkFunction, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import { jointWorks, type BranchContext, type RecallingBranch } from '../branch.js';
-import { BranchFence, type FenceAnswer } from '../fence.js';
+import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.js';
 import type { Query } from '../sql/query.js';
 import { FinalError } from './errors.js';
 
@@ -32,19 +32,12 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   const { confirm, cancel, alwaysCancel = false } = checkOptions('the work', work, 'an object with run and cancel');
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
   checkFunction('run', work.run);
-  const operation = ({ transaction, branch }: BranchContext, name: string) => ({
-    transaction,
-    branch,
-    operation: name,
-  });
   const run = async (context: BranchContext): Promise<Result> =>
     resultOf(await fence.run(operation(context, 'run'), (query) => work.run(query)));
   const branch: RecallingBranch<Result> = {
     run,
     recall: async (context) => ((await fence.settle(operation(context, 'run'))) ? [await run(context)] : null),
-    ...(confirm && {
-      confirm: (context) => fence.run(operation(context, 'confirm'), (query) => confirm(query)),
-    }),
+    ...(confirm && { confirm: (context) => fence.run(operation(context, 'confirm'), (query) => confirm(query)) }),
     ...(cancel && {
       cancel: (context) =>
         fence.database.transaction(async (query) => {
@@ -62,6 +55,10 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
       }),
   });
   return branch;
+}
+
+function operation({ transaction, branch }: BranchContext, name: string): FencedOperation {
+  return { transaction, branch, operation: name };
 }
 
 /** @throws FinalError when it was undone before it came */

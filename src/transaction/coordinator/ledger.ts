@@ -1,4 +1,3 @@
-import type { Clock } from '../../core/index.js';
 import { retryTemporary } from '../../waiting/index.js';
 import { jointWorks, type JointWork } from '../branch.js';
 import { fullReasonOf } from '../sql/errors.js';
@@ -9,19 +8,10 @@ import {
   type TransactionChange,
   type TransactionHistory,
   type TransactionState,
-  type TransactionStore,
 } from '../store/store.js';
 import type { Beginning } from './beginning.js';
 import { FinalError, isFinal, noteStep, storedError, type StoredError } from './errors.js';
-
-/** What a ledger needs of its coordinator. */
-export interface LedgerSettings {
-  readonly store: TransactionStore;
-  readonly clock: Clock;
-  readonly random: () => number;
-  /** How long a claim holds, and so how long a write is repeated. */
-  readonly leaseMs: number;
-}
+import type { CoordinatorSettings } from './options.js';
 
 /** How a step or a transaction ended, as it is stored: JSON has no `undefined`. */
 export interface StoredResult {
@@ -56,7 +46,7 @@ export class Ledger {
   attempts: number;
   /** Why a write was given up, if one was. */
   unstored: { readonly error: unknown } | null = null;
-  readonly #settings: LedgerSettings;
+  readonly #settings: CoordinatorSettings;
   readonly #token: number;
   readonly #steps: Map<string, string>;
   /** Results that the function has not asked for. */
@@ -70,7 +60,7 @@ export class Ledger {
   #openStep: OpenStep | null = null;
 
   /** @param beginning - for a transaction that is not in the store yet */
-  constructor(history: TransactionHistory, settings: LedgerSettings, beginning: Beginning | null = null) {
+  constructor(history: TransactionHistory, settings: CoordinatorSettings, beginning: Beginning | null) {
     this.#beginning = beginning;
     this.id = history.id;
     this.isResumed = history.token > 1;

@@ -54,7 +54,8 @@ export class TransactionOperator {
     const error = storedError(new QuorateError('aborted-by-operator', reason));
     const output = JSON.stringify({ error } satisfies StoredResult);
     await this.#change(id, ({ state }) => {
-      if (state === 'committing' || state === 'committed') throw decided(id, 'commit');
+      if (state === 'committing' || state === 'committed')
+        throw new QuorateError('decided', `it was decided to commit transaction ${id}; retry it, or settle it by hand`);
       return state === 'open' ? { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0 } : null;
     });
   }
@@ -84,13 +85,7 @@ export class TransactionOperator {
   }
 }
 
-function decided(id: string, end: string): QuorateError {
-  return new QuorateError('decided', `it was decided to ${end} transaction ${id}; retry it, or settle it by hand`);
-}
-
 export function unknownTransaction(id: string): QuorateError {
-  return new QuorateError(
-    'unknown-transaction',
-    `there is no transaction ${id}; it may have been deleted after its end`,
-  );
+  const message = `there is no transaction ${id}; it may have been deleted after its end`;
+  return new QuorateError('unknown-transaction', message);
 }

@@ -7,12 +7,10 @@ import type { StepRecord, TransactionChange, TransactionHistory } from '../store
 import type { Beginning } from './beginning.js';
 import { isFinal, storedError } from './errors.js';
 import { finishSteps } from './finish.js';
-import { ClaimLost, Ledger, NotCommitted, type LedgerSettings, type StoredResult } from './ledger.js';
-import { pauseMsAfter, Execution, type Interruption, type ExecutedStep, type ExecutionSettings } from './execution.js';
+import { ClaimLost, Ledger, NotCommitted, type StoredResult } from './ledger.js';
+import { pauseMsAfter, Execution, type Interruption, type ExecutedStep } from './execution.js';
+import type { CoordinatorSettings } from './options.js';
 import type { AnySaga } from './saga.js';
-
-/** What a run needs of its coordinator. */
-export type RunSettings = LedgerSettings & ExecutionSettings;
 
 /** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error. */
 export type RunEnd =
@@ -27,7 +25,7 @@ const GRACE_MS = 5000;
 /** Takes a claimed transaction as far as it comes: runs its function, records the decision, and then confirms or undoes its steps. */
 export class Run {
   readonly #definition: AnySaga;
-  readonly #settings: RunSettings;
+  readonly #settings: CoordinatorSettings;
   readonly #ledger: Ledger;
   readonly #beginning: Beginning | null;
   readonly #input: unknown;
@@ -38,7 +36,12 @@ export class Run {
   #execution: Execution;
 
   /** @param beginning - for a transaction that is not in the store yet */
-  constructor(definition: AnySaga, history: TransactionHistory, settings: RunSettings, beginning: Beginning | null) {
+  constructor(
+    definition: AnySaga,
+    history: TransactionHistory,
+    settings: CoordinatorSettings,
+    beginning: Beginning | null,
+  ) {
     this.#definition = definition;
     this.#settings = settings;
     this.#beginning = beginning;

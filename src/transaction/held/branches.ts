@@ -72,7 +72,6 @@ export class HeldBranches {
     }
     this.#fence = new BranchFence(database, { table });
     const namesOf = ({ transaction, branch }: BranchNames) => ({ transaction, branch });
-
     this.#report = reporter<[BranchNames]>({ ...given, clock: database.clock }, 'a held branch is given up', namesOf);
   }
 

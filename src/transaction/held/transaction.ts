@@ -19,28 +19,23 @@ export class HeldTransaction<Result> {
     const waits = limitWaits[database.dialect === 'postgres' ? 'postgres' : 'mysql'];
     const finished = deferred<Result>();
     let result: Result;
-    const transaction = database.transaction(
-      async (query) => {
-        result = await work(query);
+    const transaction = database.transaction(async (query) => void (result = await work(query)), {
+      async begin(query) {
+        await query('BEGIN');
+        await waits.begin(query, lockTimeoutMs);
       },
-      {
-        async begin(query) {
-          await query('BEGIN');
-          await waits.begin(query, lockTimeoutMs);
-        },
-        end: async (query) => {
-          if (this.#ending === 'abort') throw new QuorateError('branch-ended', 'it was cancelled during its work');
-          finished.resolve(result);
-          await this.#decided.promise;
-          await (this.#ending === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
-          await waits.end(query);
-        },
-        async undo(query) {
-          await query('ROLLBACK').catch(() => {});
-          await waits.end(query);
-        },
+      end: async (query) => {
+        if (this.#ending === 'abort') throw new QuorateError('branch-ended', 'it was cancelled during its work');
+        finished.resolve(result);
+        await this.#decided.promise;
+        await (this.#ending === 'commit' ? commit(query) : query('ROLLBACK').catch(() => {}));
+        await waits.end(query);
       },
-    );
+      async undo(query) {
+        await query('ROLLBACK').catch(() => {});
+        await waits.end(query);
+      },
+    });
     this.ended = transaction.then(() => this.#ending!);
     this.ended.catch(finished.reject);
     this.result = finished.promise;

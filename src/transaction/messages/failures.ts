@@ -10,7 +10,7 @@ import {
 } from '../../core/index.js';
 import { backOffMs } from '../../waiting/index.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
-import { toFailing, type FailingMessage } from './message.js';
+import type { FailingMessage } from './message.js';
 
 /** What happens when messages fail. */
 export interface FailureOptions {
@@ -49,21 +49,19 @@ export function postponing(
     const { attempts } = message;
     const pauseMs = pausesMs?.[Math.min(attempts, pausesMs.length - 1)] ?? backOffMs(BACK_OFF, attempts + 1);
     const failed = await table.postpone(message, pauseMs, error);
-    if (onAlarm === undefined) report(error, toFailing(failed));
-    else if (failed.attempts >= alarmAfter) tell(() => onAlarm(toFailing(failed)));
+    if (onAlarm === undefined) report(error, failed);
+    else if (failed.attempts >= alarmAfter) tell(() => onAlarm(failed));
   };
 }
 
 /** Reports failed messages where there is no `onAlarm`. @param fate - what becomes of them */
 export function failureReporter(table: MessageTable, options: ReportOptions, fate: string): Report<[FailingMessage]> {
   const event = `a message of ${table.name} failed, and ${fate}`;
-  return reporter<[FailingMessage]>({ ...options, clock: table.database.clock }, event, ({ id, attempts }) => ({
-    id,
-    attempts,
-  }));
+  const fieldsOf = ({ id, attempts }: FailingMessage) => ({ id, attempts });
+  return reporter<[FailingMessage]>({ ...options, clock: table.database.clock }, event, fieldsOf);
 }
 
-const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
+export const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
 
 /** How long to wait after the first failure, after the second one and so on, in milliseconds. */
 export type Pauses = readonly number[];

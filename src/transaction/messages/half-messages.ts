@@ -10,10 +10,9 @@ import {
 } from '../../core/index.js';
 import { BranchFence, type FencedOperation } from '../fence.js';
 import type { Query } from '../sql/query.js';
-import { limitOf } from '../sql/table.js';
 import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
 import { MessageTable, toText, type MessageCount } from './message-table.js';
-import { randomId, toFailing, type FailingMessage } from './message.js';
+import { randomId, type FailingMessage } from './message.js';
 import { Outbox, type OutboxMessage } from './outbox.js';
 import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
 
@@ -153,8 +152,8 @@ export class HalfMessages {
   }
 
   /** Messages whose checks failed and are repeated, the next first: look why, or call `submit` or `discard`. */
-  async failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
-    return (await this.#table.failing(limitOf('failing', options))).map(toFailing);
+  failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return this.#table.failing(options);
   }
 }
 

@@ -4,7 +4,8 @@ import { faultOf, fullReasonOf } from '../sql/errors.js';
 import type { DriverQuery, Query, Row } from '../sql/query.js';
 import { statement } from '../sql/statement.js';
 import { afterCommit } from '../sql/statements.js';
-import { checkName, SqlTable, storableReason, type ColumnTypes } from '../sql/table.js';
+import { checkName, limitOf, SqlTable, storableReason, type ColumnTypes } from '../sql/table.js';
+import type { FailingMessage } from './message.js';
 import { leaseTable, rangeOf } from './range-leases.js';
 
 /** A message as it is stored. */
@@ -71,7 +72,6 @@ export class MessageTable {
   readonly listeners = new Set<() => void>();
   readonly #insert: string;
   readonly #traces: boolean;
-
   readonly #table: SqlTable;
 
   constructor(database: Database, name: string, order: MessageOrder, { channel, traces = false }: TableOptions = {}) {
@@ -80,13 +80,8 @@ export class MessageTable {
     this.order = order;
     this.#traces = traces;
     const index = (column: string): string => `${name.slice(name.indexOf('.') + 1)}_${column}`;
-    const indexes =
-      order === 'keys'
-        ? [['due', ' WHERE due > 0']]
-        : [
-            ['due', ' WHERE due > 0'],
-            ['message_key', ''],
-          ];
+    const indexes = [['due', ' WHERE due > 0']];
+    if (order === 'due') indexes.push(['message_key', '']);
     const columns = (types: ColumnTypes): readonly string[] => [
       `id ${types.serial}`,
       `message_id ${types.name} NOT NULL`,
@@ -105,9 +100,7 @@ export class MessageTable {
     this.name = this.#table.name;
     const leases = leaseTable(database, `${name}_owners`);
     this.leases = leases.name;
-    const apart = indexes.map(([column, rows]) => {
-      return `CREATE INDEX IF NOT EXISTS ${index(column!)} ON ${name} (${column})${rows}`;
-    });
+    const apart = indexes.map(([key, rows]) => `CREATE INDEX IF NOT EXISTS ${index(key!)} ON ${name} (${key})${rows}`);
     this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : apart), ...leases.schema];
     const unlessThere = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
     const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? `, pg_notify('${channel}', '')` : ''}`;
@@ -184,10 +177,9 @@ export class MessageTable {
   }
 
   /** Messages that failed, or wait for a time, the earliest first. */
-  failing(limit: number): Promise<readonly StoredMessage[]> {
-    return this.#select(
-      `SELECT ${COLUMNS} FROM ${this.name} WHERE due > 0 AND attempts > 0 ORDER BY due LIMIT ${limit}`,
-    );
+  async failing(options: { readonly limit?: number }): Promise<readonly FailingMessage[]> {
+    const which = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
+    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${which}`)).map(toFailing);
   }
 
   /** How many messages there are, how many of them have failed, and for how long the oldest has been there. */
@@ -208,8 +200,7 @@ export class MessageTable {
 
   /** Keeps messages that were sent, without sending them again. */
   async keep(messages: readonly StoredMessage[]): Promise<void> {
-    const text = `UPDATE ${this.name} SET due = 0, reason = NULL WHERE id IN (${placesOf(messages)})`;
-    await this.#write(text);
+    await this.#write(`UPDATE ${this.name} SET due = 0, reason = NULL WHERE id IN (${placesOf(messages)})`);
   }
 
   /** Deletes messages that were sent or are never due, `olderThanMs` after they were added. @returns how many */
@@ -227,43 +218,40 @@ export class MessageTable {
     return toMessage(row);
   }
 
-  /** Deletes messages. */
   async remove(messages: readonly StoredMessage[]): Promise<void> {
     await this.#write(`DELETE FROM ${this.name} WHERE id IN (${placesOf(messages)})`);
   }
 
   /** Writes why a message failed, and after how long it is due again: `null` for never. @returns what it is now */
-  async postpone(message: StoredMessage, pauseMs: number | null, error: unknown): Promise<StoredMessage> {
+  async postpone(message: StoredMessage, pauseMs: number | null, error: unknown): Promise<FailingMessage> {
     const due = pauseMs === null ? NEVER : Math.ceil(this.database.clock.wall() + pauseMs);
     const reason = storableReason(fullReasonOf(error));
     const failed = { ...message, attempts: message.attempts + 1, due, reason };
     const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;
     await this.#write(text, message.place, failed.attempts, due, reason);
-    return failed;
+    return toFailing(failed);
   }
 
   /** Makes a message that failed due now, as if it was new. @returns whether it is there */
-  async retry(id: string): Promise<boolean> {
-    const isThere = await this.#change(id, (name) => `UPDATE ${name} SET due = 1, attempts = 0`);
-    this.#tell();
-    return isThere;
+  retry(id: string): Promise<boolean> {
+    return this.#change(id, `UPDATE ${this.name} SET due = 1, attempts = 0`);
   }
 
   /** Deletes a message that failed. @returns whether it was there */
-  async drop(id: string): Promise<boolean> {
-    const wasThere = await this.#change(id, (name) => `DELETE FROM ${name}`);
-    this.#tell();
-    return wasThere;
+  drop(id: string): Promise<boolean> {
+    return this.#change(id, `DELETE FROM ${this.name}`);
   }
 
-  #change(id: string, change: (table: string) => string): Promise<boolean> {
+  async #change(id: string, change: string): Promise<boolean> {
     const which = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
     const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
-    return this.database.transaction(async (query) => {
+    const isThere = await this.database.transaction(async (query) => {
       const rows = await this.#run(query, `SELECT id FROM ${this.name} ${which}${lock}`, checkName('id', id));
-      if (rows.length > 0) await this.#run(query, `${change(this.name)} ${which}`, id);
+      if (rows.length > 0) await this.#run(query, `${change} ${which}`, id);
       return rows.length > 0;
     });
+    this.#tell();
+    return isThere;
   }
 
   async #write(text: string, ...values: readonly unknown[]): Promise<void> {
@@ -283,6 +271,11 @@ export class MessageTable {
   #run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
     return statement(this.database.dialect, text)(query, ...values);
   }
+}
+
+/** What is shown to operators. */
+function toFailing({ id, key, attempts, reason, due }: StoredMessage): FailingMessage {
+  return { id, key, attempts, reason: reason ?? '', nextAt: due === NEVER ? null : due };
 }
 
 function placesOf(messages: readonly StoredMessage[]): string {
@@ -308,9 +301,6 @@ export function toText(body: unknown): string {
   const text = JSON.stringify(body) as string | undefined;
   if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
   if (text.length <= MAX_TEXT_LENGTH) return text;
-  const remedy = 'store the data elsewhere and send where it is';
-  throw new QuorateError(
-    'too-large',
-    `the body has ${text.length} characters of JSON; at most ${MAX_TEXT_LENGTH}: ${remedy}`,
-  );
+  const found = `the body has ${text.length} characters of JSON; at most ${MAX_TEXT_LENGTH}`;
+  throw new QuorateError('too-large', `${found}: store the data elsewhere and send where it is`);
 }

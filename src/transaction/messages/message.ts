@@ -1,7 +1,6 @@
 import { QuorateError, systemRandom } from '../../core/index.js';
 import type { TracedWork } from '../../host/index.js';
 import { tracingChannel } from '../../host/internal.js';
-import { NEVER, type StoredMessage } from './message-table.js';
 
 /** A message as it is sent. */
 export interface Message<Body = unknown> {
@@ -36,11 +35,6 @@ export interface FailingMessage {
 export function randomId(): string {
   const words = Array.from({ length: 4 }, () => Math.floor(systemRandom() * 2 ** 32));
   return words.map((word) => word.toString(16).padStart(8, '0')).join('');
-}
-
-/** What is shown to operators. */
-export function toFailing({ id, key, attempts, reason, due }: StoredMessage): FailingMessage {
-  return { id, key, attempts, reason: reason ?? '', nextAt: due === NEVER ? null : due };
 }
 
 /**

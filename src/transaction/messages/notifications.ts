@@ -2,9 +2,9 @@ import { checkFunction, checkOptionKeys, checkOptions, InvalidOptionError, tell 
 import type { Database } from '../sql/database.js';
 import type { DriverQuery } from '../sql/query.js';
 import { limitOf, tableOf } from '../sql/table.js';
-import { checkPauses, failureReporter, type Pauses } from './failures.js';
+import { checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
 import { MessageTable, NEVER, toText, type StoredMessage } from './message-table.js';
-import { checkAnswer, randomId, toFailing, type FailingMessage } from './message.js';
+import { checkAnswer, randomId, type FailingMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 
 /** Options of {@link Notifications}. */
@@ -64,7 +64,6 @@ export interface NotificationRelayOptions extends RelayOptions {
 /** Sends a notice. It was received unless this throws, or resolves with a `Response` that is not `ok`. */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
-const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
 const THREE_DAYS: Pauses = [
   ...[10 * SECOND, 30 * SECOND, 2 * MINUTE, 10 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR],
   ...Array.from({ length: 8 }, () => 8 * HOUR),
@@ -136,8 +135,8 @@ export class Notifications {
       fail: async (message, error) => {
         const pauseMs = pausesMs[message.attempts] ?? null;
         const failed = await this.#table.postpone(message, pauseMs, error);
-        if (onAlarm === undefined) (pauseMs === null ? reportGivenUp : reportPostponed)(error, toFailing(failed));
-        else if (pauseMs === null) tell(() => onAlarm(toFailing(failed)));
+        if (onAlarm === undefined) (pauseMs === null ? reportGivenUp : reportPostponed)(error, failed);
+        else if (pauseMs === null) tell(() => onAlarm(failed));
       },
     };
     return new Relay(this.#table, work, options);
@@ -149,8 +148,8 @@ export class Notifications {
   }
 
   /** Notices that failed: first those that are sent again, the next first; then those whose last attempt was in vain. */
-  async failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
-    return (await this.#table.failing(limitOf('failing', options))).map(toFailing);
+  failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return this.#table.failing(options);
   }
 
   /** Sends a notice that failed now, and again with all pauses. @returns whether there is one with this id */

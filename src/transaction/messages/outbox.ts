@@ -2,18 +2,9 @@ import { checkBoolean, checkFunction, checkOptionKeys, checkOptions, InvalidOpti
 import { trace } from '../../host/internal.js';
 import type { Database } from '../sql/database.js';
 import type { DriverQuery } from '../sql/query.js';
-import { limitOf } from '../sql/table.js';
 import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
 import { MessageTable, toText, type MessageCount } from './message-table.js';
-import {
-  checkAnswer,
-  randomId,
-  toFailing,
-  traced,
-  type FailingMessage,
-  type Message,
-  type TracedMessage,
-} from './message.js';
+import { checkAnswer, randomId, traced, type FailingMessage, type Message, type TracedMessage } from './message.js';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
 
 /** Options of an {@link Outbox}. */
@@ -132,8 +123,8 @@ export class Outbox {
   }
 
   /** Messages that failed and wait to be sent again, the next first. */
-  async failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
-    return (await this.#table.failing(limitOf('failing', options))).map(toFailing);
+  failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return this.#table.failing(options);
   }
 
   /** Sends a message again now that failed. @returns whether there is one with this id */

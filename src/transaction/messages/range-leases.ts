@@ -149,7 +149,6 @@ export class RangeLeases {
   }
 }
 
-/** The table of the leases. */
 export function leaseTable(database: Database, name: string): SqlTable {
   const columns = ({ name: type }: ColumnTypes): readonly string[] => [
     `name ${type} NOT NULL PRIMARY KEY`,

@@ -13,7 +13,7 @@ import {
 import { retryTemporary } from '../../waiting/index.js';
 import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
 import { rowsOf, type DriverQuery, type Query } from './query.js';
-import { announceCommit, Statements } from './statements.js';
+import { Statements } from './statements.js';
 
 /** The databases whose SQL this package knows. MariaDB counts as `mysql`. */
 export type SqlDialect = 'postgres' | 'mysql' | 'sqlite';
@@ -133,14 +133,13 @@ export class Database {
   ): Promise<Result> {
     await begin(query);
     const statements = new Statements(query, this.dialect);
-    const committed = announceCommit(statements.run);
     try {
       const result = await work(statements.run);
       await statements.end();
       await end(query).catch((error: unknown) => {
         throw lostAnswer(error);
       });
-      committed();
+      for (const listener of statements.listeners) listener();
       return result;
     } catch (error) {
       await statements.end().catch(() => {});

@@ -82,11 +82,8 @@ export function fullReasonOf(error: unknown): string {
 
 /** Finds out what an error of a driver means. */
 export function faultOf(error: unknown): SqlFault {
-  return (
-    layersOf(error)
-      .map(ownFaultOf)
-      .find((fault) => fault !== 'other') ?? 'other'
-  );
+  const faults = layersOf(error).map(ownFaultOf);
+  return faults.find((fault) => fault !== 'other') ?? 'other';
 }
 
 function ownFaultOf({ code, errno, errcode, fatal, message }: DriverError): SqlFault {

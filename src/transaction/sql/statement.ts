@@ -38,9 +38,8 @@ function explained(error: unknown): unknown {
   if (faultOf(error) !== 'missing') return error;
   if (/\btraceparent\b/.test(words)) {
     const remedy = 'call createTable() once, or add the column traceparent of type text';
-    return new QuorateError('missing-table', `the option traces needs a column: ${reason}; ${remedy}`, {
-      cause: error,
-    });
+    const message = `the option traces needs a column: ${reason}; ${remedy}`;
+    return new QuorateError('missing-table', message, { cause: error });
   }
   const message = /column/i.test(words)
     ? `a table has other columns than it needs: ${reason}; it was not made by quorate: name another one in the options`

@@ -2,8 +2,18 @@ import { QuorateError } from '../../core/index.js';
 import type { SqlDialect } from './database.js';
 import type { DriverQuery, Query } from './query.js';
 
+/** What waits for the end of each transaction that is under way, by the function that runs its statements. */
+const listeners = new WeakMap<DriverQuery, Set<() => void>>();
+
+/** Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not begin. */
+export function afterCommit(query: DriverQuery, listener: () => void): void {
+  listeners.get(query)?.add(listener);
+}
+
 /** The statements of one transaction. */
 export class Statements {
+  /** To be called when it has committed. */
+  readonly listeners = new Set<() => void>();
   readonly #query: Query;
   readonly #dialect: SqlDialect;
   readonly #running = new Set<Promise<unknown>>();
@@ -14,6 +24,7 @@ export class Statements {
   constructor(query: Query, dialect: SqlDialect) {
     this.#query = query;
     this.#dialect = dialect;
+    listeners.set(this.run, this.listeners);
   }
 
   readonly run: Query = async (text, values) => {
@@ -47,21 +58,4 @@ export class Statements {
       throw error;
     });
   }
-}
-
-/** What waits for the end of each transaction that is under way, by the function that runs its statements. */
-const listeners = new WeakMap<DriverQuery, Set<() => void>>();
-
-/** Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not begin. */
-export function afterCommit(query: DriverQuery, listener: () => void): void {
-  listeners.get(query)?.add(listener);
-}
-
-/** Lets others wait for the end of a transaction. @returns what to call when it has committed */
-export function announceCommit(query: DriverQuery): () => void {
-  const waiting = new Set<() => void>();
-  listeners.set(query, waiting);
-  return () => {
-    for (const listener of waiting) listener();
-  };
 }

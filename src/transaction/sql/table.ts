@@ -54,11 +54,8 @@ const MAX_NAME_LENGTH = 128;
 export function checkName(option: string, name: string): string {
   const isName = typeof name === 'string' && name !== '' && name.length <= MAX_NAME_LENGTH && !name.endsWith(' ');
   if (isName && storable(name) === name) return name;
-  throw new InvalidOptionError(
-    option,
-    name,
-    `a text of 1 to ${MAX_NAME_LENGTH} whole characters without NUL that does not end with a space`,
-  );
+  const allowed = `a text of 1 to ${MAX_NAME_LENGTH} whole characters without NUL that does not end with a space`;
+  throw new InvalidOptionError(option, name, allowed);
 }
 
 /** The option `table` of a class that has no other option. @throws InvalidOptionError */

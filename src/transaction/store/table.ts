@@ -108,10 +108,8 @@ export class TransactionTable implements TransactionStore {
   async create(transaction: NewTransaction): Promise<TransactionRecord | null> {
     checkName('id', transaction.id);
     checkName('name', transaction.name);
-    return this.#writes.add(
-      transaction.input.length <= MAX_BULK_LENGTH ? this.#creations : this.#creation,
-      transaction,
-    );
+    const kind = transaction.input.length <= MAX_BULK_LENGTH ? this.#creations : this.#creation;
+    return this.#writes.add(kind, transaction);
   }
 
   readonly #creation: WriteKind<NewTransaction, TransactionRecord | null> = {
@@ -146,8 +144,7 @@ export class TransactionTable implements TransactionStore {
       const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1`;
       const [row] = await this.#run(query, select, [id]);
       if (row === undefined) return null;
-      const [history] = await this.#withSteps(query, [recordOf(row)]);
-      return history!;
+      return (await this.#withSteps(query, [recordOf(row)]))[0]!;
     });
   }
 
@@ -204,9 +201,8 @@ export class TransactionTable implements TransactionStore {
   /** As {@link update}, for a change that a crash of the database may take back: PostgreSQL then does not wait for its disk. @internal */
   updateUnforced(id: string, token: number, change: TransactionChange): Promise<boolean> {
     const isShared = isSmall(change) && !change.steps?.length;
-    return isShared
-      ? this.#unforcedWrites.add(this.#unforcedUpdates, { id, token, change })
-      : this.update(id, token, change);
+    if (!isShared) return this.update(id, token, change);
+    return this.#unforcedWrites.add(this.#unforcedUpdates, { id, token, change });
   }
 
   readonly #unforcedUpdates: WriteKind<Update, boolean> = {
@@ -228,9 +224,8 @@ export class TransactionTable implements TransactionStore {
     const lock = { postgres: 'FOR SHARE', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[this.database.dialect];
     const source = `SELECT id, $2, $3 FROM ${this.#table.name} WHERE id = $1 AND token = $4 AND due > 0 ${lock}`;
     const values = [id, checkName('step', name), value, token];
-    return (
-      (await this.#insert(query, `${this.#intoSteps} ${source}`, values)) || this.#allows(query, id, token, undefined)
-    );
+    const isAdded = await this.#insert(query, `${this.#intoSteps} ${source}`, values);
+    return isAdded || this.#allows(query, id, token, undefined);
   }
 
   get #intoSteps(): string {
@@ -250,11 +245,8 @@ export class TransactionTable implements TransactionStore {
       const both = `WITH changed AS (${update} RETURNING id), added AS (${insert}) SELECT ${returning} AS done FROM changed`;
       return (await this.#run(query, both, values)).length > 0;
     }
-    const rows = await this.#run(
-      query,
-      dialect === 'postgres' ? `${update} RETURNING ${returning} AS done` : update,
-      values,
-    );
+    const text = dialect === 'postgres' ? `${update} RETURNING ${returning} AS done` : update;
+    const rows = await this.#run(query, text, values);
     const isChanged =
       dialect === 'postgres'
         ? rows.length > 0
@@ -313,12 +305,8 @@ export class TransactionTable implements TransactionStore {
 
   async #withSteps(query: Query, records: readonly TransactionRecord[]): Promise<TransactionHistory[]> {
     const select = `SELECT transaction_id, step, value FROM ${this.#steps.name} WHERE transaction_id IN (${list(records, 1)})`;
-    const rows = await this.#run(
-      query,
-      select,
-      records.map(({ id }) => id),
-    );
     const steps = new Map(records.map(({ id }): [string, StepRecord[]] => [id, []]));
+    const rows = await this.#run(query, select, [...steps.keys()]);
     for (const row of rows)
       steps.get(row['transaction_id'] as string)?.push({ name: row['step'] as string, value: row['value'] as string });
     return records.map((record) => ({ ...record, steps: steps.get(record.id)! }));
@@ -334,12 +322,8 @@ export class TransactionTable implements TransactionStore {
     if (dialect === 'postgres')
       return (await this.#run(query, `INSERT ${text} ON CONFLICT DO NOTHING RETURNING 1 AS added`, values)).length > 0;
     try {
-      const rows = await this.#run(
-        query,
-        `INSERT ${text}${dialect === 'sqlite' ? ' ON CONFLICT DO NOTHING' : ''}`,
-        values,
-      );
-      return (await changedRows(dialect, query, rows)) > 0;
+      const insert = `INSERT ${text}${dialect === 'sqlite' ? ' ON CONFLICT DO NOTHING' : ''}`;
+      return (await changedRows(dialect, query, await this.#run(query, insert, values))) > 0;
     } catch (error) {
       if (faultOf(error) === 'duplicate') return false;
       throw error;
@@ -359,9 +343,8 @@ function list(items: readonly unknown[], first: number): string {
 
 /** Which transactions may change to this state. */
 function allowing(state: TransactionState | undefined): string {
-  return state === undefined
-    ? 'due > 0'
-    : `state IN (${statesBefore[state].map((before) => `'${before}'`).join(', ')})`;
+  if (state === undefined) return 'due > 0';
+  return `state IN (${statesBefore[state].map((before) => `'${before}'`).join(', ')})`;
 }
 
 function recordOf(row: Row): TransactionRecord {

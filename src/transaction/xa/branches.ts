@@ -186,11 +186,8 @@ export class XaBranches {
     const isIt = (found: BranchId): boolean =>
       found.transaction === transaction && found.branch === branch.branch && found.coordinator === coordinator;
     const name = nameOf(branch);
-    if (!(await this.prepared()).some(isIt))
-      throw new QuorateError(
-        'not-prepared',
-        `${name} is not prepared in this database; prepared() lists those that are`,
-      );
+    const absent = `${name} is not prepared in this database; prepared() lists those that are`;
+    if (!(await this.prepared()).some(isIt)) throw new QuorateError('not-prepared', absent);
     const { clock } = this.#fence.database;
     const record = { decision, reason: storableReason(reason), at: clock.wall() };
     const operation = { transaction, branch: branch.branch, operation: BY_HAND };
@@ -219,11 +216,8 @@ export class XaBranches {
    * @throws what the store throws; InvalidOptionError; QuorateError with code `database-unavailable`
    */
   async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {
-    const {
-      store,
-      olderThanMs = 60_000,
-      orphanAfterMs = 600_000,
-    } = checkOptions('options', options, 'an object with store');
+    checkOptions('options', options, 'an object with store');
+    const { store, olderThanMs = 60_000, orphanAfterMs = 600_000 } = options;
     checkOptionKeys('recover', options, 'store olderThanMs orphanAfterMs');
     checkStore(store);
     checkNumber('olderThanMs', olderThanMs, { min: 0 });

@@ -106,10 +106,8 @@ export class KeptConnections {
   }
 
   #noteClosing(key: string): void {
-    this.#closing.set(
-      key,
-      pauseInBackground(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key)),
-    );
+    const closed = pauseInBackground(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key));
+    this.#closing.set(key, closed);
   }
 
   /**

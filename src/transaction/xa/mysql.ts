@@ -12,19 +12,15 @@ const FORMAT = 7_697_013;
 const MAX_BYTES = 64;
 
 function nameOf({ coordinator, transaction, branch }: BranchId): string {
-  const parts = [
-    encode('the id of the transaction', transaction),
-    `${coordinator}:${encode('the name of the branch', branch)}`,
-  ] as const;
-  const rooms = [MAX_BYTES, MAX_BYTES - coordinator.length - 1] as const;
-  const characters = 'in MariaDB and MySQL, where characters beyond ASCII take 6 or more';
-  if (parts[0].length > MAX_BYTES) {
-    throw new InvalidOptionError('the id of the transaction', transaction, `at most ${rooms[0]} bytes ${characters}`);
-  }
-  if (parts[1].length > MAX_BYTES) {
-    throw new InvalidOptionError('the name of the branch', branch, `at most ${rooms[1]} bytes ${characters}`);
-  }
-  return `'${parts[0]}','${parts[1]}',${FORMAT}`;
+  const global = encode('the id of the transaction', transaction);
+  const local = encode('the name of the branch', branch);
+  const room = MAX_BYTES - coordinator.length - 1;
+  const atMost = (bytes: number): string =>
+    `at most ${bytes} bytes in MariaDB and MySQL, where characters beyond ASCII take 6 or more`;
+  if (global.length > MAX_BYTES)
+    throw new InvalidOptionError('the id of the transaction', transaction, atMost(MAX_BYTES));
+  if (local.length > room) throw new InvalidOptionError('the name of the branch', branch, atMost(room));
+  return `'${global}','${coordinator}:${local}',${FORMAT}`;
 }
 
 /**

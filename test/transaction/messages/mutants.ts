@@ -61,7 +61,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a notice whose last attempt failed is given up without a word',
     suite: 'test/transaction/messages/notifications.test.ts',
     file: `${folder}/notifications.ts`,
-    find: 'if (pauseMs === null) tell(() => onAlarm(toFailing(failed)));',
+    find: 'if (pauseMs === null) tell(() => onAlarm(failed));',
     replace: 'void failed;',
   },
 ];
