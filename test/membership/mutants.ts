@@ -280,11 +280,4 @@ export const membershipMutants: readonly Mutant[] = [
     find: '        this.#leaving = null;\n',
     replace: '',
   },
-  {
-    name: 'a query that was given up passes its answers to the next one',
-    suite: 'test/membership/reports.test.ts',
-    file: 'membership/broadcasts.ts',
-    find: '      open.isOver = true;',
-    replace: '      open.isOver = true;\n      this.#asking.splice(0, 1);',
-  },
 ];

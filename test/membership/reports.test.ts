@@ -75,7 +75,11 @@ describe('a member', () => {
     const scene = new Scene();
     const [a, b] = await scene.pair();
     for (let i = 0; i < 3; i++) {
-      await scene.settled(Promise.all([b.leave(), b.leave()]));
+      const hasLeft = vi.fn();
+      const leaving = Promise.all([b.leave(), b.leave()]).then(hasLeft);
+      await scene.clock.run(0);
+      expect(hasLeft).not.toHaveBeenCalled();
+      await scene.settled(leaving);
       expect(a.member('b')?.state).toBe('left');
       await scene.settled(b.join(['a']));
       await scene.clock.run(2000);
