@@ -79,7 +79,9 @@ export class Cache<Key, Value> {
       this.#hits++;
       if (staleMs >= 0) this.#staleHits++;
       this.#policy.touch(entry);
-      if (staleMs >= 0 || this.#isDueEarly(entry, -staleMs)) void this.#refresh(key, value);
+      const { earlyRefresh, random } = this.#settings;
+      const isDue = staleMs >= 0 || (earlyRefresh > 0 && isDueEarly(-staleMs, entry.loadMs, earlyRefresh, random));
+      if (isDue) void this.#refresh(key, value);
       return value;
     }
     this.#misses++;
@@ -141,11 +143,6 @@ export class Cache<Key, Value> {
   #staleMsOf(entry: Entry | undefined): number {
     if (entry === undefined) return Infinity;
     return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
-  }
-
-  #isDueEarly({ loadMs }: Entry, leftMs: number): boolean {
-    const { earlyRefresh, random } = this.#settings;
-    return earlyRefresh > 0 && isDueEarly(leftMs, loadMs, earlyRefresh, random);
   }
 
   #join(key: Key, previous: Value | undefined): Load<Key, Value> {

@@ -4,16 +4,11 @@ import { Entry } from './entry.js';
 export class EntryList {
   /** Stands between the last and the first. */
   readonly #end = new Entry();
-  #size = 0;
-
-  /** How many there are. */
-  get size(): number {
-    return this.#size;
-  }
+  size = 0;
 
   /** The first one; `undefined` when there is none. */
   get first(): Entry | undefined {
-    return this.#size === 0 ? undefined : this.#end.after;
+    return this.size === 0 ? undefined : this.#end.after;
   }
 
   /** The one after this one, and after the last one the first. */
@@ -25,14 +20,14 @@ export class EntryList {
   /** Puts an entry last that is in no list. */
   append(entry: Entry): void {
     linkBefore(this.#end, entry);
-    this.#size++;
+    this.size++;
   }
 
   /** Takes an entry of this list out. */
   remove(entry: Entry): void {
     unlink(entry);
     entry.before = entry.after = entry; // else what is gone would keep others in memory
-    this.#size--;
+    this.size--;
   }
 
   /** Puts an entry of this list last. */

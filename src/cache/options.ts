@@ -142,12 +142,7 @@ const MOST_ENTRIES = 2 ** 23;
 const DURATION = { min: 0, max: Infinity, integer: false };
 
 /** The options of a cache, checked, with their defaults. */
-export interface Settings<Key, Value> extends Required<
-  Omit<CacheOptions<Key, Value>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>
-> {
-  readonly clock: Clock;
-  readonly ttlMs: number | ((value: Value, key: Key) => number);
-}
+export type Settings<K, V> = Required<Omit<CacheOptions<K, V>, 'load' | 'mayExist' | 'onError' | 'log' | 'sizeOf'>>;
 
 /** @throws InvalidOptionError */
 export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): Settings<Key, Value> {
@@ -157,12 +152,8 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): S
   for (const name of ['sizeOf', 'load', 'mayExist', 'onError', 'policy', 'random'] as const) {
     if (options[name] !== undefined) checkFunction(name, options[name] as () => unknown);
   }
-  if (maxBytes !== undefined && sizeOf === undefined)
-    throw new InvalidOptionError(
-      'sizeOf',
-      sizeOf,
-      'a function that returns the bytes of a value, since maxBytes is set',
-    );
+  const allowed = 'a function that returns the bytes of a value, since maxBytes is set';
+  if (maxBytes !== undefined && sizeOf === undefined) throw new InvalidOptionError('sizeOf', sizeOf, allowed);
   const { maxEntries = maxBytes === undefined ? 10_000 : MOST_ENTRIES } = options;
   const { notFoundTtlMs = typeof ttlMs === 'number' ? Math.min(ttlMs, 5000) : 5000 } = options;
   const duration = (name: 'staleWhileRevalidateMs' | 'staleIfErrorMs' | 'earlyRefresh'): number =>

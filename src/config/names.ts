@@ -45,11 +45,7 @@ function noting(value: unknown, names: Names): unknown {
 }
 
 /** The settings of a layer under the names of the schema. */
-export function rename(
-  value: unknown,
-  names: Names | undefined,
-  refuse: (path: Path, message: string) => void,
-): unknown {
+export function rename(value: unknown, names: Names, refuse: (path: Path, message: string) => void): unknown {
   const walk = (part: unknown, known: Names | undefined, path: Path): unknown => {
     if (known === undefined) return part;
     if (Array.isArray(part)) return part.map((item, i) => walk(item, known.parts.get(`${i}`), [...path, `${i}`]));

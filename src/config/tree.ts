@@ -15,6 +15,11 @@ export function plainName(name: string): string {
   return name.replace(/[-_]/g, '').toLowerCase();
 }
 
+/** The same text for paths that are the same to people. */
+export function keyOf(path: Path): string {
+  return path.map(plainName).join('\n');
+}
+
 /** What a group or a list has under a name; one that is spelled differently will do. */
 export function childOf(value: unknown, name: string): unknown {
   if (Array.isArray(value)) return /^\d+$/.test(name) ? (value as unknown[])[Number(name)] : undefined;

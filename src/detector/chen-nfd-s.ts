@@ -39,13 +39,9 @@ export class ChenNfdS extends Detector {
   constructor(options: ChenNfdSOptions) {
     checkOptionKeys('ChenNfdS', options as Configured<ChenNfdSOptions>, 'firstSentAt intervalMs shiftMs quality');
     super(0);
-    const {
-      firstSentAt,
-      intervalMs = 1000,
-      shiftMs = 1500,
-    } = checkOptions('options', options, 'an object with firstSentAt');
-    const { MAX_SAFE_INTEGER } = Number;
-    this.firstSentAt = checkNumber('firstSentAt', firstSentAt, { min: -MAX_SAFE_INTEGER, integer: false });
+    checkOptions('options', options, 'an object with firstSentAt');
+    const { firstSentAt, intervalMs = 1000, shiftMs = 1500 } = options;
+    this.firstSentAt = checkNumber('firstSentAt', firstSentAt, { min: -Number.MAX_SAFE_INTEGER, integer: false });
     this.intervalMs = checkDuration('intervalMs', intervalMs);
     this.shiftMs = checkDuration('shiftMs', shiftMs);
   }

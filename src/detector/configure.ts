@@ -104,11 +104,8 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
  * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
  */
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
-  const { detectionBeyondDelayMs, loss, delay } = checkOptions(
-    'requirements',
-    requirements,
-    'an object of requirements',
-  );
+  checkOptions('requirements', requirements, 'an object of requirements');
+  const { detectionBeyondDelayMs, loss, delay } = requirements;
   checkOptionKeys('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
   const intervalMs = chooseInterval(requirements, {
     link: unsynchronisedLink(requirements),

@@ -55,11 +55,8 @@ export function comesWithin(link: Link, ms: number): number {
   const atLeast = late(link, below);
   const atAll = late(link, 0);
   if (atLeast <= atAll) return (1 - link.loss) * (1 - atLeast);
-  throw new InvalidOptionError(
-    `delay.exceeds(${below})`,
-    atLeast,
-    `the probability of more, ${atAll} or less as for 0`,
-  );
+  const allowed = `the probability of more, ${atAll} or less as for 0`;
+  throw new InvalidOptionError(`delay.exceeds(${below})`, atLeast, allowed);
 }
 
 /**

@@ -115,9 +115,7 @@ function checkShift(name: string, shiftMs: number, intervalMs: number): void {
 function mistakes(link: Link, intervalMs: number, shiftMs: number): MistakeQuality {
   const arrives = comesWithin(link, shiftMs + intervalMs);
   const all = allMissing(link, intervalMs, shiftMs);
-  if (link.worst) {
-    return summary(intervalMs / all, intervalMs / arrives, all);
-  }
+  if (link.worst) return summary(intervalMs / all, intervalMs / arrives, all);
   if (arrives === 0) return ALWAYS_MISTAKEN;
   const suspectedMs = suspectedAfterFreshness(link, intervalMs, shiftMs);
   if (suspectedMs === undefined) return NEVER_MISTAKEN;

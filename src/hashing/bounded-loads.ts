@@ -60,12 +60,9 @@ export class BoundedLoads {
     const list = checkNodes(nodes);
     this.#placement = placement(list);
     for (const [node, weight] of list) this.#members.set(node, { weight, load: 0 });
-    if (this.#placement.nodes.join() !== sortedNames(this.#members.keys()).join())
-      throw new InvalidOptionError(
-        'placement',
-        placement,
-        'a function that returns a ConsistentHash with the given nodes',
-      );
+    if (this.#placement.nodes.join() === sortedNames(this.#members.keys()).join()) return;
+    const allowed = 'a function that returns a ConsistentHash with the given nodes';
+    throw new InvalidOptionError('placement', placement, allowed);
   }
 
   /** The nodes, in ascending order. */

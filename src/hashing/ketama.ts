@@ -1,6 +1,7 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError, isBytes } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
 import { bytesOf, type Key } from './key.js';
+import { wordAt } from './mix.js';
 import type { PointList } from './points.js';
 import { MAX_POINTS, Ring } from './ring.js';
 
@@ -35,10 +36,9 @@ export class KetamaRing extends Ring {
 
   constructor(nodes: Nodes, options: KetamaRingOptions) {
     checkOptionKeys('KetamaRing', options, 'md5');
-    const md5 = checkMd5(
-      checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node').md5,
-    );
-    super(nodes, (key) => word(md5(bytesOf(key)), 0));
+    checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node');
+    const md5 = checkMd5(options.md5);
+    super(nodes, (key) => wordAt(md5(bytesOf(key)), 0) >>> 0);
     this.#md5 = md5;
   }
 
@@ -66,13 +66,8 @@ export class KetamaRing extends Ring {
 
   #add(points: PointList, text: Key, node: number): void {
     const digest = this.#md5(bytesOf(text));
-    for (let offset = 0; offset < 16; offset += 4) points.add(word(digest, offset), node);
+    for (let offset = 0; offset < 16; offset += 4) points.add(wordAt(digest, offset) >>> 0, node);
   }
-}
-
-/** Four bytes of a digest, the least significant first. */
-function word(digest: Uint8Array, at: number): number {
-  return (digest[at]! | (digest[at + 1]! << 8) | (digest[at + 2]! << 16) | (digest[at + 3]! << 24)) >>> 0;
 }
 
 /** What gives text in hexadecimal, or another hash, would place every key and agree with nobody. */
@@ -80,9 +75,6 @@ function checkMd5(md5: Md5): Md5 {
   const digest: unknown = typeof md5 === 'function' ? md5(new Uint8Array(0)) : undefined;
   const hex = isBytes(digest) ? Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')) : [];
   if (hex.join('') === EMPTY) return md5;
-  throw new InvalidOptionError(
-    'md5',
-    md5,
-    'a function that returns the 16 bytes of MD5, such as md5 of quorate/hashing/node',
-  );
+  const allowed = 'a function that returns the 16 bytes of MD5, such as md5 of quorate/hashing/node';
+  throw new InvalidOptionError('md5', md5, allowed);
 }

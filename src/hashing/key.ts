@@ -1,5 +1,5 @@
 import library from 'murmurhash3js-revisited';
-import { InvalidOptionError, isBytes } from '../core/index.js';
+import { checkFunction, InvalidOptionError, isBytes } from '../core/index.js';
 
 const murmur = library as typeof library & { inputValidation: boolean };
 
@@ -11,8 +11,7 @@ export type KeyHash = (key: Key, seed?: number) => number;
 
 /** @throws InvalidOptionError for what is not a function */
 export function checkHash(hash: KeyHash): KeyHash {
-  if (typeof hash === 'function') return hash;
-  throw new InvalidOptionError('hash', hash, 'a function that returns a number for a key, such as hashKey32');
+  return checkFunction('hash', hash, 'a function that returns a number for a key, such as hashKey32');
 }
 
 /**
@@ -22,14 +21,8 @@ export function checkHash(hash: KeyHash): KeyHash {
  */
 export function bitsOf(hash: number): number {
   const bits = hash >>> 0;
-  if (bits === 0 && typeof hash !== 'number' && Number.isNaN(Number(hash))) {
-    throw new InvalidOptionError(
-      'what hash returned',
-      hash,
-      'a whole number from 0 to 2^32 - 1, as hashKey32 returns it',
-    );
-  }
-  return bits;
+  if (bits !== 0 || typeof hash === 'number' || !Number.isNaN(Number(hash))) return bits;
+  throw new InvalidOptionError('what hash returned', hash, 'a whole number from 0 to 2^32 - 1, as hashKey32 returns it');
 }
 
 const BUFFER_BYTES = 1024;

@@ -53,11 +53,8 @@ export class Maglev extends LaidOut {
   readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;
 
   constructor(nodes: Nodes = [], options: MaglevOptions = {}) {
-    const {
-      tableSize = 65_537,
-      hash = hashKey32,
-      permutation = permutationBy(hash),
-    } = checkOptions('options', options);
+    checkOptions('options', options);
+    const { tableSize = 65_537, hash = hashKey32, permutation = permutationBy(hash) } = options;
     checkOptionKeys('Maglev', options, 'tableSize hash permutation');
     super(hash);
     this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);

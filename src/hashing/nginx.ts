@@ -39,13 +39,9 @@ export class NginxRing extends Ring {
     checkNumber(`weight of ${node}`, weight, { min: 0, max: MAX_WEIGHT });
     const total = this.takenWith(node, weight);
     if (total <= MAX_TOTAL_WEIGHT) return;
-    const most = MAX_TOTAL_WEIGHT - total + weight;
+    const allowed = `at most ${MAX_TOTAL_WEIGHT - total + weight}, with the weights of the others`;
     const remedy = 'divide all weights by the same number, here and in nginx';
-    throw new InvalidOptionError(
-      `weight of ${node}`,
-      weight,
-      `at most ${most}, with the weights of the others; ${remedy}`,
-    );
+    throw new InvalidOptionError(`weight of ${node}`, weight, `${allowed}; ${remedy}`);
   }
 
   /** @internal */

@@ -68,10 +68,8 @@ class EqualScores implements Layout {
   }
 
   preferred(hash: number, wanted: number): Iterable<number> {
-    return byCost(
-      this.#hashes.map((own, node) => 2 ** 32 - 1 - mix32((hash ^ own) + this.#offsets[node]!)),
-      wanted,
-    );
+    const costs = this.#hashes.map((own, node) => 2 ** 32 - 1 - mix32((hash ^ own) + this.#offsets[node]!));
+    return byCost(costs, wanted);
   }
 }
 

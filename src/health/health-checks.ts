@@ -132,6 +132,21 @@ export const HEALTH_CHECKS_KEYS = `check intervalMs firstCheckWithinMs fastInter
   healthyThreshold unhealthyThreshold initiallyHealthy firstDecides jitter maxConcurrent maxNodes onError log random
   clock`;
 
+type Settings = Required<Omit<HealthChecksOptions, 'check' | 'onError' | 'log' | 'random' | 'clock'>>;
+
+function settingsOf(options: HealthChecksOptions): Settings {
+  const { intervalMs = 2000, timeoutMs = 5000, healthyThreshold = 2, unhealthyThreshold = 3, jitter = 0.1 } = options;
+  const { fastIntervalMs = intervalMs, downIntervalMs = intervalMs, firstCheckWithinMs = intervalMs } = options;
+  const { initiallyHealthy = true, firstDecides = false, maxConcurrent = 100, maxNodes = 10_000 } = options;
+  const times = { intervalMs, fastIntervalMs, downIntervalMs, timeoutMs };
+  const counts = { healthyThreshold, unhealthyThreshold, maxConcurrent, maxNodes };
+  for (const [name, ms] of Object.entries(times)) checkNumber(name, ms, { min: 1, max: LONGEST_MS });
+  for (const [name, count] of Object.entries(counts)) checkNumber(name, count, { min: 1 });
+  checkNumber('firstCheckWithinMs', firstCheckWithinMs, { min: 0, max: LONGEST_MS });
+  checkNumber('jitter', jitter, { min: 0, max: 0.5, integer: false });
+  return { ...times, ...counts, firstCheckWithinMs, jitter, initiallyHealthy, firstDecides };
+}
+
 /** What is known about a server. */
 export interface HealthCheckStatus extends Readonly<ThresholdState> {
   /** Its name, as it was added. */
@@ -168,17 +183,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   readonly #report: Report<[node: string]>;
   /** Servers that were reported, and have not been healthy since. */
   readonly #reported = new WeakSet<Checked>();
-  readonly #thresholds: Thresholds;
-  readonly #intervalMs: number;
-  readonly #firstCheckWithinMs: number;
-  readonly #fastIntervalMs: number;
-  readonly #downIntervalMs: number;
-  readonly #timeoutMs: number;
-  readonly #initiallyHealthy: boolean;
-  readonly #firstDecides: boolean;
-  readonly #jitter: number;
-  readonly #maxConcurrent: number;
-  readonly #maxNodes: number;
+  readonly #settings: Settings;
   readonly #random: () => number;
   readonly #clock: Clock;
   readonly #nodes = new Map<string, Checked>();
@@ -193,26 +198,9 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   constructor(options: HealthChecksOptions) {
     checkOptions('options', options, 'an object with a check');
     checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
-    const { check, intervalMs = 2000, timeoutMs = 5000, healthyThreshold = 2, unhealthyThreshold = 3 } = options;
-    const { fastIntervalMs = intervalMs, downIntervalMs = intervalMs, firstCheckWithinMs = intervalMs } = options;
-    const { jitter = 0.1, initiallyHealthy = true, firstDecides = false } = options;
-    const { maxConcurrent = 100, maxNodes = 10_000 } = options;
-    this.#check = checkFunction('check', check, 'a function such as httpCheck() of quorate/health/node');
+    this.#check = checkFunction('check', options.check, 'a function such as httpCheck() of quorate/health/node');
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
-    this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1, max: LONGEST_MS });
-    this.#fastIntervalMs = checkNumber('fastIntervalMs', fastIntervalMs, { min: 1, max: LONGEST_MS });
-    this.#downIntervalMs = checkNumber('downIntervalMs', downIntervalMs, { min: 1, max: LONGEST_MS });
-    this.#firstCheckWithinMs = checkNumber('firstCheckWithinMs', firstCheckWithinMs, { min: 0, max: LONGEST_MS });
-    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: LONGEST_MS });
-    this.#thresholds = {
-      healthyThreshold: checkNumber('healthyThreshold', healthyThreshold, { min: 1 }),
-      unhealthyThreshold: checkNumber('unhealthyThreshold', unhealthyThreshold, { min: 1 }),
-    };
-    this.#jitter = checkNumber('jitter', jitter, { min: 0, max: 0.5, integer: false });
-    this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
-    this.#maxNodes = checkNumber('maxNodes', maxNodes, { min: 1 });
-    this.#initiallyHealthy = initiallyHealthy;
-    this.#firstDecides = firstDecides;
+    this.#settings = settingsOf(options);
     this.#random = options.random ?? systemRandom;
     this.#clock = checkClock(options.clock);
   }
@@ -232,12 +220,12 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
     if (this.#closed) throw new ClosedError('this HealthChecks object');
     if (this.#nodes.has(node)) return;
-    if (this.#nodes.size >= this.#maxNodes) throw new OverloadedError('the health checks', this.#maxNodes);
-    const healthy = this.#initiallyHealthy;
+    if (this.#nodes.size >= this.#settings.maxNodes) throw new OverloadedError('the health checks', this.#settings.maxNodes);
+    const healthy = this.#settings.initiallyHealthy;
     const counts = { healthy, successes: 0, failures: 0, checks: 0 };
     const checked: Checked = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };
     this.#nodes.set(node, checked);
-    this.#arm(checked, this.#random() * this.#firstCheckWithinMs);
+    this.#arm(checked, this.#random() * this.#settings.firstCheckWithinMs);
     if (!healthy) this.#listeners.tell(node, false);
   }
 
@@ -298,7 +286,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   #begin(): void {
     if (this.#closed) return;
     for (const checked of this.#due) {
-      if (this.#underWay >= this.#maxConcurrent) return;
+      if (this.#underWay >= this.#settings.maxConcurrent) return;
       this.#due.delete(checked);
       this.#underWay++;
       this.#run(checked);
@@ -318,8 +306,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       if (result !== undefined) this.#ended(checked, began, result.error);
       this.#begin();
     };
-    const stopTimer = onFairTimeout(this.#clock, this.#timeoutMs, () => {
-      const error = new TimeoutError(what, this.#timeoutMs);
+    const stopTimer = onFairTimeout(this.#clock, this.#settings.timeoutMs, () => {
+      const error = new TimeoutError(what, this.#settings.timeoutMs);
       end({ error });
       controller.abort(error);
     });
@@ -341,14 +329,14 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const before = checked.healthy;
     const success = error === null;
     if (!isShortage(error)) {
-      countResult(checked, success, this.#thresholds);
-      if (first && this.#firstDecides) checked.healthy = success;
+      countResult(checked, success, this.#settings);
+      if (first && this.#settings.firstDecides) checked.healthy = success;
     }
-    const interval = this.#intervalOf(checked) * (1 + this.#jitter * (2 * this.#random() - 1));
+    const interval = this.#intervalOf(checked) * (1 + this.#settings.jitter * (2 * this.#random() - 1));
     this.#arm(checked, Math.max(0, began + interval - this.#clock.now()));
     this.#reportIfDown(checked, before);
     if (checked.healthy !== before) this.#listeners.tell(checked.node, checked.healthy);
-    if (success && checked.successes === this.#thresholds.healthyThreshold) this.#recoveries.tell(checked.node);
+    if (success && checked.successes === this.#settings.healthyThreshold) this.#recoveries.tell(checked.node);
   }
 
   /** Once for each outage, also of a server that never was healthy. */
@@ -356,13 +344,13 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     const { node, healthy, failures, error } = checked;
     if (isShortage(error)) return this.#report(error, node);
     if (healthy) return void this.#reported.delete(checked);
-    if (this.#reported.has(checked) || !(wasHealthy || failures >= this.#thresholds.unhealthyThreshold)) return;
+    if (this.#reported.has(checked) || !(wasHealthy || failures >= this.#settings.unhealthyThreshold)) return;
     this.#reported.add(checked);
     this.#report(error, node);
   }
 
   #intervalOf({ healthy, successes, failures }: Checked): number {
-    if (healthy ? failures > 0 : successes > 0) return this.#fastIntervalMs;
-    return healthy ? this.#intervalMs : this.#downIntervalMs;
+    if (healthy ? failures > 0 : successes > 0) return this.#settings.fastIntervalMs;
+    return healthy ? this.#settings.intervalMs : this.#settings.downIntervalMs;
   }
 }

@@ -96,7 +96,7 @@ export class OutlierDetector {
   readonly #maxEjectionMs: number;
   readonly #maxEjected: number;
   readonly #consecutiveFailures: number;
-  readonly #rules: readonly (readonly [EjectionReason, OutlierRule])[];
+  readonly #rules: (readonly [EjectionReason, OutlierRule])[] = [];
   readonly #options: OutlierDetectorOptions;
   readonly #report: Report;
   readonly #now: () => number;
@@ -110,13 +110,9 @@ export class OutlierDetector {
 
   /** @throws InvalidOptionError */
   constructor(options: OutlierDetectorOptions = {}) {
-    const {
-      intervalMs = 10_000,
-      baseEjectionMs = 30_000,
-      maxEjectionMs = 300_000,
-      maxEjected = 0.1,
-    } = checkOptions('options', options);
+    checkOptions('options', options);
     checkOptionKeys('OutlierDetector', options, OUTLIER_KEYS);
+    const { intervalMs = 10_000, baseEjectionMs = 30_000, maxEjectionMs = 300_000, maxEjected = 0.1 } = options;
     const { consecutiveFailures = 5, successRate = {}, failurePercentage = {} } = options;
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
     this.#baseEjectionMs = checkNumber('baseEjectionMs', baseEjectionMs, { min: 1 });
@@ -124,10 +120,8 @@ export class OutlierDetector {
     this.#maxEjected = checkNumber('maxEjected', maxEjected, { min: 0, max: 1, integer: false });
     this.#consecutiveFailures =
       consecutiveFailures === false ? Infinity : checkNumber('consecutiveFailures', consecutiveFailures, { min: 1 });
-    const rules: [EjectionReason, OutlierRule][] = [];
-    if (successRate !== false) rules.push(['success-rate', successRateRule(successRate)]);
-    if (failurePercentage !== false) rules.push(['failure-percentage', failurePercentageRule(failurePercentage)]);
-    this.#rules = rules;
+    if (successRate !== false) this.#rules.push(['success-rate', successRateRule(successRate)]);
+    if (failurePercentage !== false) this.#rules.push(['failure-percentage', failurePercentageRule(failurePercentage)]);
     this.#options = options;
     this.#report = reporter(options, 'onEjection or onReturn threw');
     this.#now = options.now ?? systemNow;

@@ -37,11 +37,7 @@ export type OutlierRule = <Node extends OutlierCounts>(nodes: readonly Node[]) =
 /** Equal success rates must not differ from their own mean because it is rounded. */
 const ROUNDING = 1e-12;
 
-/**
- * The success rate below the mean by too many standard deviations of the population, of all nodes with enough requests.
- *
- * @throws InvalidOptionError
- */
+/** The success rate below the mean by too many standard deviations of the population, of nodes with enough requests. */
 export function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
   const { stdevFactor = 1.9, minNodes = 5, minRequests = 100 } = checkOptions('successRate', options);
   checkOptionKeys('successRate', options, 'stdevFactor minNodes minRequests');
@@ -58,11 +54,7 @@ export function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
   };
 }
 
-/**
- * More than a part of the requests failed, of all nodes with enough requests.
- *
- * @throws InvalidOptionError
- */
+/** More than a part of the requests failed, of nodes with enough requests. */
 export function failurePercentageRule(options: FailurePercentageOptions = {}): OutlierRule {
   const { threshold = 0.85, minNodes = 5, minRequests = 50 } = checkOptions('failurePercentage', options);
   checkOptionKeys('failurePercentage', options, 'threshold minNodes minRequests');

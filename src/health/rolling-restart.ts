@@ -146,7 +146,8 @@ export async function rollingRestart(
 ): Promise<void> {
   checkOptionKeys('rollingRestart', options, KEYS);
   const names = checkList('nodes', nodes, 'names');
-  checkActions(actions);
+  checkOptions('actions', actions, 'an object of functions');
+  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const) checkFunction(`actions.${name}`, actions[name]);
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'names, each once');
   const restart = new Restart(names, actions, options);
   await whileHeld(checkClock(options.clock), restartAll(restart, names, options.signal));
@@ -164,11 +165,6 @@ async function restartAll(restart: Restart, names: readonly string[], signal: Ab
       throw await undo(restart, error, restarted, names.length);
     }
   }
-}
-
-function checkActions(actions: RestartActions): void {
-  checkOptions('actions', actions, 'an object of functions');
-  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const) checkFunction(`actions.${name}`, actions[name]);
 }
 
 /** Rolls back the node that failed if it was stopped, then the others, the last one first, until that fails, too. */
@@ -215,28 +211,22 @@ class Restart {
   readonly #options: RollingRestartOptions;
   readonly #clock: Clock;
   readonly #report: Report<[node: string, call: string]>;
-  readonly #noticeMs: number;
-  readonly #idleDeadlineMs: number;
-  readonly #healthyDeadlineMs: number;
-  readonly #stepDeadlineMs: number;
-  readonly #settleMs: number;
-  readonly #pollMs: number;
+  readonly #times: Readonly<Record<keyof RollingRestartOptions & `${string}Ms`, number>>;
 
   constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
     this.#nodes = nodes;
     this.#actions = actions;
     this.#options = checkOptions('options', options);
     this.#clock = checkClock(options.clock);
-    this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', (node, call) => ({
-      node,
-      call,
-    }));
-    this.#noticeMs = checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 });
-    this.#idleDeadlineMs = checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 });
-    this.#healthyDeadlineMs = checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 });
-    this.#stepDeadlineMs = checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 });
-    this.#settleMs = checkNumber('settleMs', options.settleMs ?? 0, { min: 0 });
-    this.#pollMs = checkNumber('pollMs', options.pollMs ?? 100, { min: 1 });
+    this.#report = reporter(options, 'a call in a rolling restart failed', (node, call) => ({ node, call }));
+    this.#times = {
+      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
+      idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
+      healthyDeadlineMs: checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 }),
+      stepDeadlineMs: checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 }),
+      settleMs: checkNumber('settleMs', options.settleMs ?? 0, { min: 0 }),
+      pollMs: checkNumber('pollMs', options.pollMs ?? 100, { min: 1 }),
+    };
   }
 
   get canGoBack(): boolean {
@@ -256,7 +246,7 @@ class Restart {
       }
     };
     const timed = (name: RestartStep, action: () => unknown): Promise<void> =>
-      step(name, () => this.#within(this.#stepDeadlineMs, `the step "${name}" of ${node}`, action));
+      step(name, () => this.#within(this.#times.stepDeadlineMs, `the step "${name}" of ${node}`, action));
     const admit = (): Promise<void> => timed('admit', () => actions.admit?.(node));
 
     if (!rollingBack) await step('check', () => this.#checkOthers(node));
@@ -291,7 +281,7 @@ class Restart {
     if (this.#options.requireOthers === false) return;
     for (const other of this.#nodes) {
       if (other === node) continue;
-      const { healthy, cause } = await this.#askHealth(other, this.#stepDeadlineMs);
+      const { healthy, cause } = await this.#askHealth(other, this.#times.stepDeadlineMs);
       if (!healthy)
         throw new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
     }
@@ -299,32 +289,32 @@ class Restart {
 
   /** Also when the deadline has passed, or the signal has aborted. */
   async #untilIdle(node: string, signal: AbortSignal | undefined): Promise<void> {
-    await pauseInBackground(this.#clock, this.#noticeMs, signal);
-    const deadline = this.#clock.now() + this.#idleDeadlineMs;
+    await pauseInBackground(this.#clock, this.#times.noticeMs, signal);
+    const deadline = this.#clock.now() + this.#times.idleDeadlineMs;
     for (;;) {
       const left = deadline - this.#clock.now();
       if (left <= 0 || signal?.aborted) return;
       const what = `the number of requests of ${node}`;
-      const inFlight = await this.#within(this.#stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
+      const inFlight = await this.#within(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
       if (inFlight === 0) return;
-      await pauseInBackground(this.#clock, Math.min(this.#pollMs, left), signal);
+      await pauseInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
     }
   }
 
   async #untilHealthy(node: string): Promise<void> {
-    const deadline = this.#clock.now() + this.#healthyDeadlineMs;
+    const deadline = this.#clock.now() + this.#times.healthyDeadlineMs;
     let since = Infinity;
     let lastError: unknown;
     for (;;) {
       const { healthy, cause } = await this.#askHealth(node, Math.max(0, deadline - this.#clock.now()));
       const now = this.#clock.now();
       since = healthy ? Math.min(since, now) : Infinity;
-      if (now - since >= this.#settleMs) return;
+      if (now - since >= this.#times.settleMs) return;
       // The deadline cuts the last question short, so an earlier error says more.
       lastError = now < deadline ? cause : (lastError ?? cause);
       if (now >= deadline)
-        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#healthyDeadlineMs, { cause: lastError });
-      await pause(this.#clock, Math.min(this.#pollMs, deadline - now));
+        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, { cause: lastError });
+      await pause(this.#clock, Math.min(this.#times.pollMs, deadline - now));
     }
   }
 

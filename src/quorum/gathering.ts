@@ -9,7 +9,6 @@ import {
   reasonOf,
   TimeoutError,
   type Cancel,
-  type Clock,
   type NodeId,
 } from '../core/index.js';
 import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
@@ -19,6 +18,8 @@ import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 
 /** How long to wait unless the caller says otherwise, in milliseconds. */
 export const DEFAULT_TIMEOUT_MS = 5000;
+/** What clocks can wait. */
+const WAITS = { min: 1, max: 0x7fff_ffff, integer: false };
 
 // What is known of a member, such that what a quorum has reached says how it stands: won at YES, possible with those who
 // were asked at PENDING, only with others at NOT_ASKED, and not at all when it has not even reached that.
@@ -42,7 +43,8 @@ export class Gathering<Answer> {
   readonly #stopping = new AbortController();
   readonly #settled = deferred<Gathered<Answer>>();
   readonly #releaseProcess: Cancel;
-  readonly #cancelTimers: Cancel;
+  readonly #cancelTimeout: Cancel;
+  #cancelHedge: Cancel | undefined;
   readonly #unwatch: Cancel | undefined;
   #isDecided = false;
 
@@ -56,7 +58,13 @@ export class Gathering<Answer> {
     const { members } = checkSystem('system', system);
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
     const clock = checkClock(options.clock);
-    const first = check(options, timeoutMs, members);
+    const { hedgeAfterMs, first } = options;
+    checkNumber('timeoutMs', timeoutMs, WAITS);
+    if (hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', hedgeAfterMs, WAITS);
+    const positions = new Map(members.map((member, place) => [member, place]));
+    const places = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
+    if (places.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
+    checkSignal(signal);
     this.#request = request;
     this.#system = system;
     this.#options = options;
@@ -65,9 +73,13 @@ export class Gathering<Answer> {
     this.#releaseProcess = holdProcess(clock);
     const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReached(error));
     const askOneMore = (): boolean => members.some((_, place) => this.#ask(place));
-    this.#cancelTimers = arm(clock, options, timeoutMs, timeOut, askOneMore);
+    this.#cancelTimeout = onDeadline(clock, timeoutMs, () => timeOut(new TimeoutError('a quorum', timeoutMs)));
+    const hedge = (ms: number): void => {
+      this.#cancelHedge = onDeadline(clock, ms, () => askOneMore() && hedge(ms));
+    };
+    if (hedgeAfterMs !== undefined) hedge(hedgeAfterMs);
     this.#unwatch = signal && onAbort(signal, () => this.#giveUp(signal.reason));
-    for (const place of first) this.#ask(place);
+    for (const place of places) this.#ask(place);
     this.#advance();
   }
 
@@ -76,7 +88,7 @@ export class Gathering<Answer> {
     const states = this.#states;
     const member = this.#system.members[place]!;
     if (this.#isDecided || states[place] !== NOT_ASKED) return false;
-    states[place] = mayBeAsked(this.#options, member, (error) => this.#giveUp(error)) ? PENDING : NOT_YES;
+    states[place] = this.#mayAsk(member) ? PENDING : NOT_YES;
     if (states[place] !== PENDING) return false;
     this.#pending.add(member);
     const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
@@ -92,6 +104,16 @@ export class Gathering<Answer> {
     return !this.#isDecided;
   }
 
+  #mayAsk(member: NodeId): boolean {
+    const { mayAsk } = this.#options;
+    try {
+      return mayAsk?.(member) !== false;
+    } catch (error) {
+      this.#giveUp(error); // nobody would catch it in the callback of a timer
+      return false;
+    }
+  }
+
   /** Asks more members if a quorum needs them. Decides as soon as it can. Ends when no answer is pending. */
   #advance(): void {
     const canReach = (state: number): boolean => hasReached(this.#system, this.#states, state);
@@ -105,7 +127,8 @@ export class Gathering<Answer> {
     }
     if (this.#isDecided) this.#releaseProcess();
     if (this.#pending.size > 0) return;
-    this.#cancelTimers();
+    this.#cancelTimeout();
+    this.#cancelHedge?.();
     this.#unwatch?.();
     this.#settled.resolve(this.#gathered());
   }
@@ -138,52 +161,6 @@ export class Gathering<Answer> {
 /** Whether an error says that nothing has happened. */
 function isRefusal(error: unknown): boolean {
   return isQuorateError(error) && error.outcome === 'failed';
-}
-
-/** What `mayAsk` says. Hands on what it throws, which nobody would catch in the callback of a timer. */
-function mayBeAsked({ mayAsk }: GatherOptions<never>, member: NodeId, onError: (error: unknown) => void): boolean {
-  try {
-    return mayAsk?.(member) !== false;
-  } catch (error) {
-    onError(error);
-    return false;
-  }
-}
-
-/** Whom to ask at once, as places. Throws what is wrong with the options. */
-function check(
-  { hedgeAfterMs = 1, first, signal }: GatherOptions<never>,
-  timeoutMs: number,
-  members: readonly NodeId[],
-): readonly number[] {
-  const range = { min: 1, max: 0x7fff_ffff, integer: false }; // what clocks can wait
-  checkNumber('timeoutMs', timeoutMs, range);
-  checkNumber('hedgeAfterMs', hedgeAfterMs, range);
-  const positions = new Map(members.map((member, place) => [member, place]));
-  const places = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
-  if (places.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
-  checkSignal(signal);
-  return places;
-}
-
-/** Calls `timeOut` once, and `hedge` again and again while it says `true`. */
-function arm(
-  clock: Clock,
-  { hedgeAfterMs }: GatherOptions<never>,
-  timeoutMs: number,
-  timeOut: (error: TimeoutError) => void,
-  hedge: () => boolean,
-): Cancel {
-  const cancelTimeout = onDeadline(clock, timeoutMs, () => timeOut(new TimeoutError('a quorum', timeoutMs)));
-  let cancelHedge: Cancel | undefined;
-  const again = (): void => {
-    if (hedgeAfterMs !== undefined) cancelHedge = onDeadline(clock, hedgeAfterMs, () => hedge() && again());
-  };
-  again();
-  return () => {
-    cancelTimeout();
-    cancelHedge?.();
-  };
 }
 
 /**

@@ -40,9 +40,32 @@ export class DisjointQuorumsError extends QuorateError {
 export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [NodeId[], NodeId[]] | null {
   checkSystem('first', first);
   checkSystem('second', second);
-  const found = new Search(first, second).run();
-  if (found === null) return null;
-  return [minimize(first, found[0]), minimize(second, found[1])];
+  const members = [...new Set([...first.members, ...second.members])];
+  const [ofFirst, ofSecond] = [new Remainders(first), new Remainders(second)];
+  /** Whom the first side has, as true, and the second, as false. */
+  const sides = new Map<NodeId, boolean>();
+  const failed = new Set<string>();
+  /** Gives members to one side or the other, until each side has a quorum. */
+  const assign = (from: number, one: Remainder, other: Remainder): boolean => {
+    if (one.key === '-' || other.key === '-') return false;
+    if (one.key === '+' && other.key === '+') return true;
+    const key = `${from} ${one.key} ${other.key}`;
+    if (failed.has(key)) return false;
+    const member = members[from]!;
+    for (const isFirst of [true, false]) {
+      sides.set(member, isFirst);
+      if (assign(from + 1, ofFirst.with(one, member, isFirst), ofSecond.with(other, member, !isFirst))) return true;
+    }
+    sides.delete(member);
+    failed.add(key);
+    if (failed.size <= MAX_REMEMBERED) return false;
+    const problem = 'it takes too long to check that all quorums have a common member';
+    const remedy = 'use fewer members, or nested parts that name each member once';
+    throw new QuorateError('quorums-too-complex', `${problem}; ${remedy}`);
+  };
+  if (!assign(0, ofFirst.start, ofSecond.start)) return null;
+  const side = (isFirst: boolean): NodeId[] => members.filter((member) => sides.get(member) === isFirst);
+  return [minimize(first, side(true)), minimize(second, side(false))];
 }
 
 /**
@@ -69,52 +92,4 @@ export function minimize(system: QuorumSystem, quorum: readonly NodeId[]): NodeI
     if (!hasReached(system, values, 1)) values[i] = 1;
   }
   return system.members.filter((_, i) => values[i] === 1);
-}
-
-/** Gives members to one side or the other, until each side has a quorum. */
-class Search {
-  readonly #members: readonly NodeId[];
-  readonly #remainders: readonly [Remainders, Remainders];
-  /** Whom the first side has, as true, and the second, as false. */
-  readonly #sides = new Map<NodeId, boolean>();
-  readonly #failed = new Set<string>();
-
-  constructor(first: QuorumSystem, second: QuorumSystem) {
-    this.#members = [...new Set([...first.members, ...second.members])];
-    this.#remainders = [new Remainders(first), new Remainders(second)];
-  }
-
-  run(): [NodeId[], NodeId[]] | null {
-    const [first, second] = this.#remainders;
-    if (!this.#assign(0, first.start, second.start)) return null;
-    const side = (isFirst: boolean): NodeId[] => this.#members.filter((member) => this.#sides.get(member) === isFirst);
-    return [side(true), side(false)];
-  }
-
-  #assign(from: number, first: Remainder, second: Remainder): boolean {
-    if (first.key === '-' || second.key === '-') return false;
-    if (first.key === '+' && second.key === '+') return true;
-    const key = `${from} ${first.key} ${second.key}`;
-    if (this.#failed.has(key)) return false;
-    const member = this.#members[from]!;
-    for (const isFirst of [true, false]) {
-      this.#sides.set(member, isFirst);
-      const [ofFirst, ofSecond] = this.#remainders;
-      if (this.#assign(from + 1, ofFirst.with(first, member, isFirst), ofSecond.with(second, member, !isFirst)))
-        return true;
-    }
-    this.#sides.delete(member);
-    this.#remember(key);
-    return false;
-  }
-
-  #remember(key: string): void {
-    this.#failed.add(key);
-    if (this.#failed.size <= MAX_REMEMBERED) return;
-    const remedy = 'use fewer members, or nested parts that name each member once';
-    throw new QuorateError(
-      'quorums-too-complex',
-      `it takes too long to check that all quorums have a common member; ${remedy}`,
-    );
-  }
 }

@@ -21,10 +21,8 @@ export function weighted(
     : checkRecord('weights', weights, 'weights by member, or a list of pairs');
   let total = 0;
   for (const [part, weight] of pairs) {
-    total += checkNumber(`weight of ${isSystem(part) ? formatSystem(part) : part}`, weight, {
-      min: 0,
-      max: MAX_TOTAL_WEIGHT,
-    });
+    const name = isSystem(part) ? formatSystem(part) : part;
+    total += checkNumber(`weight of ${name}`, weight, { min: 0, max: MAX_TOTAL_WEIGHT });
   }
   checkNumber('the sum of the weights', total, { min: 1, max: MAX_TOTAL_WEIGHT });
   const needed = checkNumber('threshold', threshold ?? Math.floor(total / 2) + 1, { min: 1, max: total });
@@ -120,10 +118,8 @@ export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Reco
   const pairs = checkList('groups', groups, 'groups').map((group) =>
     isList(group) ? group.map((id) => [id, 1] as const) : checkRecord('group', group, 'a list or weights by member'),
   );
-  checkMembers(
-    'groups',
-    pairs.flatMap((group) => group.map(([id]) => id)),
-  );
+  const members = pairs.flatMap((group) => group.map(([id]) => id));
+  checkMembers('groups', members);
   const voting = pairs.filter((group) => group.some(([, weight]) => weight > 0));
   if (voting.length === 0) throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one with weight');
   return choose(majoritySize(voting.length), ...voting.map((group) => weighted(group)));

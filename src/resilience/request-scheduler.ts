@@ -20,6 +20,8 @@ export interface RequestSchedulerOptions {
   readonly clock?: Clock;
 }
 
+const KEYS = 'maxConcurrent maxQueued queueTimeoutMs targetDelayMs intervalMs clock';
+
 /** What {@link RequestScheduler.status} returns. */
 export interface RequestSchedulerStatus {
   readonly underWay: number;
@@ -50,21 +52,15 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: RequestSchedulerOptions) {
     checkOptions('options', options, 'an object with maxConcurrent');
-    checkOptionKeys(
-      'RequestScheduler',
-      options,
-      'maxConcurrent maxQueued queueTimeoutMs targetDelayMs intervalMs clock',
-    );
-    const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
-    const clock = checkClock(options.clock);
-    const { targetDelayMs = 100, intervalMs = 1000 } = options;
+    checkOptionKeys('RequestScheduler', options, KEYS);
+    const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000, targetDelayMs = 100, intervalMs = 1000 } = options;
+    this.#clock = checkClock(options.clock);
     this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
     checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
     this.#targetDelayMs = checkNumber('targetDelayMs', targetDelayMs, { min: 0 });
     this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
-    this.#clock = clock;
-    this.#queue = new WaitingQueue('the request scheduler', maxQueued, queueTimeoutMs, clock);
+    this.#queue = new WaitingQueue('the request scheduler', maxQueued, queueTimeoutMs, this.#clock);
   }
 
   /** How many requests are open. */
@@ -143,9 +139,7 @@ export class RequestScheduler implements Policy, AsyncDisposable {
   }
 
   #tooSlow(): OverloadedError {
-    return new OverloadedError(
-      'the waiting time in the request scheduler',
-      `${this.#targetDelayMs} ms (targetDelayMs)`,
-    );
+    const limit = `${this.#targetDelayMs} ms (targetDelayMs)`;
+    return new OverloadedError('the waiting time in the request scheduler', limit);
   }
 }

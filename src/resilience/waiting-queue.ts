@@ -79,13 +79,9 @@ export class WaitingQueue<Request, T> {
     if (this.#closed) throw new ClosedError(this.#what);
     if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#what, this.#limit);
     return new Promise<T>((resolve, reject) => {
-      const clock = this.#clock;
-      const unwatch = watchLimit(
-        { clock, signal },
-        () => {},
-        (reason) => this.#refuse(waiter, reason),
-      );
-      const since = clock.now();
+      const leave = (reason: unknown): void => this.#refuse(waiter, reason);
+      const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, leave);
+      const since = this.#clock.now();
       const waiter: Waiter<Request, T> = { request, priority, since, timeoutMs, resolve, reject, signal, unwatch };
       this.#waiting[priority]!.set(waiter, waiter);
       this.#length++;

@@ -42,6 +42,7 @@ const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
   'rate-limit': 'calls that wait for it would look slow, or take up places',
   'attempt-time-limit': 'a place would be free while its call goes on',
 };
+const SHARED_TIME = "all attempts would share its time (if you want that, use scope: 'total')";
 
 /** Several policies around each call, made by {@link wrap}. */
 export class WrappedPolicy implements Policy {
@@ -91,19 +92,12 @@ function checkOrder(kinds: readonly PolicyKind[]): void {
   for (const [i, inner] of kinds.entries()) {
     const outer = kinds[i - 1];
     if (outer === undefined) continue;
+    const problem = outer === 'attempt-time-limit' && inner === 'retry' ? SHARED_TIME : TOO_FAR_IN[inner];
     if (RANKS[outer] > RANKS[inner])
-      throw new PolicyOrderError(
-        `the ${nameOf(inner)} cannot be inside the ${nameOf(outer)}: ${problemOf(outer, inner)}`,
-        order,
-      );
+      throw new PolicyOrderError(`the ${nameOf(inner)} cannot be inside the ${nameOf(outer)}: ${problem}`, order);
     if (outer === 'retry' && inner === 'retry')
       throw new PolicyOrderError('a retry inside another multiplies the attempts', [...new Set(order)]);
   }
-}
-
-function problemOf(outer: PolicyKind, inner: PolicyKind): string {
-  const limitsAll = outer === 'attempt-time-limit' && inner === 'retry';
-  return limitsAll ? "all attempts would share its time (if you want that, use scope: 'total')" : TOO_FAR_IN[inner]!;
 }
 
 function nameOf(kind: PolicyKind): string {

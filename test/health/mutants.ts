@@ -55,7 +55,7 @@ export const healthMutants: readonly Mutant[] = [
     name: 'all checks that are due begin at once',
     suite: 'test/health/health-checks.test.ts',
     file: 'health/health-checks.ts',
-    find: '      if (this.#underWay >= this.#maxConcurrent) return;\n',
+    find: '      if (this.#underWay >= this.#settings.maxConcurrent) return;\n',
     replace: '',
   },
   {
@@ -76,8 +76,8 @@ export const healthMutants: readonly Mutant[] = [
     name: 'a check has failed whose answer was there before it was looked at',
     suite: 'test/health/health-checks.test.ts',
     file: 'health/health-checks.ts',
-    find: 'onFairTimeout(this.#clock, this.#timeoutMs,',
-    replace: 'this.#clock.after(this.#timeoutMs,',
+    find: 'onFairTimeout(this.#clock, this.#settings.timeoutMs,',
+    replace: 'this.#clock.after(this.#settings.timeoutMs,',
   },
   {
     name: 'a turn of the event loop counts for as long as it was blocked',

@@ -217,7 +217,8 @@ export class FleetCache<Value> implements AsyncDisposable {
     const request = parseRequest(body);
     if (request.type === 'forget') return this.#forget(request.keys);
     try {
-      return answer(await this.#own.fetch(request.key, { signal }));
+      const value = await this.#own.fetch(request.key, { signal });
+      return value === undefined ? {} : { value }; // an answer without a value says that there is none
     } catch (error) {
       if (!signal.aborted) this.#onError(error);
       throw new QuorateError('load-failed', `${this.#id}, which owns the key, could not load it; its onError says why`);
@@ -241,9 +242,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 }
 
-function isSource<Value>(
-  members: FleetCacheOptions<Value>['members'],
-): members is Parameters<typeof followEndpoints>[1] {
+function isSource(members: unknown): members is Parameters<typeof followEndpoints>[1] {
   return typeof (Object(members) as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
 }
 
@@ -254,20 +253,11 @@ type FleetRequest =
 
 /** @throws MalformedError */
 function parseRequest(body: unknown): FleetRequest {
-  const { type, key, keys } = Object(body) as {
-    readonly type?: unknown;
-    readonly key?: unknown;
-    readonly keys?: unknown;
-  };
+  const { type, key, keys } = Object(body) as Readonly<Record<string, unknown>>;
   if (type === 'fetch' && typeof key === 'string') return { type, key };
   if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((one) => typeof one === 'string'))))
     return { type, keys };
   throw new MalformedError('it is not a request for a cache: other programs must use another channelName');
-}
-
-/** An answer without a value says that there is none. */
-function answer(value: unknown): object {
-  return value === undefined ? {} : { value };
 }
 
 /** @throws MalformedError */

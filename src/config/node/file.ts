@@ -60,7 +60,12 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
         const text = await readTextFile(name, MAX_BYTES);
         // A full disk leaves such files. Read as no settings, it would undo them all.
         if (text.trim() === '') throw refused(name, 'the file is empty; if that is meant, write a comment into it');
-        return await parse(name, text, format, variables);
+        const { lineOf, ...layer } = await parse(text, format, variables);
+        const placeOf = (at: readonly string[]): string | undefined => {
+          const line = lineOf(at);
+          return line === undefined ? undefined : `${name}:${line}`;
+        };
+        return { ...layer, placeOf } as ConfigLayer;
       } catch (error) {
         const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
         if (isMissing && isOptional) return { values: {} };
@@ -93,36 +98,14 @@ function refused(place: string, message: string): ConfigError {
   return new ConfigError([{ setting: '', message, place }]);
 }
 
-async function parse(
-  name: string,
-  text: string,
-  format: ConfigFormat,
-  options: VariablesOptions,
-): Promise<ConfigLayer> {
-  if (format === 'env') return variablesOf(name, text, options);
-  const { values, lineOf } = await PARSERS[format](text);
-  return {
-    values: values as ConfigLayer['values'],
-    placeOf: (path) => {
-      const line = lineOf(path);
-      return line === undefined ? undefined : `${name}:${line}`;
-    },
-  };
-}
+type ParsedLayer = ParsedFile & Pick<ConfigLayer, 'variables'>;
 
-const PARSERS: Readonly<Record<Exclude<ConfigFormat, 'env'>, (text: string) => ParsedFile | Promise<ParsedFile>>> = {
-  json: parseJson,
-  yaml: parseYaml,
-  toml: parseToml,
-};
+const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
 
-function variablesOf(name: string, text: string, options: VariablesOptions): ConfigLayer {
+async function parse(text: string, format: ConfigFormat, options: VariablesOptions): Promise<ParsedLayer> {
+  if (format !== 'env') return await PARSERS[format](text);
   const written = parseDotenv(text);
   const variables = Object.fromEntries(Array.from(written, ([variable, { text: value }]) => [variable, value]));
   const { values, variableOf } = settingsOf(variables, options);
-  const placeOf = (path: readonly string[]): string | undefined => {
-    const line = written.get(variableOf(path) ?? '')?.line;
-    return line === undefined ? undefined : `${name}:${line}`;
-  };
-  return { values, variables, placeOf };
+  return { values, variables, lineOf: (path) => written.get(variableOf(path) ?? '')?.line };
 }

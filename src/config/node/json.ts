@@ -9,28 +9,25 @@ const WORD = /[-+.\w]+/y;
 
 /** Reads JSON as people save it: with comments, and commas after the last item. */
 export function parseJson(text: string): ParsedFile {
-  const lines = new Lines();
-  const values = new JsonReader(text, lines).read();
-  return { values, lineOf: (path) => lines.get(path) };
+  return new JsonReader(text).read();
 }
 
 class JsonReader {
   readonly #text: string;
-  readonly #lines: Lines;
+  readonly #lines = new Lines();
   #at = 0;
   /** The line of `#counted`, so that each line is counted once. */
   #line = 1;
   #counted = 0;
 
-  constructor(text: string, lines: Lines) {
+  constructor(text: string) {
     this.#text = text;
-    this.#lines = lines;
   }
 
-  read(): unknown {
-    const value = this.#value([]);
+  read(): ParsedFile {
+    const values = this.#value([]);
     if (this.#next() !== undefined) this.#fail('something comes after the end; are there two values, or a } too many?');
-    return value;
+    return { values, lineOf: (path) => this.#lines.get(path) };
   }
 
   #fail(message: string): never {

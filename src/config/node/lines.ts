@@ -1,4 +1,4 @@
-import { plainName, type Path } from '../tree.js';
+import { keyOf, type Path } from '../tree.js';
 
 /** A file is not what its ending says. The message has nothing of the file: that may be a secret. */
 export class LineError extends Error {
@@ -27,10 +27,6 @@ export class Lines {
   get(path: Path): number | undefined {
     return this.#lines.get(keyOf(path));
   }
-}
-
-function keyOf(path: Path): string {
-  return path.map(plainName).join('\n');
 }
 
 const ZERO = /^[-+]?0[\d_]/;

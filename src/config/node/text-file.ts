@@ -8,11 +8,8 @@ import { isQuorateError, MalformedError, QuorateError, readText } from '../../co
  */
 export async function readTextFile(path: string | URL, maxBytes = 16 * 1024 * 1024): Promise<string> {
   const bytes = Buffer.concat((await createReadStream(path, { end: maxBytes }).toArray()) as Buffer[]);
-  if (bytes.length > maxBytes)
-    throw new QuorateError(
-      'too-large',
-      `${String(path)} has more than ${maxBytes} bytes; check that it is the right file`,
-    );
+  const tooLarge = `${String(path)} has more than ${maxBytes} bytes; check that it is the right file`;
+  if (bytes.length > maxBytes) throw new QuorateError('too-large', tooLarge);
   try {
     return readText(bytes);
   } catch (cause) {

@@ -1,7 +1,7 @@
 import { checkOptions, checkRecord, InvalidOptionError } from '../../core/index.js';
 import { ConfigError } from '../config-error.js';
 import type { ConfigValues } from '../source.js';
-import { isGroup, plainName, type Path } from '../tree.js';
+import { isGroup, keyOf, type Path } from '../tree.js';
 
 /** Which variables are settings. */
 export interface VariablesOptions {
@@ -77,8 +77,4 @@ function pathOf(variable: string, prefix: string | undefined, names: Readonly<Re
 
 function camelCase(words: string): string {
   return words.toLowerCase().replace(/(?<=[^_])_+(\w)/g, (_, letter: string) => letter.toUpperCase());
-}
-
-function keyOf(path: Path): string {
-  return path.map(plainName).join('\n');
 }

@@ -125,17 +125,12 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    */
   constructor(options: HeartbeatsOptions) {
     super();
-    const {
-      transport,
-      channelName = 'heartbeats',
-      logger,
-      progressTimeoutMs,
-    } = checkOptions('options', options, 'an object with a gpid and a transport');
+    checkOptions('options', options, 'an object with a gpid and a transport');
+    const { transport, channelName = 'heartbeats', logger, progressTimeoutMs } = options;
     checkOptionKeys('Heartbeats', options, KEYS);
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
-    const clock = checkClock(options.clock);
-    this.#clock = clock;
+    this.#clock = checkClock(options.clock);
     this.#logger = logger;
     this.#log = options.log && toLog(options.log);
     this.#report = reporter(options, 'heartbeats have too many peers');
@@ -145,8 +140,10 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     this.#channel = transport.channel(channelName);
     this.#driver = new Driver({
       machine: this.#machine,
-      clock,
-      send: (to, message) => this.#send(to, message),
+      clock: this.#clock,
+      send: (to, message) => {
+        if (!this.#channel.send(to, message)) this.#dropped++;
+      },
       store: async () => {}, // it writes nothing
       deliver: (output) => this.#deliver(output),
       failed: (error) => this.#fail(error, options.onError),
@@ -273,10 +270,6 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     tellFailure(error, () => [this.emit('failed', error), this.emit('error', error)].includes(true), onError);
   }
 
-  #send(to: NodeId, message: HeartbeatMessage): void {
-    if (!this.#channel.send(to, message)) this.#dropped++;
-  }
-
   #receive(from: NodeId, value: unknown): void {
     const message = parseMessage(value);
     if (message === undefined) this.#malformed++;
@@ -288,23 +281,17 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       case 'trusted':
         this.#write('info', 'peer trusted', output, `${output.peer} is trusted, run ${output.run}`);
         return tell(() => this.emit('trusted', output));
-      case 'suspected':
+      case 'suspected': {
         if (this.#isStopping) return;
-        this.#write(
-          'warn',
-          'peer suspected',
-          output,
-          `${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`,
-        );
+        const sentence = `${output.peer} is suspected (${output.reason}), run ${output.run ?? 'unknown'}`;
+        this.#write('warn', 'peer suspected', output, sentence);
         return tell(() => this.emit('suspected', output));
-      case 'restarted':
-        this.#write(
-          'info',
-          'peer restarted',
-          output,
-          `${output.peer} was restarted as run ${output.run}, before that ${output.previous}`,
-        );
+      }
+      case 'restarted': {
+        const sentence = `${output.peer} was restarted as run ${output.run}, before that ${output.previous}`;
+        this.#write('info', 'peer restarted', output, sentence);
         return tell(() => this.emit('restarted', output));
+      }
       case 'stopped':
         this.#write('info', 'peer stopped', output, `${output.peer} has stopped, run ${output.run}`);
         return tell(() => this.emit('stopped', output));

@@ -105,18 +105,14 @@ export class HeartbeatMachine implements Machine<
       this.#startedAt = now;
       this.#sender.progress(now);
     } else if (late > this.#options.pauseToleranceMs) {
-      this.#pausedFor(late, now);
+      this.#counters.pauses++;
+      this.#outputs.push({ output: { type: 'paused', ms: late }, after: 0 });
+      this.#monitor.resume(now, late);
     }
     if (now < this.#tickAt) return;
     const number = this.#number(now);
     this.#sender.due(number, now);
     this.#tickAt = this.#due(number + 1);
-  }
-
-  #pausedFor(ms: number, now: number): void {
-    this.#counters.pauses++;
-    this.#outputs.push({ output: { type: 'paused', ms }, after: 0 });
-    this.#monitor.resume(now, ms);
   }
 
   #command(command: HeartbeatCommand, now: number): void {

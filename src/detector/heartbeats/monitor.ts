@@ -25,15 +25,16 @@ export class Monitor {
   /** By their places in the queue. */
   readonly #byIndex: (Peer | undefined)[] = [];
   readonly #freeIndexes: number[] = [];
-  #graceUntil: number;
-  #full: boolean;
+  graceUntil: number;
+  /** Whether it was told that there is no room for all who beat. */
+  full: boolean;
 
   constructor(options: ResolvedHeartbeatOptions, state: HeartbeatState, tell: (output: HeartbeatOutput) => void) {
     this.#options = options;
     this.#counters = state.counters;
     this.#tell = tell;
-    this.#graceUntil = state.graceUntil;
-    this.#full = state.full ?? false;
+    this.graceUntil = state.graceUntil;
+    this.full = state.full ?? false;
     this.#queue = new DeadlineQueue(Math.max(1, Math.ceil(options.intervalMs / TICKS_PER_INTERVAL)));
     for (const peer of state.peers) this.#restore(peer);
   }
@@ -45,15 +46,6 @@ export class Monitor {
 
   get size(): number {
     return this.#peers.size;
-  }
-
-  get graceUntil(): number {
-    return this.#graceUntil;
-  }
-
-  /** Whether it was told that there is no room for all who beat. */
-  get full(): boolean {
-    return this.#full;
   }
 
   get peers(): Iterable<Peer> {
@@ -88,7 +80,7 @@ export class Monitor {
     this.#freeIndexes.push(peer.index);
     this.#peers.delete(id);
     this.#gone.delete(id);
-    this.#full = false;
+    this.full = false;
   }
 
   receive(from: NodeId, message: HeartbeatMessage, now: number): void {
@@ -105,9 +97,9 @@ export class Monitor {
   disconnected(id: NodeId, now: number): void {
     const peer = this.#peers.get(id);
     if (peer?.trusted !== true || !this.#options.suspectOnDisconnect) return;
-    if (now >= this.#graceUntil) return this.#suspect(peer, 'disconnected', now);
+    if (now >= this.graceUntil) return this.#suspect(peer, 'disconnected', now);
     // A process that stood still may have lost its connections for that: they have a while to come back.
-    peer.lostUntil = this.#graceUntil;
+    peer.lostUntil = this.graceUntil;
     this.#lookAt(peer, peer.lostUntil, now);
   }
 
@@ -120,7 +112,7 @@ export class Monitor {
   /** This process stood still until now, for so long: heartbeats that come have waited, and nobody is late for that. */
   resume(now: number, ms: number): void {
     const { intervalMs, firstHeartbeatMs } = this.#options;
-    this.#graceUntil = now + intervalMs;
+    this.graceUntil = now + intervalMs;
     for (const peer of this.#peers.values()) peer.excuse(now, Math.max(0, ms - intervalMs), firstHeartbeatMs);
   }
 
@@ -144,7 +136,7 @@ export class Monitor {
     if (!this.#options.watchAll || message.type !== 'beat') this.#counters.unwatched++;
     else if (startOf(message.run) === null) this.#counters.badRuns++;
     else if (this.#makeRoom()) return this.#add(id, true, now);
-    else if (this.#full) this.#counters.refused++;
+    else if (this.full) this.#counters.refused++;
     else this.#refuse(id);
     return undefined;
   }
@@ -158,7 +150,7 @@ export class Monitor {
   }
 
   #refuse(id: NodeId): void {
-    this.#full = true;
+    this.full = true;
     this.#counters.refused++;
     this.#tell({ type: 'refused', peer: id, limit: this.#options.maxPeers });
   }
@@ -216,7 +208,7 @@ export class Monitor {
     }
     if (judged === 'renumbered') peer.number(beat, this.#options.detector(peer.id, beat.intervalMs));
     this.#counters.received++;
-    peer.heard(beat, now, now >= this.#graceUntil);
+    peer.heard(beat, now, now >= this.graceUntil);
     const deadline = peer.detector!.deadline();
     if (!peer.trusted) {
       if (deadline <= now) return; // it took so long that the next one is late already

@@ -209,9 +209,7 @@ function zonesOf(places: readonly Place[], replicas: number): Zone[] {
     else inZone.push(place);
   });
   const members = [...byName.values()];
-  const limits = zoneLimits(
-    replicas,
-    members.map((inZone) => inZone.length),
-  );
+  const sizes = members.map((inZone) => inZone.length);
+  const limits = zoneLimits(replicas, sizes);
   return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
 }

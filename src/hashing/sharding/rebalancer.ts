@@ -95,7 +95,9 @@ export class Rebalancer {
       }
       for (const node of nodes) busy.set(node, (busy.get(node) ?? 0) + 1);
       this.#waiting.splice(at, 1);
-      this.#start(open, started);
+      open.attempts++;
+      this.#running.set(keyOf(open.step), open);
+      started.push(open.step);
     }
     return started;
   }
@@ -139,12 +141,6 @@ export class Rebalancer {
       finished: this.#finished,
       abandoned: [...this.#abandoned],
     };
-  }
-
-  #start(open: OpenMove, started: MoveStep[]): void {
-    open.attempts++;
-    this.#running.set(keyOf(open.step), open);
-    started.push(open.step);
   }
 
   #stop(step: MoveStep): OpenMove {

@@ -16,7 +16,7 @@ import {
 } from '../../core/index.js';
 import { backOffMs, Feed } from '../../waiting/index.js';
 import type { Endpoint } from '../endpoint.js';
-import { checkHostName, mergeEndpoints, type DnsQuestion, type DnsResolver } from './dns-records.js';
+import { checkHostName, mergeEndpoints, type DnsAnswer, type DnsQuestion, type DnsResolver } from './dns-records.js';
 import { askRound, ownResolver, type DnsOutcome, type DnsRoundOptions } from './dns-round.js';
 
 /** Options of {@link dnsEndpoints}. */
@@ -123,14 +123,13 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
   constructor(options: DnsEndpointsOptions) {
     const { servers, resolver, timeoutMs = 5000, signal } = checkOptions('options', options, 'an object with a name');
     checkOptionKeys('dnsEndpoints', options, KEYS);
-    const clock = checkClock(options.clock);
+    this.#clock = checkClock(options.clock);
     this.#name = checkHostName('name', options.name);
     this.#questions = questionsOf(options, this.#name);
     this.#waits = checkWaits(options);
-    checkNumber('timeoutMs', timeoutMs, { min: 1, max: 0x7fff_ffff });
-    this.#round = { servers, resolver, timeoutMs, clock };
+    checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_MS });
+    this.#round = { servers, resolver, timeoutMs, clock: this.#clock };
     checkServers(this.#round);
-    this.#clock = clock;
     this.#random = options.random ?? systemRandom;
     this.#report = dnsReporter(options);
     const isAborted = signal?.aborted === true; // then `next` rejects, and this does not throw
@@ -210,9 +209,7 @@ export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDi
    */
   #answered(outcomes: readonly DnsOutcome[]): void {
     const now = this.#clock.now();
-    const answers = outcomes.flatMap((outcome) =>
-      'error' in outcome ? [] : outcome.endpoints.length > 0 ? [outcome] : [],
-    );
+    const answers = outcomes.filter((one): one is DnsAnswer => !('error' in one) && one.endpoints.length > 0);
     if (answers.length > 0) {
       this.#failures = 0;
       this.#notBefore = now + this.#waits.minIntervalMs;
@@ -293,12 +290,7 @@ function checkServers(options: DnsRoundOptions): void {
   }
 }
 
-/** When it is asked again. */
-interface DnsWaits {
-  readonly minIntervalMs: number;
-  readonly maxIntervalMs: number;
-  readonly retryMs: number;
-}
+type DnsWaits = Required<Pick<DnsEndpointsOptions, 'minIntervalMs' | 'maxIntervalMs' | 'retryMs'>>;
 
 /** The largest delay that timers of the platform have. */
 const MAX_MS = 0x7fff_ffff;

@@ -127,9 +127,7 @@ function httpExpectation(options: HttpExpectation): (answered: string, response:
   };
 }
 
-function checkStatuses(
-  statuses: NonNullable<HttpExpectation['expectedStatus']>,
-): readonly (readonly [number, number])[] {
+function checkStatuses(statuses: NonNullable<HttpExpectation['expectedStatus']>): (readonly [number, number])[] {
   const list = checkList('expectedStatus', statuses, 'statuses and ranges');
   const ranges = list.map((status) => (Array.isArray(status) ? status : [status, status]) as readonly [number, number]);
   const right = ranges.every(([from, to]) => isStatus(from) && isStatus(to) && from <= to);
@@ -147,12 +145,8 @@ function checkPattern(bodyMatch: unknown): void {
     Object.prototype.toString.call(bodyMatch) === '[object RegExp]' // also one of another realm
       ? !(bodyMatch as RegExp).global && !(bodyMatch as RegExp).sticky // which would remember where the last search ended
       : bodyMatch === undefined || (typeof bodyMatch === 'string' && bodyMatch !== '');
-  if (!right)
-    throw new InvalidOptionError(
-      'bodyMatch',
-      String(bodyMatch),
-      'a text, or a regular expression without the flags g and y',
-    );
+  const allowed = 'a text, or a regular expression without the flags g and y';
+  if (!right) throw new InvalidOptionError('bodyMatch', String(bodyMatch), allowed);
 }
 
 function describe([from, to]: readonly [number, number]): string {

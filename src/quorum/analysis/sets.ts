@@ -41,9 +41,7 @@ export class Work {
     this.#left -= steps;
     if (this.#left >= 0) return;
     const remedy = 'use fewer members, nest them in groups, or raise the limit';
-    throw new QuorateError(
-      'quorums-too-many',
-      `${this.#limit} quorums of this system take too long to find; ${remedy}`,
-    );
+    const message = `${this.#limit} quorums of this system take too long to find; ${remedy}`;
+    throw new QuorateError('quorums-too-many', message);
   }
 }

@@ -67,9 +67,8 @@ export class Strategy {
    * @throws InvalidOptionError
    */
   load(readFraction?: ReadFraction): number {
-    return this.#workloads(readFraction).reduce((sum, { fraction, probability }) => {
-      return sum + probability * this.#loadAt(fraction);
-    }, 0);
+    const workloads = this.#workloads(readFraction);
+    return workloads.reduce((sum, { fraction, probability }) => sum + probability * this.#loadAt(fraction), 0);
   }
 
   /**
@@ -80,9 +79,8 @@ export class Strategy {
    * @throws InvalidOptionError
    */
   capacity(readFraction?: ReadFraction): number {
-    return this.#workloads(readFraction).reduce((sum, { fraction, probability }) => {
-      return sum + probability / this.#loadAt(fraction);
-    }, 0);
+    const workloads = this.#workloads(readFraction);
+    return workloads.reduce((sum, { fraction, probability }) => sum + probability / this.#loadAt(fraction), 0);
   }
 
   /** How many members a request is sent to on average. @throws InvalidOptionError */

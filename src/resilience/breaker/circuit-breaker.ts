@@ -154,8 +154,8 @@ export class CircuitBreaker implements Policy {
     const { window } = this.#settings;
     window.forget(now);
     const { calls, failures } = window;
-    const [state, forced, refused] = [this.#state, this.#forced, this.#refused];
-    return { state, forced, calls, failures, refused, retryAfterMs: this.#untilProbe(now) };
+    const retryAfterMs = this.#untilProbe(now);
+    return { state: this.#state, forced: this.#forced, calls, failures, refused: this.#refused, retryAfterMs };
   }
 
   #untilProbe(now: number): number {

@@ -7,18 +7,10 @@ function placeOf(part: number): number {
 }
 
 /** The results of the last calls. */
-export interface OutcomeWindow {
-  readonly calls: number;
-  readonly failures: number;
-  /** Adds a result, and forgets those that are too old. */
-  add(failed: boolean, now: number): void;
-  /** Forgets those that are too old. */
-  forget(now: number): void;
-  clear(): void;
-}
+export type OutcomeWindow = CountWindow | TimeWindow;
 
 /** The results of so many calls, however old. */
-export class CountWindow implements OutcomeWindow {
+export class CountWindow {
   /** In a ring, 1 for each that failed. */
   readonly #results: Uint8Array;
   #next = 0;
@@ -48,7 +40,7 @@ export class CountWindow implements OutcomeWindow {
 }
 
 /** The results of the last milliseconds. */
-export class TimeWindow implements OutcomeWindow {
+export class TimeWindow {
   readonly #partMs: number;
   readonly #calls = new Float64Array(PARTS);
   readonly #failures = new Float64Array(PARTS);

@@ -61,16 +61,15 @@ export class Retry implements Policy {
   constructor(options: RetryOptions = {}) {
     this.#rules = checkOptions('options', options);
     checkOptionKeys('Retry', options, KEYS);
-    const clock = checkClock(options.clock);
+    this.#clock = checkClock(options.clock);
     this.#maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
-    this.#budget = options.budget ?? new RetryBudget({ now: () => clock.now() });
+    this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
     this.#isRetryable = checkFunction('isRetryable', options.isRetryable ?? ((error) => !isFinal(error)));
     this.#backOff = {
       backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
       maxBackoffMs: checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false }),
     };
     this.#random = checkFunction('random', options.random ?? systemRandom);
-    this.#clock = clock;
   }
 
   /**

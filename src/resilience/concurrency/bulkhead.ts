@@ -71,11 +71,8 @@ export class Bulkhead implements Policy {
     const signal = signalOf(options);
     const { key = '' } = options ?? {};
     if (!this.enter(key)) {
-      const isFull = this.#inFlight >= this.#maxConcurrent;
-      throw new OverloadedError(
-        isFull ? 'the bulkhead' : 'the bulkhead, for this key,',
-        isFull ? this.#maxConcurrent : this.#maxPerKey,
-      );
+      if (this.#inFlight >= this.#maxConcurrent) throw new OverloadedError('the bulkhead', this.#maxConcurrent);
+      throw new OverloadedError('the bulkhead, for this key,', this.#maxPerKey);
     }
     try {
       return await task(signal);

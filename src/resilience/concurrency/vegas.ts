@@ -47,7 +47,7 @@ export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
   };
 }
 
-function change(limit: number, shortestMs: number, sample: Parameters<ConcurrencyAlgorithm['update']>[0]): number {
+function change(limit: number, shortestMs: number, sample: ConcurrencySample): number {
   const step = Math.max(1, Math.floor(Math.log10(limit)));
   if (sample.dropped) return -step;
   if (isIdle(limit, sample)) return 0;

@@ -156,8 +156,7 @@ export class RedisRateLimiter implements Policy {
 
   /** Counts since it was made, and whether Redis answers. */
   status(): RedisRateLimiterStatus {
-    const [allowed, refused, isAway, lastError] = [this.#allowed, this.#refused, this.#isAway, this.#lastError];
-    return { allowed, refused, isAway, lastError };
+    return { allowed: this.#allowed, refused: this.#refused, isAway: this.#isAway, lastError: this.#lastError };
   }
 
   async #waitMs(key: string, calls: number, signal?: AbortSignal): Promise<number> {
@@ -177,10 +176,8 @@ export class RedisRateLimiter implements Policy {
   async #ask(key: string, calls: number, signal: AbortSignal | undefined): Promise<number | undefined> {
     if (this.#clock.now() < this.#awayUntil) return undefined;
     try {
-      const answer = await this.#inTime(
-        this.#redis.eval(SCRIPT, 1, this.#keyPrefix + key, this.#paceMs * 1000, this.#burst, calls),
-        signal,
-      );
+      const asked = this.#redis.eval(SCRIPT, 1, this.#keyPrefix + key, this.#paceMs * 1000, this.#burst, calls);
+      const answer = await this.#inTime(asked, signal);
       const waitMs = checkNumber('the answer of Redis', Number(answer), { min: 0 }) / 1000;
       this.#isAway = false;
       const now = this.#clock.now();

@@ -17,7 +17,8 @@ export class KeyedNumbers {
   #newer: Generation;
   #older: Generation;
   #since = -Infinity;
-  #forgotten = 0;
+  /** How many keys were forgotten early. */
+  forgotten = 0;
 
   /**
    * @param width - how many numbers a key has
@@ -35,11 +36,6 @@ export class KeyedNumbers {
   /** How many keys are kept, at most: those of both generations count twice. */
   get size(): number {
     return this.#newer.places.size + this.#older.places.size;
-  }
-
-  /** How many keys were forgotten early. */
-  get forgotten(): number {
-    return this.#forgotten;
   }
 
   /** The numbers of the keys that were used; {@link placeOf} says where those of a key begin. Another array after each call of it. */
@@ -71,7 +67,7 @@ export class KeyedNumbers {
 
   #add(key: string, now: number): number {
     if (this.#newer.places.size >= this.#maxPerGeneration) {
-      this.#forgotten += this.#older.places.size;
+      this.forgotten += this.#older.places.size;
       this.#turn(now);
     }
     const generation = this.#newer;
