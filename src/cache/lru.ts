@@ -1,5 +1,4 @@
-import { EntryList } from './entry-list.js';
-import type { Entry, EvictionPolicy } from './entry.js';
+import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 
 /**
  * Gives up the entry that was least recently used. For keys that are read again soon or never. Otherwise {@link Sieve} has more hits.

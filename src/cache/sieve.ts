@@ -1,5 +1,4 @@
-import { EntryList } from './entry-list.js';
-import type { Entry, EvictionPolicy } from './entry.js';
+import { EntryList, type Entry, type EvictionPolicy } from './entry.js';
 
 const [UNUSED, USED] = [0, 1];
 

@@ -1,12 +1,11 @@
 import type { StandardSchema } from '../core/index.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
-import { copyLayer, mergeLayers, placeOf, type NamedLayer } from './layers.js';
 import { namesOf, rename, unknownNames } from './names.js';
 import { check, pathOf } from './readings.js';
 import { References } from './references.js';
 import { Secret } from './secret.js';
-import type { ConfigValues } from './source.js';
-import { freeze, isGroup, valueAt, type Path } from './tree.js';
+import type { ConfigLayer, ConfigValues } from './source.js';
+import { freeze, isGroup, merge, valueAt, type Path } from './tree.js';
 
 /** Settings that the schema takes. */
 export interface Built<Value> {
@@ -85,4 +84,47 @@ function remove(message: string, text: string): string {
   let length = TELLING;
   while (length < what.length && where[start + length] === what[length]) length++;
   return `${message.slice(0, start)}…${remove(message.slice(start + length), text)}`;
+}
+
+/** People nest settings a few levels deep; what goes deeper would end in a stack that is full. */
+const MAX_DEPTH = 100;
+
+/** What a source said, under its name. */
+export interface NamedLayer extends ConfigLayer {
+  readonly name: string;
+}
+
+/** A copy of what a source said, with what is wrong in it. Settings that are undefined are left out. */
+function copyLayer(layer: NamedLayer, problems: ConfigProblem[]): NamedLayer {
+  const refuse = (path: Path, message: string): void =>
+    void problems.push({ setting: path.join('.'), message, place: layer.placeOf?.(path) ?? layer.name });
+  const copy = (value: unknown, path: Path): unknown => {
+    if (path.length > MAX_DEPTH) return refuse(path.slice(0, 3), `has more than ${MAX_DEPTH} levels`);
+    if (Array.isArray(value)) return value.map((item, i) => copy(item, [...path, `${i}`]));
+    if (!isGroup(value)) return value;
+    const group: Record<string, unknown> = {};
+    for (const [name, item] of Object.entries(value)) {
+      // As the name of a setting it would change what all objects have.
+      if (name === '__proto__') refuse([...path, name], 'cannot be the name of a setting');
+      else if (item !== undefined) group[name] = copy(item, [...path, name]);
+    }
+    return group;
+  };
+  if (isGroup(layer.values)) return { ...layer, values: copy(layer.values, []) as ConfigValues };
+  refuse([], 'must have settings by their names');
+  return { ...layer, values: {} };
+}
+
+/** All layers in one, later ones above. */
+function mergeLayers(layers: readonly NamedLayer[]): ConfigValues {
+  return layers.reduce<unknown>((merged, { values }) => merge(merged, values), {}) as ConfigValues;
+}
+
+/** Where a setting that holds stands; for one that is missing, where it is empty, or the group that lacks it. */
+function placeOf(layers: readonly NamedLayer[], path: Path): string {
+  if (path.length === 0) return '';
+  const layer =
+    layers.findLast(({ values }) => valueAt(values, path) !== undefined) ??
+    layers.findLast((empty) => empty.placeOf?.(path) !== undefined);
+  return layer === undefined ? placeOf(layers, path.slice(0, -1)) : (layer.placeOf?.(path) ?? layer.name);
 }

@@ -3,9 +3,8 @@
  *
  * @module config/node
  */
-export { environment } from './node/environment.js';
-export type { EnvironmentOptions } from './node/environment.js';
+export { environment } from './node/variables.js';
+export type { EnvironmentOptions, VariablesOptions } from './node/variables.js';
 export { file } from './node/file.js';
 export type { ConfigFormat, FileOptions } from './node/file.js';
 export { flags } from './node/flags.js';
-export type { VariablesOptions } from './node/variables.js';

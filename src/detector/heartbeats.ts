@@ -27,4 +27,4 @@ export type { Heartbeat, HeartbeatMessage, HeartbeatMetadata, Stopping } from '.
 export type { HeartbeatOptions } from './heartbeats/options.js';
 export { initialState } from './heartbeats/state.js';
 export type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState, RetiredRun } from './heartbeats/state.js';
-export type { HeartbeatPeer } from './heartbeats/status.js';
+export type { HeartbeatPeer } from './heartbeats/peer.js';

@@ -18,8 +18,8 @@ export type {
   NfdSRequirements,
   QualityRequirement,
 } from './configure.js';
-export { empiricalDelay, exponentialDelay } from './delay-distribution.js';
-export type { DelayDistribution, DelayMoments } from './delay-distribution.js';
+export { empiricalDelay, exponentialDelay } from './link.js';
+export type { DelayDistribution, DelayMoments, LinkBehaviour, UnsynchronisedLink } from './link.js';
 export type { DeviationPhiOptions } from './deviation-phi.js';
 export type { ExpectedArrivalOptions } from './expected-arrival.js';
 export { ExponentialPhi } from './exponential-phi.js';
@@ -27,13 +27,11 @@ export type { ExponentialPhiOptions } from './exponential-phi.js';
 export type { FailureDetector } from './failure-detector.js';
 export { FixedTimeout } from './fixed-timeout.js';
 export type { FixedTimeoutOptions } from './fixed-timeout.js';
-export type { LinkBehaviour, UnsynchronisedLink } from './link.js';
 export { LinkStatistics } from './link-statistics.js';
 export type { LinkEstimate, LinkStatisticsOptions } from './link-statistics.js';
-export { LogisticPhi } from './logistic-phi.js';
+export { LogisticPhi, NormalPhi } from './deviation-phi.js';
 export { MissedChecks } from './missed-checks.js';
 export type { MissedChecksOptions } from './missed-checks.js';
-export { NormalPhi } from './normal-phi.js';
 export type { PhiAccrualOptions } from './phi-accrual.js';
 export { qualityOfNfdE, qualityOfNfdS } from './quality-of-service.js';
 export type {

@@ -1,5 +1,5 @@
 import { checkNumber, checkOptionKeys } from '../core/index.js';
-import type { DelayMoments } from './delay-distribution.js';
+import type { DelayMoments } from './link.js';
 
 /** Options of {@link LinkStatistics}. */
 export interface LinkStatisticsOptions {

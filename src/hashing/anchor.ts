@@ -1,6 +1,5 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
-import { BucketHash } from './bucket-hash.js';
-import { type BucketState, checkBucketState } from './bucket-state.js';
+import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
 import type { Nodes } from './consistent-hash.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { derive32, mix32 } from './mix.js';

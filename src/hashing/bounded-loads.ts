@@ -1,7 +1,6 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
-import { checkNodes, type ConsistentHash, type Nodes } from './consistent-hash.js';
+import { checkNodes, sortedNames, type ConsistentHash, type Nodes } from './consistent-hash.js';
 import type { Key } from './key.js';
-import { sortedNames } from './names.js';
 import { HashRing } from './ring.js';
 
 /** A place on a node, until you call `done`. */

@@ -17,7 +17,7 @@ export { BoundedLoads } from './bounded-loads.js';
 export type { BoundedLoadsOptions, Lease } from './bounded-loads.js';
 export { AnchorHash } from './anchor.js';
 export type { AnchorHashOptions } from './anchor.js';
-export type { BucketState } from './bucket-state.js';
+export type { BucketState } from './bucket-hash.js';
 export { MementoHash } from './memento.js';
 export type { MementoHashOptions } from './memento.js';
 export { Maglev } from './maglev.js';

@@ -1,10 +1,9 @@
 import { checkOptionKeys, checkOptions } from '../core/index.js';
-import type { Nodes } from './consistent-hash.js';
+import { checkEqualWeight, type Nodes } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
-import { checkEqualWeight } from './names.js';
-import { rehashed } from './rehash.js';
+import { rehashed } from './mix.js';
 
 /** Options of {@link JumpHash}. */
 export interface JumpHashOptions {

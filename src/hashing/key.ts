@@ -22,7 +22,11 @@ export function checkHash(hash: KeyHash): KeyHash {
 export function bitsOf(hash: number): number {
   const bits = hash >>> 0;
   if (bits !== 0 || typeof hash === 'number' || !Number.isNaN(Number(hash))) return bits;
-  throw new InvalidOptionError('what hash returned', hash, 'a whole number from 0 to 2^32 - 1, as hashKey32 returns it');
+  throw new InvalidOptionError(
+    'what hash returned',
+    hash,
+    'a whole number from 0 to 2^32 - 1, as hashKey32 returns it',
+  );
 }
 
 const BUFFER_BYTES = 1024;

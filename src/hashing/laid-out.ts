@@ -1,7 +1,6 @@
 import { checkNumber } from '../core/index.js';
-import { checkNode, checkNodes, type ConsistentHash, type Nodes } from './consistent-hash.js';
+import { checkNode, checkNodes, sortedNames, type ConsistentHash, type Nodes } from './consistent-hash.js';
 import { bitsOf, checkHash, type Key, type KeyHash } from './key.js';
-import { sortedNames } from './names.js';
 
 /** Where keys belong, by their hash, among at least one node. Nodes are numbered in order of name. */
 export interface Layout {

@@ -1,6 +1,5 @@
 import { checkOptionKeys, checkOptions } from '../core/index.js';
-import { BucketHash } from './bucket-hash.js';
-import { type BucketState, checkBucketState } from './bucket-state.js';
+import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
 import type { Nodes } from './consistent-hash.js';
 import { jumpOfHash } from './jump.js';
 import { hashKey32, type KeyHash } from './key.js';

@@ -1,11 +1,9 @@
 import { checkNumber, checkOptionKeys, checkOptions } from '../core/index.js';
-import type { Nodes } from './consistent-hash.js';
-import { KeptPoints } from './kept-points.js';
+import { checkEqualWeight, type Nodes } from './consistent-hash.js';
+import { KeptPoints, type Points } from './points.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { derive32 } from './mix.js';
-import { checkEqualWeight } from './names.js';
-import type { Points } from './points.js';
 
 /** Options of {@link MultiProbe}. */
 export interface MultiProbeOptions {

@@ -1,11 +1,9 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../core/index.js';
 import type { Nodes } from './consistent-hash.js';
-import { KeptPoints } from './kept-points.js';
+import { KeptPoints, type PointList, type Points } from './points.js';
 import { hashKey32, type KeyHash } from './key.js';
 import { LaidOut, type Layout } from './laid-out.js';
 import { hashNumbered } from './numbered.js';
-import type { PointList } from './points.js';
-import { type Points } from './points.js';
 
 /** What fits into memory, half a gigabyte and as much again while it is sorted. */
 export const MAX_POINTS = 2 ** 26;

@@ -40,16 +40,21 @@ interface PlacedNode {
 
 /** The first of each zone at this depth in order of preference, then the second of each, and so on. */
 function spread(nodes: readonly PlacedNode[], depth: number): PlacedNode[] {
-  const zones = new Map<string | undefined, PlacedNode[]>();
-  for (const node of nodes) {
-    const zone = node.path[depth];
-    const inZone = zones.get(zone);
-    if (inZone === undefined) zones.set(zone, [node]);
-    else inZone.push(node);
-  }
+  const zones = grouped(nodes, ({ path }) => path[depth]);
   if (zones.size === 1 && nodes.every(({ path }) => path.length <= depth)) return [...nodes];
   const ranked = Array.from(zones.values(), (inZone) => spread(inZone, depth + 1)).flatMap((inZone) =>
     inZone.map((node, rank) => ({ node, rank })),
   );
   return ranked.sort((a, b) => a.rank - b.rank || a.node.position - b.node.position).map(({ node }) => node);
+}
+
+/** `Map.groupBy`, which Node.js 20 lacks. */
+export function grouped<Item, Group>(items: Iterable<Item>, groupOf: (item: Item) => Group): Map<Group, Item[]> {
+  const groups = new Map<Group, Item[]>();
+  for (const item of items) {
+    const group = groupOf(item);
+    if (!groups.has(group)) groups.set(group, []);
+    groups.get(group)!.push(item);
+  }
+  return groups;
 }

@@ -220,7 +220,8 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
     if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
     if (this.#closed) throw new ClosedError('this HealthChecks object');
     if (this.#nodes.has(node)) return;
-    if (this.#nodes.size >= this.#settings.maxNodes) throw new OverloadedError('the health checks', this.#settings.maxNodes);
+    if (this.#nodes.size >= this.#settings.maxNodes)
+      throw new OverloadedError('the health checks', this.#settings.maxNodes);
     const healthy = this.#settings.initiallyHealthy;
     const counts = { healthy, successes: 0, failures: 0, checks: 0 };
     const checked: Checked = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };

@@ -6,7 +6,7 @@
  */
 export type { Endpoint } from './endpoint.js';
 export type { HealthSource } from './health-source.js';
-export { allOf } from './health-source.js';
+export { allOf, heartbeatHealth } from './health-source.js';
 export { HealthChecks, countResult } from './health-checks.js';
 export type {
   HealthCheck,
@@ -15,9 +15,14 @@ export type {
   Thresholds,
   ThresholdState,
 } from './health-checks.js';
-export { heartbeatHealth } from './heartbeat-health.js';
 export { OutlierDetector } from './outlier-detector.js';
-export type { EjectionReason, OutlierDetectorOptions, OutlierStatus } from './outlier-detector.js';
-export type { FailurePercentageOptions, OutlierCounts, SuccessRateOptions } from './outlier-rules.js';
+export type {
+  EjectionReason,
+  FailurePercentageOptions,
+  OutlierCounts,
+  OutlierDetectorOptions,
+  OutlierStatus,
+  SuccessRateOptions,
+} from './outlier-detector.js';
 export { rollingRestart, RollingRestartError } from './rolling-restart.js';
 export type { RestartActions, RestartProgress, RestartStep, RollingRestartOptions } from './rolling-restart.js';

@@ -6,9 +6,8 @@
 export { dnsEndpoints, DnsError } from './node/dns-endpoints.js';
 export type { DnsEndpoints, DnsEndpointsOptions } from './node/dns-endpoints.js';
 export type { AddressRecord, DnsResolver } from './node/dns-records.js';
-export { HealthCheckError } from './node/checks.js';
+export { HealthCheckError, tcpCheck } from './node/checks.js';
 export type { HostPort } from '../core/index.js';
 export { httpCheck } from './node/http-check.js';
 export type { HttpCheckOptions, HttpExpectation } from './node/http-check.js';
-export { tcpCheck } from './node/tcp-check.js';
-export type { TcpCheckOptions } from './node/tcp-check.js';
+export type { TcpCheckOptions } from './node/checks.js';

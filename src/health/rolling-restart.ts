@@ -218,7 +218,8 @@ class Restart {
     this.#actions = actions;
     this.#options = checkOptions('options', options);
     this.#clock = checkClock(options.clock);
-    this.#report = reporter(options, 'a call in a rolling restart failed', (node, call) => ({ node, call }));
+    const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
+    this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
     this.#times = {
       noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
@@ -313,7 +314,9 @@ class Restart {
       // The deadline cuts the last question short, so an earlier error says more.
       lastError = now < deadline ? cause : (lastError ?? cause);
       if (now >= deadline)
-        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, { cause: lastError });
+        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, {
+          cause: lastError,
+        });
       await pause(this.#clock, Math.min(this.#times.pollMs, deadline - now));
     }
   }

@@ -1,7 +1,21 @@
-import { checkOptionKeys, type Clock, type NodeId } from '../core/index.js';
-import { deferred } from '../waiting/index.js';
-import { Gathering } from './gathering.js';
-import type { QuorumSystem } from './system.js';
+import {
+  checkClock,
+  checkList,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  InvalidOptionError,
+  isQuorateError,
+  QuorateError,
+  reasonOf,
+  TimeoutError,
+  type Cancel,
+  type Clock,
+  type NodeId,
+} from '../core/index.js';
+import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
+import { hasReached } from './reached.js';
+import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
 
 /** Asks one member. It should stop when the signal aborts. */
 export type MemberRequest<Answer> = (member: NodeId, signal: AbortSignal) => PromiseLike<Answer>;
@@ -92,4 +106,207 @@ export async function gather<Answer>(
   const decision = deferred<Gathered<Answer>>();
   new Gathering(request, system, options, decision);
   return await decision.promise;
+}
+
+/** How long to wait unless the caller says otherwise, in milliseconds. */
+export const DEFAULT_TIMEOUT_MS = 5000;
+/** What clocks can wait. */
+const WAITS = { min: 1, max: 0x7fff_ffff, integer: false };
+
+// What is known of a member, such that what a quorum has reached says how it stands: won at YES, possible with those who
+// were asked at PENDING, only with others at NOT_ASKED, and not at all when it has not even reached that.
+const YES = 1;
+const PENDING = 0;
+const NOT_ASKED = -1;
+const NOT_YES = -2;
+
+/** One call of `gather`: whom it has asked, and what they have said. */
+class Gathering<Answer> {
+  readonly #request: MemberRequest<Answer>;
+  readonly #system: QuorumSystem;
+  readonly #options: GatherOptions<Answer>;
+  readonly #caller: Deferred<Gathered<Answer>>;
+  readonly #yes = new Map<NodeId, Answer>();
+  readonly #no = new Map<NodeId, unknown>();
+  readonly #unknown = new Map<NodeId, unknown>();
+  readonly #pending = new Set<NodeId>();
+  /** Of each member, by its place in the system. */
+  readonly #states: number[];
+  readonly #stopping = new AbortController();
+  readonly #settled = deferred<Gathered<Answer>>();
+  readonly #releaseProcess: Cancel;
+  readonly #cancelTimeout: Cancel;
+  #cancelHedge: Cancel | undefined;
+  readonly #unwatch: Cancel | undefined;
+  #isDecided = false;
+
+  /** Asks the first members. Throws what `gather` rejects with when its arguments are wrong. */
+  constructor(
+    request: MemberRequest<Answer>,
+    system: QuorumSystem,
+    options: GatherOptions<Answer>,
+    caller: Deferred<Gathered<Answer>>,
+  ) {
+    const { members } = checkSystem('system', system);
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
+    const clock = checkClock(options.clock);
+    const { hedgeAfterMs, first } = options;
+    checkNumber('timeoutMs', timeoutMs, WAITS);
+    if (hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', hedgeAfterMs, WAITS);
+    const positions = new Map(members.map((member, place) => [member, place]));
+    const places = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
+    if (places.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
+    checkSignal(signal);
+    this.#request = request;
+    this.#system = system;
+    this.#options = options;
+    this.#caller = caller;
+    this.#states = members.map(() => NOT_ASKED);
+    this.#releaseProcess = holdProcess(clock);
+    const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReached(error));
+    const askOneMore = (): boolean => members.some((_, place) => this.#ask(place));
+    this.#cancelTimeout = onDeadline(clock, timeoutMs, () => timeOut(new TimeoutError('a quorum', timeoutMs)));
+    const hedge = (ms: number): void => {
+      this.#cancelHedge = onDeadline(clock, ms, () => askOneMore() && hedge(ms));
+    };
+    if (hedgeAfterMs !== undefined) hedge(hedgeAfterMs);
+    this.#unwatch = signal && onAbort(signal, () => this.#giveUp(signal.reason));
+    for (const place of places) this.#ask(place);
+    this.#advance();
+  }
+
+  /** Asks a member if it may, and says whether it did. No answer is taken before this has returned. */
+  #ask(place: number): boolean {
+    const states = this.#states;
+    const member = this.#system.members[place]!;
+    if (this.#isDecided || states[place] !== NOT_ASKED) return false;
+    states[place] = this.#mayAsk(member) ? PENDING : NOT_YES;
+    if (states[place] !== PENDING) return false;
+    this.#pending.add(member);
+    const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
+      if (!this.#pending.delete(member)) return; // too late
+      result.set(member, answer);
+      states[place] = result === this.#yes ? YES : NOT_YES;
+      this.#advance();
+    };
+    const request = this.#request;
+    new Promise<Answer>((answer) => answer(request(member, this.#stopping.signal)))
+      .then((answer) => take(this.#options.accepts?.(answer, member) === false ? this.#no : this.#yes, answer))
+      .catch((error: unknown) => take(isRefusal(error) ? this.#no : this.#unknown, error));
+    return !this.#isDecided;
+  }
+
+  #mayAsk(member: NodeId): boolean {
+    const { mayAsk } = this.#options;
+    try {
+      return mayAsk?.(member) !== false;
+    } catch (error) {
+      this.#giveUp(error); // nobody would catch it in the callback of a timer
+      return false;
+    }
+  }
+
+  /** Asks more members if a quorum needs them. Decides as soon as it can. Ends when no answer is pending. */
+  #advance(): void {
+    const canReach = (state: number): boolean => hasReached(this.#system, this.#states, state);
+    while (!this.#isDecided && !canReach(PENDING) && canReach(NOT_ASKED))
+      for (const place of needed(this.#system, this.#states)) this.#ask(place);
+    if (!this.#isDecided && (canReach(YES) || !canReach(PENDING))) {
+      this.#isDecided = true;
+      if (canReach(YES)) this.#caller.resolve(this.#gathered());
+      else this.#caller.reject(this.#notReached());
+      if (this.#options.stopRest) this.#stopping.abort();
+    }
+    if (this.#isDecided) this.#releaseProcess();
+    if (this.#pending.size > 0) return;
+    this.#cancelTimeout();
+    this.#cancelHedge?.();
+    this.#unwatch?.();
+    this.#settled.resolve(this.#gathered());
+  }
+
+  /** @param toError - what the caller is told, once those who have not answered count as unknown */
+  #giveUp(reason: unknown, toError = (): unknown => reason): void {
+    this.#isDecided = true;
+    for (const member of this.#pending) this.#unknown.set(member, reason);
+    this.#pending.clear();
+    this.#advance();
+    this.#caller.reject(toError());
+    this.#stopping.abort(reason);
+  }
+
+  #gathered(): Gathered<Answer> {
+    return {
+      yes: new Map(this.#yes),
+      no: new Map(this.#no),
+      unknown: new Map(this.#unknown),
+      pending: [...this.#pending],
+      settled: this.#settled.promise,
+    };
+  }
+
+  #notReached(cause?: unknown): QuorumNotReachedError {
+    return new QuorumNotReachedError(this.#system, this.#gathered(), cause);
+  }
+}
+
+/** Whether an error says that nothing has happened. */
+function isRefusal(error: unknown): boolean {
+  return isQuorateError(error) && error.outcome === 'failed';
+}
+
+/**
+ * Those who must be asked for a quorum to be possible: the first who suffice, without whoever can be left out. Tries to
+ * leave out many at a time, so that finding one who is needed takes O(log members) looks at the system.
+ */
+function needed(system: QuorumSystem, states: readonly number[]): number[] {
+  const asked = states.slice();
+  const open = [...states.keys()].filter((place) => states[place] === NOT_ASKED);
+  const leaveOut = (from: number, to: number): void => {
+    for (let i = from; i < to; i++) asked[open[i]!] = NOT_YES;
+    if (from === to || hasReached(system, asked, NOT_ASKED)) return;
+    for (let i = from; i < to; i++) asked[open[i]!] = NOT_ASKED;
+    if (to - from === 1) return;
+    const middle = (from + to) >> 1;
+    leaveOut(middle, to);
+    leaveOut(from, middle);
+  };
+  leaveOut(0, open.length);
+  return open.filter((place) => asked[place] === NOT_ASKED);
+}
+
+/** How many errors of members the message has. */
+const MOST_REASONS = 3;
+
+/**
+ * No quorum said yes. Code `quorum-not-reached`. Has the answers so far. The outcome is `failed` only if all members
+ * refused; otherwise the request has happened at some of them, or may still happen.
+ */
+export class QuorumNotReachedError extends QuorateError implements Gathered<unknown> {
+  static override get name(): string {
+    return 'QuorumNotReachedError';
+  }
+
+  declare readonly yes: ReadonlyMap<NodeId, unknown>;
+  declare readonly no: ReadonlyMap<NodeId, unknown>;
+  declare readonly unknown: ReadonlyMap<NodeId, unknown>;
+  declare readonly pending: readonly NodeId[];
+  declare readonly settled: Promise<Gathered<unknown>>;
+
+  /** @param cause - the TimeoutError, when the time was up */
+  constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
+    const { yes, no, unknown, pending } = gathered;
+    const said = `${yes.size} did, ${no.size} refused or could not be reached, ${unknown.size} may have, ${pending.length} still open`;
+    const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MOST_REASONS);
+    const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
+    super('quorum-not-reached', `${formatNeed(system)} must agree: ${said}${reasons.join('')}`, { cause, outcome });
+    Object.assign(this, gathered);
+  }
+}
+
+/** Who must agree: `2 of 3 members (a, b, c)`, or the expression of a system that does not only count. */
+function formatNeed(system: QuorumSystem): string {
+  const { members, threshold, parts, weights } = system;
+  const counts = parts.every((part, i) => typeof part === 'string' && weights[i] === 1);
+  return counts ? `${threshold} of ${members.length} members (${members.join(', ')})` : formatSystem(system);
 }

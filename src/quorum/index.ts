@@ -14,9 +14,8 @@ export type { FastPaxosSizes, FlexibleSystem, ReadWriteSystem } from './pairs.js
 export { disjointQuorums, DisjointQuorumsError, requireIntersection } from './intersection.js';
 export { committedIndex, isQuorum, tally } from './decide.js';
 export type { VoteResult } from './decide.js';
-export { gather } from './gather.js';
+export { gather, QuorumNotReachedError } from './gather.js';
 export type { Gathered, GatherOptions, MemberRequest, QuorumOptions, QuorumRequestOptions } from './gather.js';
-export { QuorumNotReachedError } from './gathering.js';
 export { readRepair } from './read-repair.js';
 export type { ReadRepaired, ReadRepairOptions } from './read-repair.js';
 export { sloppyQuorum } from './sloppy.js';

@@ -1,7 +1,6 @@
 import { checkClock, checkNumber, checkOptionKeys, checkOptions, pickOptions, type NodeId } from '../core/index.js';
 import { isQuorum } from './decide.js';
-import { gather, QUORUM_KEYS, type MemberRequest, type QuorumOptions } from './gather.js';
-import { DEFAULT_TIMEOUT_MS } from './gathering.js';
+import { DEFAULT_TIMEOUT_MS, gather, QUORUM_KEYS, type MemberRequest, type QuorumOptions } from './gather.js';
 import type { ReadWriteSystem } from './pairs.js';
 
 const ANY_ORDER = { min: -Infinity, max: Infinity, integer: false };

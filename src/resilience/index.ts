@@ -8,8 +8,7 @@ export type { DegradableFeature, DegradationOptions, DegradationStatus } from '.
 export { Failover } from './availability/failover.js';
 export type { FailoverOptions, FailoverStatus } from './availability/failover.js';
 export { CircuitBreaker } from './breaker/circuit-breaker.js';
-export type { CircuitBreakerStatus } from './breaker/circuit-breaker.js';
-export type { BreakerState, CircuitBreakerOptions } from './breaker/options.js';
+export type { BreakerState, CircuitBreakerOptions, CircuitBreakerStatus } from './breaker/circuit-breaker.js';
 export { Fallback } from './calls/fallback.js';
 export type { FallbackOptions, FallbackStatus, FallbackTask } from './calls/fallback.js';
 export { backOff, isSafeToRepeat } from './calls/repeating.js';
@@ -18,17 +17,19 @@ export { Retry } from './calls/retry.js';
 export type { RetryOptions, RetryStatus } from './calls/retry.js';
 export { TimeLimit } from './calls/time-limit.js';
 export type { TimeLimitOptions, TimeLimitStatus } from './calls/time-limit.js';
-export { aimd } from './concurrency/aimd.js';
-export type { AimdOptions } from './concurrency/aimd.js';
-export type { ConcurrencyAlgorithm, ConcurrencySample, LimitRange } from './concurrency/algorithm.js';
+export { aimd, gradient2, vegas } from './concurrency/algorithm.js';
+export type {
+  AimdOptions,
+  ConcurrencyAlgorithm,
+  ConcurrencySample,
+  Gradient2Options,
+  LimitRange,
+  VegasOptions,
+} from './concurrency/algorithm.js';
 export { Bulkhead } from './concurrency/bulkhead.js';
 export type { BulkheadOptions, BulkheadStatus } from './concurrency/bulkhead.js';
 export { ConcurrencyLimiter } from './concurrency/concurrency-limiter.js';
 export type { ConcurrencyLimiterOptions, ConcurrencyLimiterStatus } from './concurrency/concurrency-limiter.js';
-export { gradient2 } from './concurrency/gradient2.js';
-export type { Gradient2Options } from './concurrency/gradient2.js';
-export { vegas } from './concurrency/vegas.js';
-export type { VegasOptions } from './concurrency/vegas.js';
 export { DividedRateLimiter } from './fleet/divided-rate-limiter.js';
 export type { DividedRateLimiterOptions } from './fleet/divided-rate-limiter.js';
 export { RedisRateLimiter } from './fleet/redis-rate-limiter.js';
@@ -41,9 +42,8 @@ export { RateLimiter } from './limits/rate-limiter.js';
 export type { RateLimiterOptions, RateLimiterStatus, RateLimitState } from './limits/rate-limiter.js';
 export { slidingCounter } from './limits/sliding-counter.js';
 export { slidingLog } from './limits/sliding-log.js';
-export type { CallOptions, Policy, PolicyKind, Task, WaitOptions } from './policy.js';
-export { RefusedError } from './refused-error.js';
-export type { RefusalCode } from './refused-error.js';
+export type { CallOptions, Policy, PolicyKind, RefusalCode, Task, WaitOptions } from './policy.js';
+export { RefusedError } from './policy.js';
 export { RequestScheduler } from './request-scheduler.js';
 export type { RequestSchedulerOptions, RequestSchedulerStatus } from './request-scheduler.js';
 export { RetryBudget } from './retry-budget.js';

@@ -1,4 +1,4 @@
-import { checkOptionKeys } from '../core/index.js';
+import { checkOptionKeys, QuorateError } from '../core/index.js';
 import { checkSignal } from '../waiting/index.js';
 
 /** The work that a policy guards. Pass its signal on, for instance to `fetch`: it aborts when the caller gives up or the time is up. */
@@ -65,4 +65,26 @@ export function signalOf(options: CallOptions | undefined): AbortSignal | undefi
 /** The same for a call that may wait in a queue. */
 export function queuedSignalOf(options: CallOptions & WaitOptions): AbortSignal | undefined {
   return checkSignal(checkOptionKeys('run', options, 'signal priority key timeoutMs').signal);
+}
+
+/** Why a policy refused a call. */
+export type RefusalCode = 'rate-limited' | 'circuit-open' | 'throttled' | 'switched-off' | 'limit-unavailable';
+
+/**
+ * A policy refused a call before it began, so the outcome is `failed`. `code` names the policy. Limits on what is open or waits
+ * refuse with `OverloadedError`.
+ */
+export class RefusedError extends QuorateError {
+  static override get name(): string {
+    return 'RefusedError';
+  }
+
+  /** After how many milliseconds a call may pass; undefined where that is not known. */
+  readonly retryAfterMs: number | undefined;
+
+  constructor(code: RefusalCode, message: string, retryAfterMs?: number) {
+    const when = retryAfterMs === undefined ? '' : `; try again after ${Math.ceil(retryAfterMs)} ms`;
+    super(code, message + when);
+    this.retryAfterMs = retryAfterMs;
+  }
 }

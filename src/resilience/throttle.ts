@@ -8,8 +8,7 @@ import {
   type Clock,
 } from '../core/index.js';
 import { TimeWindow } from './breaker/outcome-window.js';
-import { signalOf, type CallOptions, type Policy, type Task } from './policy.js';
-import { RefusedError } from './refused-error.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.js';
 import { verdictOf, type Verdict } from './verdict.js';
 
 /** Options of {@link AdaptiveThrottle}. */

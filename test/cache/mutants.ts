@@ -39,7 +39,7 @@ export const cacheMutants: readonly Mutant[] = [
   {
     name: 'what was popular once is never forgotten',
     suite: policies,
-    file: 'cache/frequency-sketch.ts',
+    file: 'cache/w-tiny-lfu.ts',
     find: 'this.#counts[place]! >>= 1;',
     replace: 'this.#counts[place]! >>= 0;',
   },
@@ -60,21 +60,21 @@ export const cacheMutants: readonly Mutant[] = [
   {
     name: 'the first caller that aborts ends the load of all',
     suite: traps,
-    file: 'cache/loads.ts',
+    file: 'cache/cache.ts',
     find: 'if (--load.waiters === 0 && this.#end(load))',
     replace: 'if (--load.waiters >= 0 && this.#end(load))',
   },
   {
     name: 'a new caller joins a load that was cancelled',
     suite: traps,
-    file: 'cache/loads.ts',
+    file: 'cache/cache.ts',
     find: '    if (this.#current.get(load.key) === load) this.#current.delete(load.key);\n',
     replace: '',
   },
   {
     name: 'what was loaded before a delete is kept after it',
     suite: traps,
-    file: 'cache/loads.ts',
+    file: 'cache/cache.ts',
     find: 'if (this.#current.get(key) === load) store(',
     replace: 'if (this.#underWay.has(load)) store(',
   },
@@ -88,7 +88,7 @@ export const cacheMutants: readonly Mutant[] = [
   {
     name: 'a loader that throws keeps its place among the loads',
     suite: traps,
-    file: 'cache/loads.ts',
+    file: 'cache/cache.ts',
     find: '    if (!this.#end(load)) return;\n',
     replace: '',
   },
@@ -109,14 +109,14 @@ export const cacheMutants: readonly Mutant[] = [
   {
     name: 'a loader that hangs holds its key for ever',
     suite: cache,
-    file: 'cache/loads.ts',
+    file: 'cache/cache.ts',
     find: '    this.#deadlines.add(load, load.began + timeoutMs);\n',
     replace: '',
   },
   {
     name: 'there is no limit of loads',
     suite: cache,
-    file: 'cache/loads.ts',
+    file: 'cache/cache.ts',
     find: 'this.#underWay.size >= maxLoads',
     replace: 'this.#underWay.size < 0',
   },
@@ -138,8 +138,8 @@ export const cacheMutants: readonly Mutant[] = [
     name: 'a member that is asked for a key asks the owner that it knows',
     suite: fleet,
     file: 'cache/fleet/fleet-cache.ts',
-    find: 'answer(await this.#own.fetch(request.key, { signal }))',
-    replace: 'answer(await this.fetch(request.key, { signal }))',
+    find: 'await this.#own.fetch(request.key, { signal })',
+    replace: 'await this.fetch(request.key, { signal })',
   },
   {
     name: 'a read fails when the owner of its key is away',
@@ -172,7 +172,7 @@ export const cacheMutants: readonly Mutant[] = [
   {
     name: 'a delete that a member missed is lost',
     suite: fleet,
-    file: 'cache/fleet/deletes.ts',
+    file: 'cache/fleet/fleet-cache.ts',
     find: '      this.#miss(member, keys);\n',
     replace: '',
   },
@@ -186,7 +186,7 @@ export const cacheMutants: readonly Mutant[] = [
   {
     name: 'a member is asked to forget only the last key that it missed',
     suite: 'test/cache/fleet.test.ts',
-    file: 'cache/fleet/deletes.ts',
+    file: 'cache/fleet/fleet-cache.ts',
     find: '[...(missed ?? []), ...keys]',
     replace: 'keys',
   },

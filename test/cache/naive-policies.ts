@@ -1,4 +1,4 @@
-import { FrequencySketch } from '../../src/cache/frequency-sketch.js';
+import { FrequencySketch } from '../../src/cache/w-tiny-lfu.js';
 import { mix } from '../../src/cache/hash-key.js';
 
 /** What a cache of so many keys does with a request, told as plainly as possible: returns what it gives up, if anything. */

@@ -17,7 +17,7 @@ import {
   wasNotSent,
   type Outcome,
 } from '../../src/core/index.js';
-import { RefusedError } from '../../src/resilience/refused-error.js';
+import { RefusedError } from '../../src/resilience/policy.js';
 import { Authority } from '../transport/certificates.js';
 
 const coded = (code: string, outcome: Outcome = 'failed', cause?: unknown) =>

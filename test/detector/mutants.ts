@@ -68,7 +68,7 @@ export const detectorMutants: readonly Mutant[] = [
   {
     name: 'the normal phi is that of the other tail',
     suite: 'test/detector/phi.test.ts',
-    file: 'detector/normal-phi.ts',
+    file: 'detector/deviation-phi.ts',
     find: 'deviations < 0 ?',
     replace: 'deviations > 0 ?',
   },

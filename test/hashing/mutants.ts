@@ -54,7 +54,7 @@ export const hashingMutants: readonly Mutant[] = [
   {
     name: 'a ring keeps the points of a node whose weight has changed',
     suite: 'test/hashing/ring-changes.test.ts',
-    file: 'hashing/kept-points.ts',
+    file: 'hashing/points.ts',
     find: ' && this.#sizes[old] === sizes[number]',
     replace: '',
   },
@@ -76,8 +76,8 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'reads the digests of libketama with the most significant byte first',
     suite: 'test/hashing/ketama.test.ts',
     file: 'hashing/ketama.ts',
-    find: 'return (digest[at]! | (digest[at + 1]! << 8) | (digest[at + 2]! << 16) | (digest[at + 3]! << 24)) >>> 0;',
-    replace: 'return ((digest[at]! << 24) | (digest[at + 1]! << 16) | (digest[at + 2]! << 8) | digest[at + 3]!) >>> 0;',
+    find: 'wordAt(digest, offset) >>> 0',
+    replace: 'new DataView(digest.buffer, digest.byteOffset).getUint32(offset)',
   },
   {
     name: 'jump hashing loses a carry into the upper half',
@@ -153,7 +153,7 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'a hash that gives no number places all keys on one node',
     suite: 'test/hashing/wrong-functions.test.ts',
     file: 'hashing/key.ts',
-    find: 'if (bits === 0 && typeof hash',
-    replace: 'if (bits !== 0 && typeof hash',
+    find: 'if (bits !== 0 || typeof hash',
+    replace: 'if (bits === 0 || typeof hash',
   },
 ];

@@ -68,14 +68,14 @@ export const dnsMutants: readonly Mutant[] = [
   {
     name: 'a question without an answer keeps the process alive when all is over',
     suite: 'test/health/dns-real.system.test.ts',
-    file: 'health/node/dns-round.ts',
+    file: 'health/node/dns-records.ts',
     find: '    own?.cancel();\n',
     replace: '',
   },
   {
     name: 'one kind of addresses waits for the other',
     suite: 'test/health/dns-endpoints.test.ts',
-    file: 'health/node/dns-round.ts',
+    file: 'health/node/dns-records.ts',
     find: '() => some(soFar())',
     replace: '() => {}',
   },
@@ -96,7 +96,7 @@ export const dnsMutants: readonly Mutant[] = [
   {
     name: 'an answer after the end arms a timer',
     suite: 'test/health/dns-endpoints.test.ts',
-    file: 'health/node/dns-round.ts',
+    file: 'health/node/dns-records.ts',
     find: '    over = true;\n',
     replace: '',
   },

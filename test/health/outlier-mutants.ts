@@ -2,7 +2,7 @@ import type { Mutant } from '../mutants.js';
 
 const suite = 'test/health/outlier-detector.test.ts';
 const file = 'health/outlier-detector.ts';
-const rules = 'health/outlier-rules.ts';
+const rules = 'health/outlier-detector.ts';
 const layer = 'balancer/layers/outlier-ejection.ts';
 const layerSuite = 'test/balancer/layers/outlier-ejection.test.ts';
 

@@ -167,7 +167,7 @@ export const resilienceMutants: readonly Mutant[] = [
   {
     name: 'the shortest time drifts up',
     suite: 'test/resilience/concurrency/algorithms.test.ts',
-    file: 'resilience/concurrency/vegas.ts',
+    file: 'resilience/concurrency/algorithm.ts',
     find: 'return measuring > 0 ? Math.max(1, Math.floor(limit / 2)) : limit;',
     replace: 'return limit;',
   },
@@ -181,7 +181,7 @@ export const resilienceMutants: readonly Mutant[] = [
   {
     name: 'Gradient2 ignores drops',
     suite: 'test/resilience/concurrency/algorithms.test.ts',
-    file: 'resilience/concurrency/gradient2.ts',
+    file: 'resilience/concurrency/algorithm.ts',
     find: 'if (sample.dropped) limit',
     replace: 'if (sample.rttMs < 0) limit',
   },

@@ -29,7 +29,7 @@ import { HeartbeatMachine } from './machine.js';
 import { checkLoad, checkMetadata, parseMessage, type HeartbeatMessage } from './messages.js';
 import type { HeartbeatOptions } from './options.js';
 import { initialState, type HeartbeatCounters, type HeartbeatState } from './state.js';
-import type { HeartbeatPeer } from './status.js';
+import type { HeartbeatPeer } from './peer.js';
 
 /** Options of {@link Heartbeats}. `log` also gets a line for each event. */
 export interface HeartbeatsOptions extends HeartbeatOptions, ReportOptions {

@@ -5,7 +5,7 @@ import { Monitor } from './monitor.js';
 import { resolveOptions, type HeartbeatOptions, type ResolvedHeartbeatOptions } from './options.js';
 import { Sender } from './sender.js';
 import type { HeartbeatCounters, HeartbeatState } from './state.js';
-import { statusOf, type HeartbeatPeer } from './status.js';
+import { statusOf, type HeartbeatPeer } from './peer.js';
 
 /**
  * Heartbeats as a machine, from both sides: it beats to peers, and watches those that beat to it. Who does which is for its

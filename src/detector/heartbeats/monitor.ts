@@ -3,8 +3,7 @@ import type { HeartbeatOutput, SuspicionReason } from './commands.js';
 import { DeadlineQueue } from './deadline-queue.js';
 import type { Heartbeat, HeartbeatMessage } from './messages.js';
 import type { ResolvedHeartbeatOptions } from './options.js';
-import { Peer } from './peer.js';
-import { judgeRun, startOf } from './runs.js';
+import { judgeRun, Peer, startOf } from './peer.js';
 import type { HeartbeatCounters, HeartbeatState, PeerCondition, PeerState } from './state.js';
 
 /** A tick of the queue is this part of an interval: suspicions come so much later than they are due, at most. */
@@ -202,10 +201,7 @@ export class Monitor {
 
   #beat(peer: Peer, beat: Heartbeat, now: number): void {
     const judged = peer.detector === null ? 'renumbered' : peer.judge(beat, now);
-    if (judged === 'stale' || judged === 'early') {
-      this.#counters[judged]++;
-      return;
-    }
+    if (judged === 'stale' || judged === 'early') return void this.#counters[judged]++;
     if (judged === 'renumbered') peer.number(beat, this.#options.detector(peer.id, beat.intervalMs));
     this.#counters.received++;
     peer.heard(beat, now, now >= this.graceUntil);

@@ -71,25 +71,12 @@ export interface HeartbeatOptions {
 }
 
 /** {@link HeartbeatOptions}, checked and complete. */
-export interface ResolvedHeartbeatOptions {
+export interface ResolvedHeartbeatOptions extends Required<Omit<HeartbeatOptions, 'gpid'>> {
   /** The text of the gpid. */
   readonly run: string;
-  readonly intervalMs: number;
-  /** Infinity for none. */
-  readonly progressTimeoutMs: number;
-  readonly detector: (peer: NodeId, intervalMs: number) => FailureDetector;
-  readonly firstHeartbeatMs: number;
-  readonly watchAll: boolean;
-  readonly maxPeers: number;
-  readonly suspectOnDisconnect: boolean;
-  readonly pauseToleranceMs: number;
 }
 
-/**
- * Checks options and fills in the defaults.
- *
- * @throws InvalidOptionError naming the option, the value and what is allowed
- */
+/** @throws InvalidOptionError */
 export function resolveOptions(options: HeartbeatOptions): ResolvedHeartbeatOptions {
   const { gpid, intervalMs = 1000, progressTimeoutMs } = checkOptions('options', options, 'an object with a gpid');
   checkNumber('intervalMs', intervalMs, { min: 1, max: MAX_INTERVAL_MS, integer: false });

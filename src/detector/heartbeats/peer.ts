@@ -1,7 +1,8 @@
-import type { NodeId } from '../../core/index.js';
+import { MalformedError, type NodeId } from '../../core/index.js';
+import { parseGpid } from '../../id/index.js';
 import type { FailureDetector } from '../failure-detector.js';
 import type { SuspicionReason } from './commands.js';
-import type { Heartbeat, HeartbeatMetadata } from './messages.js';
+import type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from './messages.js';
 import type { PeerCondition, PeerState, RetiredRun } from './state.js';
 
 /** How many runs are remembered that others took the place of: more than restart while messages are under way. */
@@ -163,5 +164,91 @@ export class Peer {
     this.sentAt = sentAt;
     this.load = load ?? null;
     this.metadata = metadata ?? null;
+  }
+}
+
+/** What a monitor knows of a peer, as of now. */
+export interface HeartbeatPeer {
+  readonly id: NodeId;
+  readonly condition: PeerCondition;
+  /** Why it is suspected; `null` when it is not. */
+  readonly reason: SuspicionReason | null;
+  /** The text of its gpid; `null` before anything came. */
+  readonly run: string | null;
+  /** How strongly its detector suspects it; 0 before the first heartbeat of the run. */
+  readonly suspicion: number;
+  /** The suspicion from which on it is suspected; `null` before the first heartbeat of the run. */
+  readonly threshold: number | null;
+  /** What its last heartbeat said; `null` when it said nothing of it. */
+  readonly load: number | null;
+  readonly metadata: HeartbeatMetadata | null;
+  /** How often it beats, as it says; `null` before the first heartbeat. */
+  readonly intervalMs: number | null;
+  /** Heartbeats of this run that came. */
+  readonly heartbeats: number;
+  /** About how many of this run were lost on the way, or never sent: numbers between its first and its last that are missing. */
+  readonly lost: number;
+  /** The number of the last heartbeat; `null` before the first. */
+  readonly lastSequence: number | null;
+  /** When that was sent, by the peer's own monotonic clock; `null` before the first. */
+  readonly lastSentAt: number | null;
+  /** How long ago it came, in milliseconds; `Infinity` before the first. */
+  readonly silentMs: number;
+}
+
+export function statusOf(peer: Peer, now: number): HeartbeatPeer {
+  const { id, condition, reason, run, detector, load, metadata, heartbeats, first, last } = peer;
+  const heard = heartbeats > 0;
+  return {
+    id,
+    condition,
+    reason,
+    run,
+    suspicion: detector?.suspicion(now) ?? 0,
+    threshold: detector?.threshold ?? null,
+    load,
+    metadata,
+    intervalMs: heard ? peer.intervalMs : null,
+    heartbeats,
+    lost: heard ? last - first + 1 - heartbeats : 0,
+    lastSequence: heard ? last : null,
+    lastSentAt: heard ? peer.sentAt : null,
+    silentMs: now - peer.heardAt,
+  };
+}
+
+/**
+ * What the run of a message says: it is the `current` one; it `begins`, in place of the one that is known, if there is one; or the
+ * message does not count, and is counted under that name: its run is no gpid, it began before one that is trusted, another one
+ * took its place, or it said that it stops.
+ */
+type RunVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired' | 'stale';
+
+/** Whether a message counts of what is known of its peer. */
+export function judgeRun(
+  known: Pick<Peer, 'condition' | 'run' | 'retired'>,
+  message: Pick<HeartbeatMessage, 'type' | 'run'> & { readonly sequence?: number },
+): RunVerdict {
+  const { run } = message;
+  if (run === known.run && known.condition !== 'stopped') return 'current';
+  const startedAt = startOf(run);
+  if (startedAt === null) return 'badRuns';
+  if (known.run === null) return 'begins';
+  const isTrusted = known.condition === 'trusted';
+  const retired = known.retired.find((one) => one.run === run);
+  // One that began earlier is an older one that is late, or the new one of a machine whose clock was set back.
+  if (retired === undefined) return isTrusted && startedAt <= startOf(known.run)! ? 'older' : 'begins';
+  // One of which heartbeats are still sent lives, whatever was said of it.
+  if (!isTrusted && message.type === 'beat' && message.sequence! > retired.lastDue) return 'begins';
+  return run === known.run ? 'stale' : 'retired';
+}
+
+/** When a run began, by its own clock; `null` when it is no gpid. */
+export function startOf(run: string): number | null {
+  try {
+    return parseGpid(run).startTimeUs;
+  } catch (error) {
+    if (error instanceof MalformedError) return null;
+    throw error;
   }
 }

@@ -36,9 +36,9 @@ export class FlowNetwork {
     this.#arcs = new Int32Array(2 * ARC * edges);
     this.#arcOf = new Int32Array(edges);
     this.#first = new Int32Array(vertices + 1);
-    const vertexArray = (): Int32Array => new Int32Array(vertices);
-    this.#level = vertexArray();
-    [this.#current, this.#queue] = [vertexArray(), vertexArray()];
+    this.#level = new Int32Array(vertices);
+    this.#current = new Int32Array(vertices);
+    this.#queue = new Int32Array(vertices);
     this.#distance = new Float64Array(vertices);
   }
 

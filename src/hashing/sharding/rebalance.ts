@@ -1,11 +1,10 @@
 import { checkNumber, checkOptionKeys, checkOptions, InvalidOptionError } from '../../core/index.js';
 import { checkNodes, type Nodes } from '../consistent-hash.js';
-import { allChoices, someChoices, type Choices, type Zone } from './choices.js';
+import { grouped } from '../zones.js';
 import { FlowNetwork } from './flow.js';
 import { movesBetween, type Move } from './move.js';
-import { checkMap, type ShardMap } from './shard-map.js';
 import { MAX_REPLICAS } from './shard-map-json.js';
-import { fairShares, zoneLimits } from './shares.js';
+import { checkMap, type ShardMap } from './shard-map.js';
 
 /** How many pairs of a shard and a node are looked at: some 70 bytes of memory each while a plan is made. */
 const MAX_PLACES = 2 ** 22;
@@ -183,7 +182,7 @@ class Placement {
   /** How many replicas each node shall hold, as a fraction. */
   #fairShares(): number[] {
     const shards = this.#map.shards.length;
-    const weightOf = (places: readonly number[]): number => places.reduce((sum, p) => sum + this.#places[p]!.weight, 0);
+    const weightOf = (places: readonly number[]): number => sum(places.map((place) => this.#places[place]!.weight));
     const zoneShares = fairShares(
       shards * this.#replicas,
       this.#zones.map(({ places, min, max }) => ({ weight: weightOf(places), min: min * shards, max: max * shards })),
@@ -202,14 +201,142 @@ function sum(numbers: readonly number[]): number {
 }
 
 function zonesOf(places: readonly Place[], replicas: number): Zone[] {
-  const byName = new Map<string, number[]>();
-  places.forEach(({ zone }, place) => {
-    const inZone = byName.get(zone);
-    if (inZone === undefined) byName.set(zone, [place]);
-    else inZone.push(place);
-  });
-  const members = [...byName.values()];
+  const members = [...grouped(places.keys(), (place) => places[place]!.zone).values()];
   const sizes = members.map((inZone) => inZone.length);
   const limits = zoneLimits(replicas, sizes);
   return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
+}
+
+/** What one may get, and in relation to what others get. */
+export interface Claim {
+  readonly weight: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Nearer to a whole number than this, it is one: a share that is exact must not be split by a rounding error. */
+const TOLERANCE = 1e-6;
+
+/**
+ * Divides an amount by weights where everyone has limits: there is one level such that each gets weight times it, or the
+ * limit that is passed. What is more or less than limits allow is settled among the others, as free space is among
+ * flexible items of CSS. The limits must admit the amount. O(claims) for each of a few rounds.
+ */
+export function fairShares(amount: number, claims: readonly Claim[]): number[] {
+  const shares = claims.map(() => 0);
+  let open = claims.map((_, i) => i);
+  let left = amount;
+  while (open.length > 0) {
+    const level = left / open.reduce((sum, i) => sum + claims[i]!.weight, 0);
+    let tooMuch = 0;
+    for (const i of open) {
+      const { weight, min, max } = claims[i]!;
+      shares[i] = Math.min(max, Math.max(min, weight * level));
+      tooMuch += shares[i] - weight * level;
+    }
+    // Those at the limits of the side that prevails stay there at every later level.
+    open = open.filter((i) => {
+      const over = shares[i]! - claims[i]!.weight * level;
+      const settled = tooMuch > TOLERANCE ? over > 0 : tooMuch < -TOLERANCE ? over < 0 : true;
+      if (settled) left -= shares[i]!;
+      return !settled;
+    });
+  }
+  return shares.map(snap);
+}
+
+function snap(share: number): number {
+  const whole = Math.round(share);
+  return Math.abs(share - whole) < TOLERANCE ? whole : share;
+}
+
+/**
+ * How many of `replicas` a zone may have, and must, so that each zone with nodes left is used once before any twice, and
+ * so on.
+ *
+ * @param sizes - the nodes of each zone, at least `replicas` together
+ */
+export function zoneLimits(
+  replicas: number,
+  sizes: readonly number[],
+): { readonly min: number; readonly max: number }[] {
+  const upTo = (level: number): number => sizes.reduce((sum, size) => sum + Math.min(size, level), 0);
+  let level = 0;
+  while (level < replicas && upTo(level + 1) <= replicas) level++;
+  return sizes.map((size) => ({ min: Math.min(size, level), max: Math.min(size, level + 1) }));
+}
+
+/** The nodes that are a zone, by number, and how many replicas of a shard it has at least and at most. */
+export interface Zone {
+  readonly places: readonly number[];
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Where a shard may go: by the number of a zone, its nodes in the order in which they are tried. */
+export type Choices = ReadonlyMap<number, readonly number[]>;
+
+/** All nodes, for each shard in another order. */
+function allChoices(shards: number, zones: readonly Zone[]): Choices[] {
+  const choicesOf = (shard: number): Choices => new Map(zones.map(({ places }, i) => [i, inTurn(places, shard)]));
+  return Array.from({ length: shards }, (_, shard) => choicesOf(shard));
+}
+
+/** What {@link someChoices} chooses from. */
+export interface Field {
+  /** By shard: who holds it now. */
+  readonly holders: readonly (readonly number[])[];
+  readonly zones: readonly Zone[];
+  /** How many replicas each node shall hold. */
+  readonly shares: readonly number[];
+  readonly replicas: number;
+}
+
+/** How many choices all shards together have that lack replicas. */
+const ROOM = 2 ** 20;
+
+/**
+ * Some nodes for each shard: those that hold it, a few of several zones, and for each node some more shards than it shall
+ * hold. Shards that lack replicas have many, all nodes if they are few: else others would have to make way for them. The number
+ * grows with the replicas and not with the product of shards and nodes.
+ *
+ * @param breadth - how many more than needed
+ */
+function someChoices({ holders, zones, shares, replicas }: Field, breadth: number): Choices[] {
+  const shards = holders.length;
+  const zoneOf = new Uint32Array(shares.length);
+  zones.forEach(({ places }, zone) => places.forEach((place) => (zoneOf[place] = zone)));
+  const numbers = [...zones.keys()];
+  const all = [...shares.keys()];
+  const room = Math.floor(ROOM / holders.filter((held) => held.length < replicas).length);
+  const lacking = Float64Array.from(shares);
+  const chosen = holders.map((held, shard) => {
+    for (const place of held) lacking[place]!--;
+    const missing = Math.max(0, replicas - held.length);
+    const few = inTurn(numbers, shard, replicas + breadth).flatMap((zone) =>
+      inTurn(zones[zone]!.places, shard, Math.min(missing, zones[zone]!.max) + breadth),
+    );
+    return new Set([...held, ...few, ...(missing > 0 ? inTurn(all, shard, room) : [])]);
+  });
+  lacking.forEach((share, place) => {
+    const count = Math.min(shards, Math.ceil((Math.max(0, share) * breadth) / 2) + breadth);
+    // Evenly spaced, and for each node beginning elsewhere.
+    for (let i = 0; i < count; i++) chosen[(place + Math.floor((i * shards) / count)) % shards]!.add(place);
+  });
+  return chosen.map((places) => grouped(places, (place) => zoneOf[place]!));
+}
+
+/**
+ * In another order for each shard: among plans of equal cost the first edges win, and with one order for all, nodes would
+ * have all their shards in common with the same few others, which then bear the load of one that fails.
+ */
+function inTurn(items: readonly number[], shard: number, wanted = items.length): number[] {
+  const count = items.length;
+  let step = 1 + (Math.floor(shard / count) % count);
+  while (commonDivisor(step, count) > 1) step = (step + 1) % count;
+  return Array.from({ length: Math.min(wanted, count) }, (_, i) => items[(shard + i * step) % count]!);
+}
+
+function commonDivisor(a: number, b: number): number {
+  return b === 0 ? a : commonDivisor(b, a % b);
 }

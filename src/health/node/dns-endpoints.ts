@@ -16,8 +16,17 @@ import {
 } from '../../core/index.js';
 import { backOffMs, Feed } from '../../waiting/index.js';
 import type { Endpoint } from '../endpoint.js';
-import { checkHostName, mergeEndpoints, type DnsAnswer, type DnsQuestion, type DnsResolver } from './dns-records.js';
-import { askRound, ownResolver, type DnsOutcome, type DnsRoundOptions } from './dns-round.js';
+import {
+  askRound,
+  checkHostName,
+  mergeEndpoints,
+  ownResolver,
+  type DnsAnswer,
+  type DnsOutcome,
+  type DnsQuestion,
+  type DnsResolver,
+  type DnsRoundOptions,
+} from './dns-records.js';
 
 /** Options of {@link dnsEndpoints}. */
 export interface DnsEndpointsOptions extends LogOptions {

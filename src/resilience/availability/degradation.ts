@@ -10,8 +10,7 @@ import {
   tell,
   type Clock,
 } from '../../core/index.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { RefusedError } from '../refused-error.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 
 /** A part of a program that can be left out under load. */
 export interface DegradableFeature {

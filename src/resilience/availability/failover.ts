@@ -1,7 +1,6 @@
 import { checkFunction, checkList, checkOptionKeys, checkOptions, InvalidOptionError, tell } from '../../core/index.js';
 import { checkSignal } from '../../waiting/index.js';
-import { CircuitBreaker } from '../breaker/circuit-breaker.js';
-import type { BreakerState, CircuitBreakerOptions } from '../breaker/options.js';
+import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
 import { isSafeToRepeat, type RepeatRules } from '../calls/repeating.js';
 import type { CallOptions } from '../policy.js';
 

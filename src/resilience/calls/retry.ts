@@ -10,8 +10,7 @@ import {
   type Clock,
 } from '../../core/index.js';
 import { backOffMs, noteError, pause, type BackOff } from '../../waiting/index.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { RefusedError } from '../refused-error.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { RetryBudget } from '../retry-budget.js';
 import { isSafeToRepeat, type RepeatRules } from './repeating.js';
 

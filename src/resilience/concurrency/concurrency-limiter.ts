@@ -12,8 +12,7 @@ import {
 } from '../../core/index.js';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { isOutOfTime } from '../verdict.js';
-import type { ConcurrencyAlgorithm } from './algorithm.js';
-import { gradient2 } from './gradient2.js';
+import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
 
 /** Options of {@link ConcurrencyLimiter}. */
 export interface ConcurrencyLimiterOptions {

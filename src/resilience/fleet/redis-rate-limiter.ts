@@ -11,8 +11,7 @@ import {
 } from '../../core/index.js';
 import { Deadlines, deferred, waitAtMost, type Deferred } from '../../waiting/index.js';
 import { KeyedNumbers } from '../limits/keyed-numbers.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { RefusedError } from '../refused-error.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.js';
 
 /** What is needed of a client of Redis; `ioredis` has it. */

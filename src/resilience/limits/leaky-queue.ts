@@ -9,8 +9,7 @@ import {
   type Clock,
 } from '../../core/index.js';
 import { Deadlines, deferred, watchLimit, type Deferred } from '../../waiting/index.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { RefusedError } from '../refused-error.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import { KeyedNumbers } from './keyed-numbers.js';
 
 /** Options of {@link LeakyQueue}. */

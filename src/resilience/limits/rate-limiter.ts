@@ -1,6 +1,5 @@
 import { checkClock, checkFunction, checkNumber, checkOptionKeys, checkOptions, type Clock } from '../../core/index.js';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
-import { RefusedError } from '../refused-error.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
 import type { LimitAlgorithm, RateRule } from './algorithm.js';
 import { gcra } from './gcra.js';
 import { KeyedNumbers } from './keyed-numbers.js';

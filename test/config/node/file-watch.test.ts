@@ -14,7 +14,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { openConfig, type Config } from '../../../src/config/index.js';
 import { file } from '../../../src/config/node.js';
-import { FileWatch } from '../../../src/config/node/file-watch.js';
+import { FileWatch } from '../../../src/config/node/file.js';
 
 const schema = z.object({ port: z.number().default(0) });
 type Shop = z.infer<typeof schema>;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { judgeRun } from '../../../src/detector/heartbeats/runs.js';
+import { judgeRun } from '../../../src/detector/heartbeats/peer.js';
 import { runOf } from './any-message.js';
 
 const [first, second, third] = [runOf(2, 1), runOf(2, 2), runOf(2, 3)];

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { planMoves, rebalance, ShardMap, type Move, type RebalanceOptions } from 'quorate/hashing/sharding';
 import { isThorough } from '../../budget.js';
-import { fairShares, zoneLimits } from '../../../src/hashing/sharding/shares.js';
+import { fairShares, zoneLimits } from '../../../src/hashing/sharding/rebalance.js';
 
 const names = (count: number): string[] =>
   Array.from({ length: count }, (_, i) => `node-${String(i).padStart(3, '0')}`);

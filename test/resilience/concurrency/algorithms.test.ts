@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { aimd, gradient2, vegas, type ConcurrencyAlgorithm } from 'quorate/resilience';
-import { nextLimit } from '../../../src/resilience/concurrency/gradient2.js';
+import { nextLimit } from '../../../src/resilience/concurrency/algorithm.js';
 
 const busy = { inFlight: 1000, dropped: false };
 
