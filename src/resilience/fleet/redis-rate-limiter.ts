@@ -168,7 +168,7 @@ export class RedisRateLimiter implements Policy {
 
   #knownWaitMs(key: string): number {
     const now = this.#clock.now();
-    return Math.max(0, this.#refusedUntil.numbers[this.#refusedUntil.placeOf(key, now)]! - now);
+    return Math.max(0, this.#refusedUntil.get(key, now) - now);
   }
 
   /** How long to wait by Redis; undefined while it is away. */
@@ -181,7 +181,7 @@ export class RedisRateLimiter implements Policy {
       this.#isAway = false;
       const now = this.#clock.now();
       // What one call must wait for, all must.
-      if (waitMs > 0 && calls === 1) this.#refusedUntil.numbers[this.#refusedUntil.placeOf(key, now)] = now + waitMs;
+      if (waitMs > 0 && calls === 1) this.#refusedUntil.set(key, now + waitMs, now);
       return waitMs;
     } catch (error) {
       signal?.throwIfAborted();

@@ -143,7 +143,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
 
   #untilNext(key: string): number {
     const now = this.#clock.now();
-    return Math.max(0, this.#nextAt.numbers[this.#nextAt.placeOf(key, now)]! - now);
+    return Math.max(0, this.#nextAt.get(key, now) - now);
   }
 
   /** Lets the first call of a line pass, or ends a line that is empty. */

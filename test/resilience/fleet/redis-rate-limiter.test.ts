@@ -31,6 +31,15 @@ describe('RedisRateLimiter', () => {
     }
   }
 
+  it('does not refuse a new key for the wait of another one, when its table begins a new generation', async () => {
+    const fake = new Fake();
+    const limiter = fake.make({ maxKeys: 2 });
+    fake.answer = () => Promise.resolve(500_000);
+    await limiter.allow('a');
+    fake.answer = () => Promise.resolve(0);
+    expect(await limiter.allow('b')).toBe(true);
+  });
+
   it('remembers which keys are over their limit, and does not ask for them', async () => {
     const fake = new Fake();
     const limiter = fake.make();
