@@ -21,7 +21,10 @@ export function serveProcess(implement: (start: ServiceStart, transport: Transpo
     const { name, addresses } = start;
     const listen = parseAddress('address', addresses[name]);
     const transport = await openTcpTransport({ id: name, cluster: CLUSTER, listen, addresses });
-    const server = rpcServer({ services: [await implement(start, transport)] });
+    const server = rpcServer({
+      services: [await implement(start, transport)],
+      onError: () => {}, // calls fail on purpose, and the example checks what comes of it
+    });
     server.listen(transport);
     return async () => {
       await server.close();

@@ -32,7 +32,11 @@ async function main(): Promise<number> {
 async function run(options: Options, servers: readonly ServerProcess[]): Promise<number> {
   await Promise.all(servers.map((server) => server.start()));
 
-  const proxy = reverseProxy({ servers: servers.map(({ url }) => url), checks: { path: '/', intervalMs: 100 } });
+  const proxy = reverseProxy({
+    servers: servers.map(({ url }) => url),
+    checks: { path: '/', intervalMs: 100 },
+    onError: () => {}, // servers are killed on purpose, and the client counts what fails
+  });
   const front = createServer(proxy).listen(0, '127.0.0.1');
   await once(front, 'listening');
 

@@ -14,6 +14,7 @@ export class Client {
     timeoutMs: 2000,
     unhealthyThreshold: 2,
     healthyThreshold: 2,
+    onError: () => {}, // a server that drains fails its checks on purpose
   });
   readonly #balancer = new HealthGate(new LeastOutstanding(), { source: this.#checks });
   readonly #open = new Set<Promise<void>>();

@@ -13,6 +13,9 @@ import { stockService } from './stock.js';
 
 const SERVICES = { front: frontService, payment: paymentService, stock: stockService };
 
+/** The reader causes the failures on purpose, and sees what they do to the orders. A real service would log this. */
+const onError = (): void => {};
+
 /** Opens what the process is for, and returns what closes it. */
 async function open(start: Start): Promise<() => Promise<void>> {
   const { name, address, store, directory } = start;
@@ -22,9 +25,9 @@ async function open(start: Start): Promise<() => Promise<void>> {
     return () => member.close();
   }
   const coordination = await connectStore({ members: { store } });
-  const registry = new Registry(coordination);
-  const shared = new Settings(coordination, 'shop', { initial: {} });
-  const config = await openConfig({ schema, sources: [sharedSettings(shared)] });
+  const registry = new Registry(coordination, { onError });
+  const shared = new Settings(coordination, 'shop', { initial: {}, onError });
+  const config = await openConfig({ schema, sources: [sharedSettings(shared)], onError });
   const [host, port] = address.split(':') as [string, string];
   const transport = await openTcpTransport({ id: address, cluster: 'shop', listen: { host, port: Number(port) } });
   const traced = tracing({
@@ -32,7 +35,11 @@ async function open(start: Start): Promise<() => Promise<void>> {
   });
 
   const service: Service = SERVICES[name]({ start, registry, config, transport, traced });
-  const server = rpcServer({ services: [service.implementation], middleware: [traced, ...(service.middleware ?? [])] });
+  const server = rpcServer({
+    services: [service.implementation],
+    middleware: [traced, ...(service.middleware ?? [])],
+    onError,
+  });
   server.listen(transport);
   await service.start?.(server);
   const registration = await registry.register(name, { address });

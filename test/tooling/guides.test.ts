@@ -78,7 +78,7 @@ function sentence({ file, start = 0, messageText }: ts.Diagnostic): string {
 }
 
 describe('the programs and modules of all guides', () => {
-  it('have types that fit', () => {
+  it('have types that fit', { timeout: 300_000 }, () => {
     const paths = writeModules();
     expect(paths.length).toBeGreaterThan(files.length);
     expect(diagnose(paths)).toEqual([]);

@@ -79,8 +79,10 @@ describe('the packed tarball', () => {
       'classes.mjs',
       `const others = [];
       for (const entry of ${JSON.stringify(names)}) {
-        for (const [name, value] of Object.entries(await import(entry))) {
-          if (typeof value === 'function' && /^class\\b/.test(String(value)) && value.name !== name) others.push(name + ': ' + value.name);
+        const exported = await import(entry);
+        for (const [name, value] of Object.entries(exported)) {
+          if (exported[value?.name] === value) continue; // its own name, or a deprecated one beside it
+          if (typeof value === 'function' && /^class\\b/.test(String(value))) others.push(name + ': ' + value.name);
         }
       }
       console.log(JSON.stringify(others));`,
