@@ -11,7 +11,7 @@ export type Command =
   | RestoreCommand;
 
 /** What `backup` was asked for. */
-export interface BackupCommand {
+interface BackupCommand {
   readonly type: 'backup';
   readonly directory: string;
   readonly target: string;

@@ -12,86 +12,65 @@ import {
   openJournalBackup,
 } from '../storage/file.js';
 import { decryptReplay, EncryptedJournal, type EncryptionOptions } from '../storage/encrypted.js';
-import type { BackupCommand, RestoreCommand } from './arguments.js';
+import { doubtsAbout, type Command, type RestoreCommand } from './arguments.js';
 import { readJournalKeys } from './journal-keys.js';
-import { untilSignal } from './shell.js';
+import { untilSignal, type Streams } from './shell.js';
 import { reportText, restoreText } from './text.js';
 
-/** The commands that begin with `quorate journal`. Each prints what it did, and throws when it could not. */
-export class JournalCommands {
-  readonly #print: (text: string) => void;
-  readonly #json: boolean;
+/** Prints what a command did: as data, or for people. */
+type Tell = (data: object, text: string) => void;
 
-  constructor(print: (text: string) => void, json: boolean) {
-    this.#print = print;
-    this.#json = json;
+/** Runs a command of `quorate journal`. Each prints what it did, and throws when it could not. */
+export async function runJournalCommand(
+  command: Exclude<Command, { readonly type: 'help' | 'version' }>,
+  { out, error }: Streams,
+): Promise<void> {
+  const tell: Tell = (data, text) => out(command.json ? `${JSON.stringify({ ok: true, ...data })}\n` : text);
+  const tellReport = (report: JournalReport): void => tell(report, reportText(report));
+  if (command.type === 'restore') {
+    for (const doubt of doubtsAbout(command)) error(`quorate: WARNING: ${doubt}\n`);
+    return restore(command, tell);
   }
-
-  /** Verifies a journal or a backup and tells what is in it. */
-  async check(directory: string): Promise<void> {
-    const report = await inspectFileJournal(directory);
-    this.#tell({ ...report }, reportText(report));
-  }
-
-  /** Copies a journal, and tells what is in the copy. */
-  async backup(directory: string, target: string): Promise<void> {
-    const report = await backupFileJournal(directory, target);
-    this.#tell({ ...report }, reportText(report));
-  }
-
-  /** Copies a journal at each interval until a signal ends it, and tries to found a cluster on each copy. */
-  async backUpRegularly(
-    { directory, target }: BackupCommand,
-    { everyMs, keep, keys }: NonNullable<BackupCommand['regularly']>,
-    warn: (text: string) => void,
-  ): Promise<void> {
-    if (keys !== null) await readJournalKeys(keys); // a wrong file is told at once
-    await backUpRegularly({
-      ...{ directory, target, everyMs, keep, signal: untilSignal() },
-      // Read each time, since the journal may get a new key meanwhile.
-      check: async (backup) => checkSeed(keys === null ? backup : decryptReplay(backup, await readJournalKeys(keys))),
-      onBackup: (report) => this.#tell({ ...report }, `${report.directory}: ${report.bytes} bytes, can be restored\n`),
-      onFailure: (error) => warn(`${error instanceof Error ? error.message : String(error)}; trying again soon`),
-    });
-  }
-
-  /** Makes the journals of a new cluster from a backup. */
-  async restore(command: RestoreCommand): Promise<void> {
-    await using backup = await openJournalBackup(command.backup);
-    checkRestore(command, backup);
-    const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
-    const target = resolve(command.target);
-    await makeEmpty(target);
-    let groups: readonly SeededGroup[] = [];
-    const directories: string[] = [];
-    try {
-      for (const node of Object.keys(command.members)) {
-        const directory = join(target, directoryOf(node));
-        groups = await seed(backup, `${directory}.unfinished`, node, command, encryption);
-        directories.push(directory);
-      }
-      // All or none: members from two runs must not be mixed.
-      for (const directory of directories) await rename(`${directory}.unfinished`, directory);
-      for (const directory of [target, dirname(target)]) await syncDirectory(directory);
-    } catch (error) {
-      for (const name of await readdir(target)) await rm(join(target, name), { recursive: true, force: true });
-      throw error;
-    }
-    const { cluster, node, takenAt } = backup;
-    const from = { cluster, node, takenAt };
-    this.#tell(
-      { cluster: command.cluster, directories, groups, from },
-      restoreText(command, directories, groups, from),
-    );
-  }
-
-  #tell(data: object, text: string): void {
-    this.#print(this.#json ? `${JSON.stringify({ ok: true, ...data })}\n` : text);
-  }
+  if (command.type === 'check') return tellReport(await inspectFileJournal(command.directory));
+  const { directory, target, regularly } = command;
+  if (regularly === null) return tellReport(await backupFileJournal(directory, target));
+  const { everyMs, keep, keys } = regularly;
+  if (keys !== null) await readJournalKeys(keys); // a wrong file is told at once
+  await backUpRegularly({
+    ...{ directory, target, everyMs, keep, signal: untilSignal() },
+    // Read each time, since the journal may get a new key meanwhile.
+    check: async (backup) => checkSeed(keys === null ? backup : decryptReplay(backup, await readJournalKeys(keys))),
+    onBackup: (report) => tell(report, `${report.directory}: ${report.bytes} bytes, can be restored\n`),
+    onFailure: (why) => error(`quorate: ${why instanceof Error ? why.message : String(why)}; trying again soon\n`),
+  });
 }
 
-/** What a restored cluster came from. */
-export type Origin = Pick<JournalReport, 'cluster' | 'node' | 'takenAt'>;
+/** Makes the journals of a new cluster from a backup. */
+async function restore(command: RestoreCommand, tell: Tell): Promise<void> {
+  await using backup = await openJournalBackup(command.backup);
+  checkRestore(command, backup);
+  const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
+  const target = resolve(command.target);
+  await makeEmpty(target);
+  let groups: readonly SeededGroup[] = [];
+  const directories: string[] = [];
+  try {
+    for (const node of Object.keys(command.members)) {
+      const directory = join(target, directoryOf(node));
+      groups = await seed(backup, `${directory}.unfinished`, node, command, encryption);
+      directories.push(directory);
+    }
+    // All or none: members from two runs must not be mixed.
+    for (const directory of directories) await rename(`${directory}.unfinished`, directory);
+    for (const directory of [target, dirname(target)]) await syncDirectory(directory);
+  } catch (error) {
+    for (const name of await readdir(target)) await rm(join(target, name), { recursive: true, force: true });
+    throw error;
+  }
+  const { cluster, node, takenAt } = backup;
+  const from = { cluster, node, takenAt };
+  tell({ cluster: command.cluster, directories, groups, from }, restoreText(command, directories, groups, from));
+}
 
 function checkRestore({ cluster, members }: RestoreCommand, backup: JournalBackup): void {
   checkNodeId('--as-new-cluster', cluster);

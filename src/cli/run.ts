@@ -1,9 +1,10 @@
 import { parseArgs } from 'node:util';
 import { readTextFile } from '../config/node/text-file.js';
+import { storeStatus } from '../coordination/embedded.js';
 import { isQuorateError, meaningOf } from '../core/index.js';
-import { doubtsAbout, parseCommand } from './arguments.js';
+import { parseCommand } from './arguments.js';
 import { helpOf } from './help.js';
-import { JournalCommands } from './journal.js';
+import { runJournalCommand } from './journal.js';
 import { UsageError, type Streams } from './shell.js';
 import {
   isStoreCommand,
@@ -12,7 +13,7 @@ import {
   START_OPTIONS,
   type StoreCommand,
 } from './store/arguments.js';
-import { printStatus, runMember } from './store/cluster.js';
+import { runMember, statusText } from './store/cluster.js';
 import { connectTo } from './store/connect.js';
 import { runKeyCommand } from './store/keys.js';
 import { runLocked } from './store/locked-command.js';
@@ -33,26 +34,10 @@ export async function runCommand(args: readonly string[], streams: Streams): Pro
       return await runTransactionCommand(parseTransactionCommand(call, process.env), streams);
     if (isSuperviseCommand(call)) return await runSuperviseCommand(parseSuperviseCommand(call), streams);
     const command = parseCommand(args);
-    const commands = new JournalCommands(streams.out, command.json);
-    switch (command.type) {
-      case 'help':
-        streams.out(helpOf(command.topic));
-        return 0;
-      case 'version':
-        streams.out(`${await version()}\n`);
-        return 0;
-      case 'check':
-        await commands.check(command.directory);
-        return 0;
-      case 'backup':
-        if (command.regularly === null) await commands.backup(command.directory, command.target);
-        else await commands.backUpRegularly(command, command.regularly, (text) => streams.error(`quorate: ${text}\n`));
-        return 0;
-      case 'restore':
-        for (const doubt of doubtsAbout(command)) streams.error(`quorate: WARNING: ${doubt}\n`);
-        await commands.restore(command);
-        return 0;
-    }
+    if (command.type === 'help') streams.out(helpOf(command.topic));
+    else if (command.type === 'version') streams.out(`${await version()}\n`);
+    else await runJournalCommand(command, streams);
+    return 0;
   } catch (error) {
     return fail(error, args.includes('--json'), streams);
   }
@@ -79,23 +64,15 @@ async function version(): Promise<string> {
 }
 
 function fail(error: unknown, json: boolean, { out, error: tell }: Streams): number {
-  const { code, message, path, offset } = describe(error);
+  const text = error instanceof Error ? error.message : String(error);
+  const code = isQuorateError(error) ? error.code : error instanceof UsageError ? 'usage' : 'error';
+  const message = isQuorateError(error) ? `${text} [${code}]` : text;
+  const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
+  const place = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
   tell(`quorate: ${message}\n`);
-  if (json) out(`${JSON.stringify({ ok: false, code, path, offset, message })}\n`);
+  if (json) out(`${JSON.stringify({ ok: false, code, ...place, message })}\n`);
   if (isQuorateError(error)) return meaningOf(error).exit ?? 1;
   return error instanceof UsageError ? 2 : 1;
-}
-
-function describe(error: unknown): { code: string; message: string; path: string | null; offset: number | null } {
-  const message = error instanceof Error ? error.message : String(error);
-  const code = isQuorateError(error) ? error.code : error instanceof UsageError ? 'usage' : 'error';
-  const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
-  return {
-    code,
-    message: isQuorateError(error) ? `${message} [${code}]` : message,
-    path: typeof path === 'string' ? path : null,
-    offset: typeof offset === 'number' ? offset : null,
-  };
 }
 
 /** Runs a command that uses a store. Returns the exit code. */
@@ -111,9 +88,11 @@ async function runStoreCommand(command: StoreCommand, { out, error }: Streams): 
   const store = await connectTo(command.store);
   try {
     switch (command.type) {
-      case 'status':
-        await printStatus(store, command.json, out);
+      case 'status': {
+        const status = await storeStatus(store);
+        out(command.json ? `${JSON.stringify(status)}\n` : statusText(status));
         return 0;
+      }
       case 'lock':
       case 'elect':
         return await runLocked(store, command, error);

@@ -1,7 +1,6 @@
 import type { SeededGroup } from '../raft/index.js';
 import type { JournalGroupReport, JournalReport } from '../storage/file.js';
 import type { RestoreCommand } from './arguments.js';
-import type { Origin } from './journal.js';
 
 /** What is in a journal, for people. */
 export function reportText(report: JournalReport): string {
@@ -32,7 +31,7 @@ export function restoreText(
   { cluster, members }: RestoreCommand,
   directories: readonly string[],
   groups: readonly SeededGroup[],
-  from: Origin,
+  from: Pick<JournalReport, 'cluster' | 'node' | 'takenAt'>,
 ): string {
   const rows = Object.entries(members).map(([id, address], i) => [id, address ?? '', directories[i] ?? '']);
   const logs = groups.map(({ group, lastIndex, term }) => [

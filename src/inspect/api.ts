@@ -102,7 +102,7 @@ export class Api {
 
   async #command(who: string | null, part: string, command: string, body: string): Promise<Answer> {
     if (who === null) throw new QuorateError('read-only', 'commands are off: set the option token of the inspection');
-    const { record, result } = await this.#given.commands.run(who, this.#part(part), command, parseBody(body));
+    const [record, result] = await this.#given.commands.run(who, this.#part(part), command, parseBody(body));
     return { status: outcomes[record.outcome], json: { ...record, result } };
   }
 

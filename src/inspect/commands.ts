@@ -5,11 +5,10 @@ import {
   isQuorateError,
   OverloadedError,
   QuorateError,
+  type Clock,
 } from '../core/index.js';
-import type { Clock } from '../core/index.js';
 import type { EventLog } from './events.js';
-import type { NamedPart } from './parts.js';
-import { failureOf } from './parts.js';
+import { failureOf, type NamedPart } from './parts.js';
 import type { CommandArguments, PartArgument, PartCommand } from './part.js';
 import { toJson, type Json } from './to-json.js';
 
@@ -29,12 +28,6 @@ export interface CommandRecord {
   readonly error?: { readonly code: string; readonly message: string };
 }
 
-/** A record, and what the command returned. */
-export interface CommandResult {
-  readonly record: CommandRecord;
-  readonly result: Json;
-}
-
 /** People give commands: more at a time are a mistake. */
 export const MAX_RUNNING = 16;
 
@@ -52,8 +45,8 @@ export class Commands {
     this.#onCommand = onCommand;
   }
 
-  /** @throws QuorateError with code `unknown-command`; OverloadedError */
-  async run(who: string, named: NamedPart, command: string, given: unknown): Promise<CommandResult> {
+  /** Returns the record and the result. @throws QuorateError with code `unknown-command`; OverloadedError */
+  async run(who: string, named: NamedPart, command: string, given: unknown): Promise<[CommandRecord, Json]> {
     const { commands } = named.require();
     const found = Object.hasOwn(commands, command) ? commands[command] : undefined;
     if (found === undefined) {
@@ -65,13 +58,12 @@ export class Commands {
     this.#running++;
     const at = new Date(this.#clock.wall()).toISOString();
     const began = this.#clock.now();
-    const ended = await end(found, args, this.#over.signal);
+    const { result, ...rest } = await end(found, args, this.#over.signal);
     this.#running--;
     const tookMs = Math.round(this.#clock.now() - began);
-    const { result, ...rest } = ended;
     const record: CommandRecord = { who, part: named.name, command, args, at, tookMs, ...rest };
     this.#tell(record);
-    return { record, result };
+    return [record, result];
   }
 
   #tell(record: CommandRecord): void {

@@ -110,12 +110,8 @@ export class Handler {
     try {
       const isRead = method === 'GET' || method === 'HEAD';
       const body = isRead ? '' : await readWrite(request);
-      const { status, body: json } = await this.#given.api.answer({
-        method: isRead ? 'GET' : method,
-        path,
-        authorization,
-        body,
-      });
+      const asked = { method: isRead ? 'GET' : method, path, authorization, body };
+      const { status, body: json } = await this.#given.api.answer(asked);
       return answer(status, JSON_TYPE, json, status === 401 ? { 'www-authenticate': 'Bearer' } : {});
     } catch (error) {
       const { code, message } = failureOf(error);

@@ -35,7 +35,7 @@ export function readLogStatus(parts: Json, part: string): LogStatus | null {
   };
 }
 
-function readProblem(value: unknown): LogStatus['problems'][number][] {
+function readProblem(value: unknown): LogStatus['problems'] {
   const { member, reason, message, remedy } = fieldsOf(value);
   if (!isNodeId(member)) return [];
   const known = textOr(reason, 'failed') as LogStatus['problems'][number]['reason'];

@@ -1,9 +1,9 @@
 import { checkRecord, InvalidOptionError, isQuorateError, QuorateError, reasonOf, type Report } from '../core/index.js';
 import type { EventLog } from './events.js';
+import { serversKind } from './kinds/balancer.js';
 import { hasMethods, type Kind } from './kinds/kind.js';
 import { logKind } from './kinds/log.js';
 import { membershipKind } from './kinds/membership.js';
-import { serversKind } from './kinds/servers.js';
 import { supervisorKind } from './kinds/supervisor.js';
 import { commitKind, transactionsKind } from './kinds/transactions.js';
 import type { Part } from './part.js';

@@ -20,9 +20,8 @@ export class Tokens {
   constructor(option: Token | undefined) {
     const named = typeof option === 'string' ? { [OPERATOR]: option } : option;
     this.#byName = Object.entries(named ?? {});
-    const isRight = (token: unknown): boolean => {
-      return typeof token === 'string' && token.length >= MIN_LENGTH && /^[\x21-\x7e]+$/.test(token);
-    };
+    const isRight = (token: unknown): boolean =>
+      typeof token === 'string' && token.length >= MIN_LENGTH && /^[\x21-\x7e]+$/.test(token);
     if (option === undefined || (this.exist && this.#byName.every(([, token]) => isRight(token)))) return;
     const allowed = `a text of at least ${MIN_LENGTH} printable characters without spaces, or a record of such texts by name`;
     throw new InvalidOptionError('token', 'too short, or of another form', allowed);

@@ -17,9 +17,8 @@ export {
   transactionMetrics,
 } from './collectors/policies.js';
 export type { LimitStatus } from './collectors/policies.js';
-export { raftMetrics } from './collectors/raft.js';
+export { raftMetrics, sessionMetrics, storeMetrics } from './collectors/raft.js';
 export type { MemberReading, ObservedMember, ObservedNode } from './collectors/raft.js';
-export { sessionMetrics, storeMetrics } from './collectors/state.js';
 export { transportMetrics } from './collectors/transport.js';
 export type { Labels, MetricFamily, MetricSample } from './family.js';
 export { counter, gauge, histogram } from './metric.js';

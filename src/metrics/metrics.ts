@@ -48,14 +48,8 @@ interface Entry {
   readonly key: string;
 }
 
-/** What {@link Metrics} says of itself. */
-interface Health {
-  readonly errors: number;
-  readonly missing: number;
-}
-
 /** The metrics of {@link Metrics} itself. */
-export const ownMetrics: readonly Metric<Health>[] = [
+export const ownMetrics: readonly Metric<{ readonly errors: number; readonly missing: number }>[] = [
   counter(
     'quorate_metrics_errors_total',
     'Errors of collectors. A collector that fails reports no metrics.',

@@ -6,9 +6,9 @@ export const inspectMutants: readonly Mutant[] = [
     name: 'a member without a leader is restarted, until none can be elected',
     suite: 'test/inspect/probes.test.ts',
     file: 'inspect/kinds/log.ts',
-    find: '      const { failed } = node.status();',
+    find: '    live: liveUnlessFailed(node),',
     replace:
-      "      const { failed, leader } = node.status();\n      if (leader === null) throw new Error('no leader');",
+      "    live() { liveUnlessFailed(node)(); if (node.status().leader === null) throw new Error('no leader'); },",
   },
   {
     name: 'a page of another site reads along by a name that contains ours',

@@ -1,8 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import { once } from 'node:events';
 import { etcdGateway } from '../../coordination/etcd-gateway.js';
-import { type CoordinationStore } from '../../coordination/index.js';
-import { storeStatus, type StoreMember, type StoreStatus } from '../../coordination/embedded.js';
+import type { StoreMember, StoreStatus } from '../../coordination/embedded.js';
 import { openStore } from '../../coordination/node.js';
 import { parseAddress } from '../../core/index.js';
 import { fetchListener } from '../../http/node.js';
@@ -49,17 +48,8 @@ async function serveGateway(member: StoreMember, port: number): Promise<Server> 
   return server;
 }
 
-/** Prints how the store is. */
-export async function printStatus(
-  store: CoordinationStore,
-  json: boolean,
-  print: (text: string) => void,
-): Promise<void> {
-  const status = await storeStatus(store);
-  print(json ? `${JSON.stringify(status)}\n` : statusText(status));
-}
-
-function statusText({ leader, members, problems, revision, keys, leases, bytes }: StoreStatus): string {
+/** How the store is, for people. */
+export function statusText({ leader, members, problems, revision, keys, leases, bytes }: StoreStatus): string {
   const rows = members.map(({ id, address, voter, lag, silentMs }) => {
     const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
     return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, heard ${silentMs} ms ago`];

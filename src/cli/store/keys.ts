@@ -32,23 +32,15 @@ export async function runKeyCommand(
       for (const entry of (await store.list(key)).entries) tell(plain(entry), `${entry.key}\t${entry.text}\n`);
       return 0;
     }
-    case 'watch':
-      await watch(store, key, tell);
+    case 'watch': {
+      const signal = untilSignal();
+      try {
+        for await (const event of store.watch(key, { signal })) tell(plainEvent(event), eventText(event));
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      }
       return 0;
-  }
-}
-
-/** Goes on until a signal ends the process. */
-async function watch(
-  store: CoordinationStore,
-  prefix: string,
-  tell: (data: object, text: string) => void,
-): Promise<void> {
-  const signal = untilSignal();
-  try {
-    for await (const event of store.watch(prefix, { signal })) tell(plainEvent(event), eventText(event));
-  } catch (error) {
-    if (!signal.aborted) throw error;
+    }
   }
 }
 

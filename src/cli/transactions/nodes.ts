@@ -64,28 +64,27 @@ async function end(
 }
 
 function linesOf({ found, silent }: Reports): object[] {
+  const all = [...found];
   return [
-    ...Array.from(found, ([node, { waiting }]) => waiting.map((one) => ({ type: 'waiting', node, ...one }))).flat(),
-    ...Array.from(found, ([node, { stuck }]) => stuck.map((one) => ({ type: 'stuck', node, ...one }))).flat(),
-    ...Array.from(found, ([node, { settlements }]) =>
-      settlements.map((one) => ({ type: 'settlement', node, ...one })),
-    ).flat(),
+    ...all.flatMap(([node, { waiting }]) => waiting.map((one) => ({ type: 'waiting', node, ...one }))),
+    ...all.flatMap(([node, { stuck }]) => stuck.map((one) => ({ type: 'stuck', node, ...one }))),
+    ...all.flatMap(([node, { settlements }]) => settlements.map((one) => ({ type: 'settlement', node, ...one }))),
     ...Array.from(silent, ([node, reason]) => ({ type: 'silent', node, reason })),
   ];
 }
 
 function textOf({ found, silent }: Reports): string {
-  const waiting = Array.from(found, ([node, { waiting: all }]) =>
-    all.map(({ transaction, role, waitsFor }) => [transaction, node, role, waitsFor.join(', ')]),
-  ).flat();
-  const stuck = Array.from(found, ([node, { stuck: all }]) =>
-    all.map(({ transaction, decision, attempts, reason }) => [transaction, node, decision, String(attempts), reason]),
-  ).flat();
-  const settled = Array.from(found, ([node, { settlements }]) =>
-    settlements.map(({ transaction, settled: how, decided, at, reason }) => {
-      return [transaction, node, how, decided ?? 'not known', new Date(at).toISOString(), reason];
-    }),
-  ).flat();
+  const waiting: string[][] = [];
+  const stuck: string[][] = [];
+  const settled: string[][] = [];
+  for (const [node, report] of found) {
+    for (const { transaction, role, waitsFor } of report.waiting)
+      waiting.push([transaction, node, role, waitsFor.join(', ')]);
+    for (const { transaction, decision, attempts, reason } of report.stuck)
+      stuck.push([transaction, node, decision, String(attempts), reason]);
+    for (const { transaction, settled: how, decided, at, reason } of report.settlements)
+      settled.push([transaction, node, how, decided ?? 'not known', new Date(at).toISOString(), reason]);
+  }
   const part = (head: readonly string[], rows: readonly string[][]): string[] =>
     rows.length === 0 ? [] : [table([[...head], ...rows.map((row) => row.map(oneLine))])];
   return [

@@ -29,18 +29,11 @@ export async function runTransactionCommand(command: TransactionCommand, { out }
   const { store, close } = await openTransactions(command.at);
   try {
     const operator = new TransactionOperator(store);
-    switch (command.type) {
-      case 'list':
-        await list(operator, command, out);
-        break;
-      case 'show': {
-        const history = await find(operator, command.id);
-        out(command.json ? `${JSON.stringify(history)}\n` : historyText(history));
-        break;
-      }
-      default:
-        await change(operator, command, out);
-    }
+    if (command.type === 'list') await list(operator, command, out);
+    else if (command.type === 'show') {
+      const history = await find(operator, command.id);
+      out(command.json ? `${JSON.stringify(history)}\n` : historyText(history));
+    } else await change(operator, command, out);
     return 0;
   } catch (error) {
     if (!isQuorateError(error, 'missing-table')) throw error;
@@ -100,15 +93,8 @@ async function find(operator: TransactionOperator, id: string): Promise<Transact
   );
 }
 
-/** A store of transactions for one command. */
-interface OpenedTransactions {
-  readonly store: TransactionStore;
-  /** Ends the connections. */
-  readonly close: () => unknown;
-}
-
 /** Opens the store that a call names. @throws UsageError */
-async function openTransactions(choice: PlaceChoice): Promise<OpenedTransactions> {
+async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
   const { database: address, table, members } = choice;
   if (address === null) {
     const client = await connect({ members, state: transactionState, ...(await secretOf(choice)) });

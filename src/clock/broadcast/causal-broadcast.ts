@@ -17,9 +17,8 @@ import {
 } from '../../core/index.js';
 import { ChannelDriver, tellFailure } from '../../host/index.js';
 import { Emitter, type NodeEmitter } from '../../host/emitter.js';
-import { CausalBroadcastMachine } from './machine.js';
+import { CausalBroadcastMachine, type BroadcastOptions } from './machine.js';
 import { parseMessage, type BroadcastMessage } from './messages.js';
-import type { BroadcastOptions } from './options.js';
 import { initialState, type BroadcastCommand, type BroadcastOutput, type BroadcastState } from './state.js';
 
 /** Options of a {@link CausalBroadcast}. */

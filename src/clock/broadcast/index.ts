@@ -6,9 +6,9 @@
 export { CausalBroadcast } from './causal-broadcast.js';
 export type { CausalBroadcastEvents, CausalBroadcastOptions } from './causal-broadcast.js';
 export { CausalBroadcastMachine, create } from './machine.js';
+export type { BroadcastOptions } from './machine.js';
 export { parseMessage } from './messages.js';
 export type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.js';
-export type { BroadcastOptions } from './options.js';
 export { initialState } from './state.js';
 export type {
   BroadcastCommand,

@@ -1,7 +1,6 @@
-import { BaseMachine, type NodeId } from '../../core/index.js';
+import { BaseMachine, checkNumber, checkOptions, type NodeId } from '../../core/index.js';
 import { mergeVectors, pruneVector, type VersionVector } from '../vector.js';
 import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.js';
-import { resolveOptions, type BroadcastOptions } from './options.js';
 import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.js';
 
 /** How many values are sent again at once. Who lacks more asks again. */
@@ -12,6 +11,25 @@ const MAX_FORMER = 1000;
 
 /** No run has a greater number, so that there is room for its values: a microsecond in the year 2112. */
 const LAST_RUN = 2 ** 52;
+
+/** Options of a {@link CausalBroadcastMachine}. */
+export interface BroadcastOptions {
+  /**
+   * How often members tell each other what they have seen, and ask for what they lack, in milliseconds. Silent while nobody lacks
+   * anything. @defaultValue 200: a lost message is there again within half a second
+   */
+  readonly exchangeEveryMs?: number;
+  /**
+   * After how many milliseconds a value that no member sends again is given up, with the event `lost`. Later ones wait so long.
+   * @defaultValue 10000: a member that is cut off for less misses nothing
+   */
+  readonly giveUpAfterMs?: number;
+  /**
+   * How many values of each sender are kept for members that lack them, and as many that arrived too early. A member that falls further
+   * behind loses the oldest. @defaultValue 1000
+   */
+  readonly maxKept?: number;
+}
 
 /**
  * Causal broadcast as a machine (Birman, Schiper and Stephenson, 1991): each member sends values to all others, and none gets an answer before
@@ -31,7 +49,12 @@ export class CausalBroadcastMachine extends BaseMachine<
   /** @throws InvalidOptionError */
   constructor(options: BroadcastOptions, state: BroadcastState) {
     super(state);
-    this.#options = resolveOptions(options);
+    const { exchangeEveryMs = 200, giveUpAfterMs = 10_000, maxKept = 1000 } = checkOptions('options', options);
+    this.#options = {
+      exchangeEveryMs: checkNumber('exchangeEveryMs', exchangeEveryMs, { min: 1, integer: false }),
+      giveUpAfterMs: checkNumber('giveUpAfterMs', giveUpAfterMs, { min: exchangeEveryMs, integer: false }),
+      maxKept: checkNumber('maxKept', maxKept, { min: 1 }),
+    };
   }
 
   protected override onCommand(command: BroadcastCommand, now: number): void {

@@ -13,33 +13,27 @@ export interface Emits {
 /** For each event of a node the words for people; `null` for what is not worth telling. */
 export type Words = Readonly<Record<string, (...values: never[]) => PartEvent | null>>;
 
+type Events = NonNullable<Part['events']>;
+
 /** Follows a node. */
-export function eventsOf(node: Emits, words: Words): NonNullable<Part['events']> {
-  return (listener) => {
-    const followed = Object.entries(words).map(([name, say]) => {
+export function eventsOf(node: Emits, words: Words): Events {
+  return joined(
+    ...Object.entries(words).map(([name, say]): Events => (listener) => {
       const hear = (...values: never[]): void => {
         const event = say(...values);
         if (event !== null) listener(event);
       };
       node.on(name, hear);
       return () => node.off(name, hear);
-    });
-    return () => {
-      for (const end of followed) end();
-    };
-  };
+    }),
+  );
 }
 
 /**
  * As {@link eventsOf}, for an event that must not be lost: when only the inspection listens, the node goes on
  * as if nobody did.
  */
-export function failuresOf(
-  node: Emits,
-  event: string,
-  say: (reason: string) => PartEvent,
-  isFatal = true,
-): NonNullable<Part['events']> {
+export function failuresOf(node: Emits, event: string, say: (reason: string) => PartEvent, isFatal = true): Events {
   return (listener) => {
     const hear = (error: unknown): void => {
       listener(say(reasonOf(error)));
@@ -53,7 +47,7 @@ export function failuresOf(
 }
 
 /** Several as one. */
-export function joined(...sources: readonly NonNullable<Part['events']>[]): NonNullable<Part['events']> {
+export function joined(...sources: readonly Events[]): Events {
   return (listener) => {
     const ends = sources.map((follow) => follow(listener));
     return () => {

@@ -1,7 +1,7 @@
 import type { Part } from '../part.js';
 
 /** What the library has for parts of one kind, found by what they can do: a program may have two copies of the package. */
-export interface Kind extends Pick<Part, 'kind'> {
+export interface Kind {
   readonly kind: string;
   /** What is added to the part; `null` when it is of another kind. */
   complete(part: object): Partial<Omit<Part, 'kind'>> | null;
@@ -12,4 +12,12 @@ export function hasMethods<Shape extends object>(value: unknown, ...names: reado
   return typeof value === 'object' || typeof value === 'function'
     ? value !== null && names.every((name) => typeof (value as Shape)[name] === 'function')
     : false;
+}
+
+/** The check `live` of a part that says in its status when it has failed for good. */
+export function liveUnlessFailed(part: { status(): { readonly failed: Error | null } }): () => void {
+  return () => {
+    const { failed } = part.status();
+    if (failed !== null) throw failed;
+  };
 }

@@ -2,7 +2,7 @@ import { QuorateError, type NodeId } from '../../core/index.js';
 import type { CallOptions, MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../host/index.js';
 import type { CommandArguments, PartChecks, PartCommand } from '../part.js';
 import { eventsOf, failuresOf, joined, type Emits, type Words } from './emitter.js';
-import { hasMethods, type Kind } from './kind.js';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
 /** A node of a replicated log; `RaftNode` can hand over, too. */
 interface LogNode extends ReplicatedLog {
@@ -52,10 +52,7 @@ const words: Words = {
 /** As etcd asks: alive by what this process knows alone, ready by a linearizable read. */
 function checksOf(node: LogNode): PartChecks {
   return {
-    live() {
-      const { failed } = node.status();
-      if (failed !== null) throw failed;
-    },
+    live: liveUnlessFailed(node),
     async ready(signal) {
       const { id, learners } = node.status();
       if (learners.includes(id)) {
@@ -75,8 +72,6 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
   const status = (): ReplicatedLogStatus => node.status();
   const others = (ids: readonly NodeId[]): NodeId[] => ids.filter((id) => id !== status().id);
   const isAvailable = (): boolean => status().leader === status().id;
-  const change = (request: MembershipChange, signal: AbortSignal): Promise<void> =>
-    node.changeMembers(request, { signal });
   return {
     ...(node.transferLeadership !== undefined && {
       transfer: {
@@ -107,7 +102,7 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
         address: { type: 'text', description: 'where the others reach it, such as 10.0.0.4:4100', optional: true },
         role: { type: 'text', description: 'voter, or learner', optional: true, choices: () => ['voter', 'learner'] },
       },
-      run: (args, signal) => change(addition(args), signal),
+      run: (args, signal) => node.changeMembers(addition(args), { signal }),
     },
     'remove-member': {
       description: 'Removes a member. Stop it afterwards. To come back it needs another id and an empty directory.',
@@ -119,7 +114,7 @@ function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
           choices: () => [...status().members, ...status().learners],
         },
       },
-      run: ({ id }, signal) => change({ type: 'remove', member: id as NodeId }, signal),
+      run: ({ id }, signal) => node.changeMembers({ type: 'remove', member: id as NodeId }, { signal }),
     },
   };
 }

@@ -1,7 +1,7 @@
 import type { Member, Membership } from '../../membership/index.js';
 import type { PartEvent } from '../part.js';
 import { eventsOf, failuresOf, joined, type Emits, type Words } from './emitter.js';
-import { hasMethods, type Kind } from './kind.js';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
 /** A group may have thousands; the page is for people. */
 const MAX_SHOWN = 500;
@@ -13,12 +13,7 @@ export const membershipKind: Kind = {
     if (!hasMethods<Membership & Emits>(part, 'members', 'join', 'leave', 'setMetadata', 'on')) return null;
     return {
       status: () => ({ members: part.members().slice(0, MAX_SHOWN), ...part.status() }),
-      checks: {
-        live() {
-          const { failed } = part.status();
-          if (failed !== null) throw failed;
-        },
-      },
+      checks: { live: liveUnlessFailed(part) },
       commands: {
         leave: {
           description: 'Tells the others that this process leaves, so that it gets no more work. It goes on running.',

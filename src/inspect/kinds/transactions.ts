@@ -1,7 +1,7 @@
 import type { Coordinator } from '../../transaction/index.js';
 import type { CommitDecision, CommitNode } from '../../transaction/commit.js';
 import type { PartArgument } from '../part.js';
-import { hasMethods, type Kind } from './kind.js';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
 
 const id: PartArgument = { type: 'text', description: 'the id of the transaction' };
 const reason: PartArgument = { type: 'text', description: 'why, for those who wait and for the record' };
@@ -41,12 +41,7 @@ export const commitKind: Kind = {
   complete(part) {
     if (!hasMethods<CommitNode>(part, 'settle', 'settlements', 'status')) return null;
     return {
-      checks: {
-        live() {
-          const { failed } = part.status();
-          if (failed !== null) throw failed;
-        },
-      },
+      checks: { live: liveUnlessFailed(part) },
       commands: {
         settle: {
           description: 'Ends the part of this node in a transaction by hand. Others may decide otherwise.',

@@ -25,7 +25,8 @@ export function inspectionListener(inspection: Inspection): RequestListener {
     } else if (body === undefined || method === 'GET' || method === 'HEAD') {
       listener(incoming, outgoing);
     } else {
-      const answer = (request: Request): Promise<Response> => inspection(withBody(request, method, textOf(body)));
+      const answer = ({ url, headers, signal }: Request): Promise<Response> =>
+        inspection(new Request(url, { method, headers, signal, body: textOf(body) }));
       fetchListener(answer)(withoutBody(incoming), outgoing);
     }
   };
@@ -34,10 +35,6 @@ export function inspectionListener(inspection: Inspection): RequestListener {
 /** The head of a request alone: a stream that was read cannot be read again. */
 function withoutBody(incoming: IncomingMessage): IncomingMessage {
   return Object.create(incoming, { method: { value: 'GET' } }) as IncomingMessage;
-}
-
-function withBody({ url, headers, signal }: Request, method: string, body: string): Request {
-  return new Request(url, { method, headers, signal, body });
 }
 
 /** What was read may be a text, bytes, or parsed already. */

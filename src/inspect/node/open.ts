@@ -60,7 +60,8 @@ export async function openInspection(parts: Parts, options: OpenInspectionOption
   if (token === undefined && !/^(localhost|127\.|::1$)/.test(host)) {
     throw new InvalidOptionError('token', token, `set when other machines reach the inspection, as at ${host}`);
   }
-  const inspection = inspect({ ...parts, ...ownParts(parts) }, pickOptions(options, INSPECT_KEYS));
+  const { process = processPart(), disks = disksPart(parts) } = parts; // the program may have parts of these names
+  const inspection = inspect({ ...parts, process, disks }, pickOptions(options, INSPECT_KEYS));
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
     const { port: found } = server.address() as AddressInfo;
@@ -76,12 +77,6 @@ export async function openInspection(parts: Parts, options: OpenInspectionOption
     await inspection.close();
     throw error;
   }
-}
-
-/** After those of the program, which may have parts of these names. */
-function ownParts(parts: Parts): Parts {
-  const { process = processPart(), disks = disksPart(parts) } = parts;
-  return { process, disks };
 }
 
 /** @throws QuorateError */

@@ -3,15 +3,9 @@ import { readFileSync } from 'node:fs';
 /** The build writes the text of the file here, so that the package needs no file system for its page. */
 const read = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
 
-/** A file of the page. */
-export interface PageFile {
-  readonly type: string;
-  readonly text: string;
-}
-
 const SCRIPT = 'text/javascript; charset=utf-8';
 
-const files: Readonly<Record<string, PageFile>> = {
+const files: Readonly<Record<string, { readonly type: string; readonly text: string }>> = {
   '/': { type: 'text/html; charset=utf-8', text: read('./index.html') },
   '/style.css': { type: 'text/css; charset=utf-8', text: read('./style.css') },
   '/page.js': { type: SCRIPT, text: read('./page.js') },
@@ -25,6 +19,6 @@ const files: Readonly<Record<string, PageFile>> = {
 };
 
 /** The file at a path; `null` for other paths. */
-export function pageFile(path: string): PageFile | null {
+export function pageFile(path: string): (typeof files)[string] | null {
   return Object.hasOwn(files, path) ? files[path]! : null;
 }

@@ -43,8 +43,8 @@ const STATES = ['up', 'down', 'ejected', 'draining'] as const satisfies readonly
 
 /** The servers behind a `balancedFetch` or a `reverseProxy` of `quorate/http`. */
 export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): Collector<readonly ServerStatus[]> {
-  const each = (read: (server: ServerStatus) => number) => (servers: readonly ServerStatus[]) =>
-    servers.map((server): MetricRow => [server.url, read(server)]);
+  const each = (field: 'weight' | 'inFlight' | 'requests' | 'failures') => (servers: readonly ServerStatus[]) =>
+    servers.map((server): MetricRow => [server.url, server[field]]);
   return collector(
     () => balanced.status(),
     [
@@ -54,30 +54,10 @@ export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): 
         ['server', 'state'],
         (servers) => servers.flatMap(({ url, state }) => STATES.map((name): MetricRow => [url, name, name === state])),
       ),
-      gauge(
-        'quorate_server_weight',
-        'The weight of the server.',
-        ['server'],
-        each(({ weight }) => weight),
-      ),
-      gauge(
-        'quorate_server_requests_running',
-        'Requests that have begun and not ended.',
-        ['server'],
-        each(({ inFlight }) => inFlight),
-      ),
-      counter(
-        'quorate_server_requests_total',
-        'Requests sent, with retries.',
-        ['server'],
-        each(({ requests }) => requests),
-      ),
-      counter(
-        'quorate_server_failures_total',
-        'Requests that failed.',
-        ['server'],
-        each(({ failures }) => failures),
-      ),
+      gauge('quorate_server_weight', 'The weight of the server.', ['server'], each('weight')),
+      gauge('quorate_server_requests_running', 'Requests that have begun and not ended.', ['server'], each('inFlight')),
+      counter('quorate_server_requests_total', 'Requests sent, with retries.', ['server'], each('requests')),
+      counter('quorate_server_failures_total', 'Requests that failed.', ['server'], each('failures')),
     ],
   );
 }

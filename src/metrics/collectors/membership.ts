@@ -10,6 +10,10 @@ export interface GroupReading {
 
 const STATES = ['alive', 'suspect', 'failed', 'left'] as const satisfies readonly Member['state'][];
 
+type Count = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'refused' | 'dropped' | 'malformed';
+
+const of = (field: Count) => (reading: GroupReading) => reading.status[field];
+
 /** Who is in a group, as this member sees it, by the names that memberlist gives them. */
 export function membershipMetrics(membership: {
   status(): MembershipStatus;
@@ -21,42 +25,14 @@ export function membershipMetrics(membership: {
       gauge('quorate_memberlist_node_instances', 'Members by state.', ['node_state'], ({ members }) =>
         STATES.map((state) => [state, members.filter((member) => member.state === state).length]),
       ),
-      gauge(
-        'quorate_memberlist_health_score',
-        'How slow this member is. 0 means healthy.',
-        ({ status }) => status.slowness,
-      ),
-      gauge(
-        'quorate_memberlist_queue_broadcasts',
-        'Updates that wait to be gossiped.',
-        ({ status }) => status.queuedNews,
-      ),
-      counter(
-        'quorate_memberlist_suspect_total',
-        'Suspicions that this member raised.',
-        ({ status }) => status.accused,
-      ),
-      counter(
-        'quorate_memberlist_refuted_total',
-        'Suspicions about this member that it refuted.',
-        ({ status }) => status.refuted,
-      ),
-      counter('quorate_memberlist_pauses_total', 'How often this process was paused.', ({ status }) => status.pauses),
-      counter(
-        'quorate_memberlist_refused_total',
-        'Members refused because of maxMembers.',
-        ({ status }) => status.refused,
-      ),
-      counter(
-        'quorate_memberlist_dropped_messages_total',
-        'Messages the transport dropped.',
-        ({ status }) => status.dropped,
-      ),
-      counter(
-        'quorate_memberlist_malformed_messages_total',
-        'Received messages that were malformed.',
-        ({ status }) => status.malformed,
-      ),
+      gauge('quorate_memberlist_health_score', 'How slow this member is. 0 means healthy.', of('slowness')),
+      gauge('quorate_memberlist_queue_broadcasts', 'Updates that wait to be gossiped.', of('queuedNews')),
+      counter('quorate_memberlist_suspect_total', 'Suspicions that this member raised.', of('accused')),
+      counter('quorate_memberlist_refuted_total', 'Suspicions about this member that it refuted.', of('refuted')),
+      counter('quorate_memberlist_pauses_total', 'How often this process was paused.', of('pauses')),
+      counter('quorate_memberlist_refused_total', 'Members refused because of maxMembers.', of('refused')),
+      counter('quorate_memberlist_dropped_messages_total', 'Messages the transport dropped.', of('dropped')),
+      counter('quorate_memberlist_malformed_messages_total', 'Received messages that were malformed.', of('malformed')),
     ],
   );
 }

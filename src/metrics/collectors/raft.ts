@@ -1,4 +1,6 @@
+import type { StoreContents } from '../../coordination/embedded.js';
 import type { HistogramStatus, PeerStatus, Transport } from '../../core/index.js';
+import type { SessionMachineStatus } from '../../host/sessions.js';
 import type { MultiPaxosNodeStatus } from '../../paxos/index.js';
 import type { RaftNodeStatus } from '../../raft/index.js';
 import { counter, gauge, histogram, type Metric } from '../metric.js';
@@ -28,8 +30,7 @@ export interface MemberReading {
   readonly syncSeconds: HistogramStatus | undefined;
 }
 
-/** Numbers of the log and its leader. */
-const logMetrics: readonly Metric<MemberReading>[] = [
+const metrics: readonly Metric<MemberReading>[] = [
   gauge('quorate_raft_has_leader', 'Whether this member knows a leader.', ({ node }) => node.leader !== null),
   gauge('quorate_raft_is_leader', 'Whether this member leads.', ({ node }) => node.leader === node.id),
   gauge('quorate_raft_is_learner', 'Whether this member has no vote.', ({ node }) => node.learners.includes(node.id)),
@@ -73,10 +74,6 @@ const logMetrics: readonly Metric<MemberReading>[] = [
     'Whether the last snapshot failed, so that the log grows.',
     ({ node }) => node.snapshotFailure !== null,
   ),
-];
-
-/** Numbers of the calls that were made on this member. */
-const callMetrics: readonly Metric<MemberReading>[] = [
   gauge(
     'quorate_raft_proposals_pending',
     'Proposals made here that wait for an answer.',
@@ -93,10 +90,6 @@ const callMetrics: readonly Metric<MemberReading>[] = [
     ({ measured }) => measured.proposalSeconds,
   ),
   gauge('quorate_raft_reads_pending', 'Linearizable reads made here that wait.', ({ node }) => node.queues.reads),
-];
-
-/** Numbers of disks and peers. */
-const edgeMetrics: readonly Metric<MemberReading>[] = [
   histogram(
     'quorate_raft_wal_fsync_duration_seconds',
     'How long the disk took to make records durable.',
@@ -144,5 +137,38 @@ export function raftMetrics(source: ObservedNode | ObservedMember): Collector<Me
       syncSeconds: disk?.status?.().syncSeconds,
     };
   };
-  return collector(read, [...logMetrics, ...callMetrics, ...edgeMetrics]);
+  return collector(read, metrics);
+}
+
+/** Clients of a replicated state, for a member of `quorate/state` or `quorate/coordination`. */
+export function sessionMetrics(member: {
+  status(): { readonly sessions: SessionMachineStatus };
+}): Collector<SessionMachineStatus> {
+  return collector(
+    () => member.status().sessions,
+    [
+      gauge('quorate_sessions', 'Sessions of clients and members.', ({ sessions }) => sessions),
+      gauge('quorate_sessions_max', 'The maximum number of sessions.', ({ limits }) => limits.maxSessions),
+      gauge('quorate_session_results', 'Answers kept for clients that ask again.', ({ results }) => results),
+    ],
+  );
+}
+
+/** Keys, leases, locks and watches of the embedded store of `quorate/coordination`, as this member has them. */
+export function storeMetrics(store: { contents(): StoreContents }): Collector<StoreContents> {
+  return collector(
+    () => store.contents(),
+    [
+      gauge('quorate_store_keys', 'Keys.', ({ keys }) => keys),
+      gauge('quorate_store_bytes', 'Bytes of keys and values.', ({ bytes }) => bytes),
+      counter('quorate_store_writes_total', 'Writes so far.', ({ revision }) => revision),
+      gauge('quorate_store_leases', 'Leases that have not ended.', ({ leases }) => leases),
+      gauge(
+        'quorate_store_leased_keys',
+        'Keys that end with their lease: locks held or waited for, leaders, registered services.',
+        ({ leasedKeys }) => leasedKeys,
+      ),
+      gauge('quorate_store_watches', 'Watches that wait for a change on this member.', ({ watches }) => watches),
+    ],
+  );
 }

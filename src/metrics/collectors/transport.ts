@@ -2,57 +2,25 @@ import type { PeerStatus, TransportStatus } from '../../core/index.js';
 import { counter, gauge, type Metric, type MetricRow } from '../metric.js';
 import { collector, type Collector } from '../metrics.js';
 
+type PeerNumber = 'connected' | 'sent' | 'sentBytes' | 'dropped' | 'received' | 'receivedBytes' | 'queuedBytes';
+
 /** What peers sent and got. @param prefix - before each name */
 export function peerMetrics<Source>(
   prefix: string,
   peersOf: (source: Source) => readonly PeerStatus[],
 ): readonly Metric<Source>[] {
-  const of = (read: (peer: PeerStatus) => number | boolean | undefined) => (source: Source) =>
-    peersOf(source).map((peer): MetricRow => [peer.id, read(peer)]);
-  const name = (rest: string): string => `${prefix}_peer_${rest}`;
+  const byPeer = (make: typeof gauge, name: string, label: string, field: PeerNumber, help: string): Metric<Source> =>
+    make(`${prefix}_peer_${name}`, help, [label], (source: Source) =>
+      peersOf(source).map((peer): MetricRow => [peer.id, peer[field]]),
+    );
   return [
-    gauge(
-      name('connected'),
-      'Whether messages can flow to the peer.',
-      ['to'],
-      of((peer) => peer.connected),
-    ),
-    counter(
-      name('sent_total'),
-      'Messages sent to the peer.',
-      ['to'],
-      of((peer) => peer.sent),
-    ),
-    counter(
-      name('sent_bytes_total'),
-      'Bytes sent to the peer.',
-      ['to'],
-      of((peer) => peer.sentBytes),
-    ),
-    counter(
-      name('sent_failures_total'),
-      'Messages to the peer dropped here.',
-      ['to'],
-      of((peer) => peer.dropped),
-    ),
-    counter(
-      name('received_total'),
-      'Messages received from the peer.',
-      ['from'],
-      of((peer) => peer.received),
-    ),
-    counter(
-      name('received_bytes_total'),
-      'Bytes received from the peer.',
-      ['from'],
-      of((peer) => peer.receivedBytes),
-    ),
-    gauge(
-      name('queued_bytes'),
-      'Bytes that wait to be sent to the peer.',
-      ['to'],
-      of((peer) => peer.queuedBytes),
-    ),
+    byPeer(gauge, 'connected', 'to', 'connected', 'Whether messages can flow to the peer.'),
+    byPeer(counter, 'sent_total', 'to', 'sent', 'Messages sent to the peer.'),
+    byPeer(counter, 'sent_bytes_total', 'to', 'sentBytes', 'Bytes sent to the peer.'),
+    byPeer(counter, 'sent_failures_total', 'to', 'dropped', 'Messages to the peer dropped here.'),
+    byPeer(counter, 'received_total', 'from', 'received', 'Messages received from the peer.'),
+    byPeer(counter, 'received_bytes_total', 'from', 'receivedBytes', 'Bytes received from the peer.'),
+    byPeer(gauge, 'queued_bytes', 'to', 'queuedBytes', 'Bytes that wait to be sent to the peer.'),
   ];
 }
 
