@@ -77,7 +77,7 @@ export function requireFencing({ engine, caps }: CoordinationStore, unsafe: bool
 
 /** A name as a part of a key, so that the keys of `a` and `a/b` are apart. @throws InvalidOptionError */
 export function checkName(name: string): string {
-  if (typeof name === 'string' && name !== '' && !/\p{Surrogate}/u.test(name)) return encodeURIComponent(name);
+  if (typeof name === 'string' && name !== '' && !LONE_SURROGATE.test(name)) return encodeURIComponent(name);
   throw new InvalidOptionError('name', name, 'a text that is not empty');
 }
 

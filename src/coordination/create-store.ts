@@ -14,7 +14,7 @@ import { keepOptions, randomOf, reporterOf, SESSION_FAILED, WATCH_FAILED, type S
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
-import { checkTtl, keepSession, loseSession, type Session, type SessionOptions } from './session.js';
+import { checkTtl, KeptSession, loseSession, type Session, type SessionOptions } from './session.js';
 import type {
   CoordinationStore,
   Enqueued,
@@ -81,7 +81,7 @@ class EngineStore implements CoordinationStore {
     const report = reporterOf(this, options, SESSION_FAILED);
     const openedAt = clock.now();
     const opened = await this.#engine.openSession(ttlMs, signal);
-    const session = keepSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
+    const session = new KeptSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
     this.#sessions.add(session);
     onAbort(session.signal, () => this.#sessions.delete(session));
     if (this.#over.signal.aborted) await session.close();
@@ -129,7 +129,11 @@ class EngineStore implements CoordinationStore {
     checkRevision('revision', revision);
     const signal = this.#begin(checkOptionKeys('previous', options, 'signal'));
     if (this.#engine.previous !== undefined) return this.#engine.previous(prefix, revision, signal);
-    return previousIn(await this.#engine.list(prefix, signal), revision);
+    let last: Entry | null = null;
+    for (const entry of (await this.#engine.list(prefix, signal)).entries) {
+      if (entry.revision < revision && (last === null || entry.revision > last.revision)) last = entry;
+    }
+    return last;
   }
 
   async enqueue(
@@ -228,13 +232,4 @@ class EngineStore implements CoordinationStore {
 function heeded(error: unknown, session: Session | undefined): unknown {
   if (session !== undefined && isQuorateError(error, 'session-lost')) loseSession(session);
   return error;
-}
-
-/** The entry of a listing that was written last before a revision. */
-function previousIn({ entries }: Listing, revision: bigint): Entry | null {
-  let last: Entry | null = null;
-  for (const entry of entries) {
-    if (entry.revision < revision && (last === null || entry.revision > last.revision)) last = entry;
-  }
-  return last;
 }

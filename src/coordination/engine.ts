@@ -3,17 +3,6 @@ import type { Entry } from './entry.js';
 import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.js';
 import type { ChangesAfter, StoreChange } from './watches.js';
 
-/** What most engines promise. Each one says where it differs. */
-export const USUAL_CAPS: StoreCapabilities = {
-  expiry: 'server',
-  watch: 'poll',
-  fencing: 'native',
-  linearizable: true,
-  guards: true,
-  maxKeyBytes: 1024,
-  maxValueBytes: 1024 * 1024,
-};
-
 /** On what a write depends, and what its key is bound to. */
 export interface WriteConditions {
   /** Writes only if the key has this revision; `0n`: only if there is no such key. */

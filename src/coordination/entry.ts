@@ -9,8 +9,10 @@ export interface Entry {
   readonly bytes: Uint8Array;
 }
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+/** Texts as UTF-8. */
+export const encoder = new TextEncoder();
+/** Keeps a byte order mark: it belongs to the key or value. */
+export const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** An {@link Entry} of a text or of bytes, which must not change afterwards. */
 export class StoredEntry implements Entry {

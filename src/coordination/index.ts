@@ -34,7 +34,7 @@ export { Registry } from './recipes/registry.js';
 export type { RegistryEndpointsOptions, RegistryOptions } from './recipes/registry.js';
 export { Semaphore } from './recipes/semaphore.js';
 export type { RegisteredInstance, ServiceInstance } from './recipes/service-instance.js';
-export type { ServiceRegistration, ServiceRegistry } from './recipes/service-registry.js';
+export type { ServiceRegistration, ServiceRegistry } from './recipes/service-instance.js';
 export type { ServerStoreOptions } from './server.js';
 export type { Session, SessionOptions } from './session.js';
 export { Settings } from './recipes/settings.js';
@@ -53,7 +53,7 @@ export type {
   WriteOptions,
 } from './store.js';
 export type { ChangesAfter, StoreChange } from './watches.js';
-export type { TaskState } from './recipes/tasks/record.js';
+export type { TaskState } from './recipes/tasks/table.js';
 export type { TaskFailure } from './recipes/tasks/rules.js';
 export type { Task } from './recipes/tasks/task.js';
 export { Tasks } from './recipes/tasks/tasks.js';

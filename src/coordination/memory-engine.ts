@@ -2,16 +2,10 @@ import { checkClock, checkOptionKeys, checkOptions, pickOptions, type Clock } fr
 import { pauseInBackground } from '../waiting/index.js';
 import type { StoreOptions } from './background.js';
 import { createStore, STORE_KEYS } from './create-store.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from './engine.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
 import { StoredEntry, type Entry } from './entry.js';
 import { conflictError, notHeldError, SessionLostError } from './errors.js';
-import type { CoordinationStore, Listing, StoreCapabilities } from './store.js';
+import { USUAL_CAPS, type CoordinationStore, type Listing, type StoreCapabilities } from './store.js';
 import type { StoreChange } from './watches.js';
 
 /** Options of {@link memoryStore}. */
@@ -121,7 +115,7 @@ export class MemoryEngine implements StoreEngine {
 
   async subscribe(prefix: string, push: (change: StoreChange) => void): Promise<() => void> {
     const watcher = (change: StoreChange): void => {
-      const key = change.type === 'put' ? change.entry.key : change.key;
+      const { key } = change.type === 'put' ? change.entry : change;
       if (key.startsWith(prefix)) push(change);
     };
     this.#watchers.add(watcher);

@@ -49,7 +49,7 @@ export interface Session extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** What {@link keepSession} keeps alive. */
+/** What a {@link KeptSession} keeps alive. */
 interface Opened {
   readonly session: EngineSession;
   readonly clock: Clock;
@@ -74,11 +74,6 @@ const RENEWALS = 3;
 /** How long closing a session waits for the engine, in milliseconds. */
 const END_WITHIN_MS = 5000;
 
-/** Keeps a session alive that was just opened. */
-export function keepSession(opened: Opened): Session {
-  return new KeptSession(opened);
-}
-
 /** Ends a session here that the engine has ended, as the answer to another request says. */
 export function loseSession(session: Session): void {
   if (session instanceof KeptSession) session.lose(ENDED);
@@ -87,7 +82,8 @@ export function loseSession(session: Session): void {
 /** Why a session is lost when the engine says so. */
 const ENDED = 'the engine has ended it';
 
-class KeptSession implements Session {
+/** Keeps a session alive that was just opened. */
+export class KeptSession implements Session {
   readonly id: string;
   readonly #session: EngineSession;
   readonly #clock: Clock;
@@ -97,7 +93,7 @@ class KeptSession implements Session {
   /** Since the last renewal that succeeded. */
   #outage: { readonly error: unknown; readonly report: Report } | null = null;
   #validUntil = 0;
-  #cancelRenewal: Cancel = () => {};
+  #cancelRenewal: Cancel;
   #cancelExpiry: Cancel = () => {};
   #ending: Promise<void> | null = null;
 
@@ -108,7 +104,9 @@ class KeptSession implements Session {
     this.#session = session;
     this.#clock = clock;
     this.#extend(openedAt);
-    this.#renewLater(openedAt);
+    // Opening may have taken most of the time, as during an election: then it is renewed at once.
+    const dueIn = openedAt + session.ttlMs / RENEWALS - clock.now();
+    this.#cancelRenewal = clock.after(Math.max(dueIn, 0), () => void this.#renew());
   }
 
   get validUntil(): number {
@@ -133,12 +131,6 @@ class KeptSession implements Session {
     this.#validUntil = sentAt + ttlMs * (1 - CLOCK_DRIFT);
     this.#cancelExpiry();
     this.#cancelExpiry = onDeadline(clock, this.#validUntil - clock.now(), () => this.#expire());
-  }
-
-  /** Opening may have taken most of the time, as during an election: then it is renewed at once. */
-  #renewLater(openedAt: number): void {
-    const dueIn = openedAt + this.#session.ttlMs / RENEWALS - this.#clock.now();
-    this.#cancelRenewal = this.#clock.after(Math.max(dueIn, 0), () => void this.#renew());
   }
 
   /** Asks again and again, since an answer can be lost: the engine counts from the last question that it got. */
@@ -183,7 +175,7 @@ class KeptSession implements Session {
   #stop(reason: unknown): void {
     this.#cancelRenewal();
     this.#cancelExpiry();
-    if (!this.#over.signal.aborted) this.#over.abort(reason);
+    this.#over.abort(reason);
   }
 
   /** Does not wait for an engine that does not answer: that ends it when its time is over. */

@@ -27,6 +27,17 @@ export interface StoreCapabilities {
   readonly maxValueBytes: number;
 }
 
+/** What most engines promise. Each one says where it differs. */
+export const USUAL_CAPS: StoreCapabilities = {
+  expiry: 'server',
+  watch: 'poll',
+  fencing: 'native',
+  linearizable: true,
+  guards: true,
+  maxKeyBytes: 1024,
+  maxValueBytes: 1024 * 1024,
+};
+
 /** A lock that must still be held when something is written, such as a `Grant`. */
 export interface Guard {
   /** The key that stands for the lock. */

@@ -1,7 +1,6 @@
 import type { Clock, Report } from '../core/index.js';
 import { WakeablePause } from '../waiting/index.js';
 import type { StoreEngine } from './engine.js';
-import type { Entry } from './entry.js';
 import type { CoordinationStore, Listing, WatchEvent } from './store.js';
 import { pauseAfter, retryWatch } from './waits.js';
 
@@ -78,9 +77,7 @@ function changesBetween(before: Listing, after: Listing): StoreChange[] {
     if (old.get(entry.key)?.revision !== entry.revision) puts.push({ type: 'put', entry });
     old.delete(entry.key);
   }
-  const deletes = Array.from(old.values(), ({ key }: Entry): StoreChange => {
-    return { type: 'delete', key, revision: after.revision };
-  });
+  const deletes = Array.from(old.keys(), (key): StoreChange => ({ type: 'delete', key, revision: after.revision }));
   puts.sort((a, b) => (revisionOf(a) < revisionOf(b) ? -1 : 1));
   return [...puts, ...deletes];
 }

@@ -2,17 +2,14 @@ import { QuorateError } from '../../core/index.js';
 import { withAnySignal } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import { SessionLostError, unavailableError } from '../errors.js';
-import { Endpoints } from '../requests/endpoints.js';
-import { networkError, readAnswerText, type Fetch } from '../requests/fetch.js';
-import type { ServerSettings } from '../server.js';
+import { Endpoints, type HttpSettings } from '../requests/endpoints.js';
+import { networkError, readAnswerText } from '../requests/fetch.js';
 
-/** What a {@link ConsulClient} is made with. */
-export interface ConsulClientOptions extends ServerSettings {
-  /** URLs without a slash at their ends. */
-  readonly endpoints: readonly string[];
+/** The settings of a store on Consul. */
+export interface ConsulSettings extends HttpSettings {
   /** `''` for none. */
   readonly token: string;
-  readonly fetch: Fetch;
+  readonly minTtlMs: number;
 }
 
 /** A request, and what is made of its answer. */
@@ -31,12 +28,12 @@ export interface ConsulRequest<Result> {
 
 /** Requests to the HTTP API of Consul. */
 export class ConsulClient {
-  readonly #options: ConsulClientOptions;
+  readonly #options: ConsulSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
   readonly #waits: EngineCalls;
 
-  constructor(options: ConsulClientOptions) {
+  constructor(options: ConsulSettings) {
     const { endpoints, callTimeoutMs, clock } = options;
     this.#options = options;
     this.#endpoints = new Endpoints(endpoints);

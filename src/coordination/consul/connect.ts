@@ -3,7 +3,6 @@ import { checkEndpoints } from '../requests/endpoints.js';
 import { checkFetch, type Fetch } from '../requests/fetch.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { ConsulClient } from './client.js';
 import { ConsulEngine } from './engine.js';
 
 /** Options of {@link connectConsul}. */
@@ -32,14 +31,14 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
   const settings = checkServerOptions(options);
   if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
   if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'an ACL token, a text');
-  const client = new ConsulClient({
+  const engine = new ConsulEngine({
     ...settings,
+    prefix,
     endpoints: checkEndpoints(endpoints, EXAMPLE),
     token,
     fetch: checkFetch(options.fetch),
+    minTtlMs: checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 }),
   });
-  const minTtlMs = checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 });
-  const engine = new ConsulEngine({ client, prefix, minTtlMs, clock: settings.clock });
   return startStore(engine, options, () => engine.get('quorate')); // whether it is there or not, Consul answers
 }
 

@@ -1,26 +1,10 @@
 import type { Clock } from '../../core/index.js';
 import { fromBase64, toBase64 } from '../binary-text.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from '../engine.js';
-import { StoredEntry, type Entry } from '../entry.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { decoder, encoder, StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError, unavailableError } from '../errors.js';
-import type { Guard, Listing, StoreCapabilities } from '../store.js';
-import type { ConsulClient } from './client.js';
-import { decodeKey, encodeKey } from './keys.js';
-
-/** What a {@link ConsulEngine} is made with. */
-export interface ConsulEngineOptions {
-  readonly client: ConsulClient;
-  /** What all keys begin with. */
-  readonly prefix: string;
-  readonly minTtlMs: number;
-  readonly clock: Clock;
-}
+import { USUAL_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.js';
+import { ConsulClient, type ConsulSettings } from './client.js';
 
 /** An entry as Consul has it. */
 interface Pair {
@@ -41,12 +25,6 @@ interface Step {
   readonly refused: (why: string) => Error;
 }
 
-/** What was found, and the index to wait with for something else. */
-interface Found {
-  readonly entries: readonly Entry[];
-  readonly index: bigint;
-}
-
 /** How long Consul holds back an answer while nothing changes, in milliseconds. Platforms give up after 300,000. */
 const WAIT_MS = 60_000;
 
@@ -65,11 +43,11 @@ export class ConsulEngine implements StoreEngine {
   readonly #client: ConsulClient;
   readonly #prefix: string;
 
-  constructor({ client, prefix, minTtlMs, clock }: ConsulEngineOptions) {
-    this.clock = clock;
-    this.minTtlMs = minTtlMs;
-    this.#client = client;
-    this.#prefix = prefix;
+  constructor(settings: ConsulSettings) {
+    this.clock = settings.clock;
+    this.minTtlMs = settings.minTtlMs;
+    this.#client = new ConsulClient(settings);
+    this.#prefix = settings.prefix;
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
@@ -94,8 +72,7 @@ export class ConsulEngine implements StoreEngine {
   }
 
   async list(prefix: string, signal?: AbortSignal): Promise<Listing> {
-    const { entries, index } = await this.#read(prefix, '&recurse', signal);
-    return { entries, revision: index };
+    return this.#read(prefix, '&recurse', signal);
   }
 
   async changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {
@@ -104,11 +81,11 @@ export class ConsulEngine implements StoreEngine {
 
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
     let found = await this.#read(key, '', signal);
-    while (found.entries.length > 0) found = await this.#read(key, '', signal, found.index);
+    while (found.entries.length > 0) found = await this.#read(key, '', signal, found.revision);
   }
 
   /** @param after - waits until the index is higher, or for a minute */
-  #read(key: string, options: string, signal: AbortSignal | undefined, after?: bigint): Promise<Found> {
+  #read(key: string, options: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
     const wait = after === undefined ? '' : `&index=${after}&wait=${WAIT_MS}ms`;
     return this.#client.ask({
       path: `kv/${this.#encode(key)}?consistent${options}${wait}`,
@@ -119,7 +96,7 @@ export class ConsulEngine implements StoreEngine {
         const entries = ((answer ?? []) as readonly Pair[]).map((pair) => this.#entry(pair));
         entries.sort((a, b) => (a.key < b.key ? -1 : 1));
         const index = BigInt(headers.get('x-consul-index')!);
-        return { entries, index: index > 0n ? index : 1n }; // 0 would not wait
+        return { entries, revision: index > 0n ? index : 1n }; // 0 would not wait
       },
     });
   }
@@ -195,4 +172,29 @@ export class ConsulEngine implements StoreEngine {
   async close(): Promise<void> {
     this.#client.close();
   }
+}
+
+const SLASH = 0x2f;
+const PLAIN = /[\w-]/;
+
+/**
+ * A key as Consul takes it: it refuses some characters, and its HTTP server some slashes and dots. Bytes other than letters, digits, `-`, `_`
+ * and single slashes become a dot and two digits. Keys that begin with a text still do so.
+ */
+function encodeKey(key: string): string {
+  let encoded = '';
+  let before = SLASH;
+  for (const byte of encoder.encode(key)) {
+    const character = String.fromCharCode(byte);
+    const isPlain = byte === SLASH ? before !== SLASH : PLAIN.test(character);
+    encoded += isPlain ? character : `.${byte.toString(16).padStart(2, '0')}`;
+    before = byte;
+  }
+  return encoded;
+}
+
+/** The key that {@link encodeKey} was given. */
+function decodeKey(encoded: string): string {
+  const binary = encoded.replace(/\.([0-9a-f]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+  return decoder.decode(Uint8Array.from(binary, (character) => character.charCodeAt(0)));
 }

@@ -1,6 +1,6 @@
 import { isTemporary, pickOptions, QuorateError, systemRandom, type Clock } from '../../core/index.js';
 import type { CallOptions } from '../../host/index.js';
-import type { Calls, CallSettings, StateClient } from '../../state/index.js';
+import type { Calls, CallSettings } from '../../state/index.js';
 import type { StoreOptions } from '../background.js';
 import { createStore, STORE_KEYS } from '../create-store.js';
 import { unlessRefused } from '../errors.js';
@@ -16,7 +16,8 @@ export interface StoreAccess {
   readonly clock: Clock;
   with(settings: CallSettings): Calls<typeof storeState>;
   watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer>;
-  readonly grant: GrantLease;
+  /** Grants a lease, and resolves with its id. */
+  grant(ttlMs: number, signal?: AbortSignal): Promise<string>;
   /** Renews leases. Resolves with the TTL of each in milliseconds; 0 for one that is gone. */
   renew(ids: readonly string[], signal: AbortSignal): Promise<readonly number[]>;
   /** How long each lease has left, in milliseconds; below 0 for one that is gone. */
@@ -28,14 +29,11 @@ export interface StoreAccess {
   close(): Promise<void>;
 }
 
-/** Grants a lease, and resolves with its id. */
-export type GrantLease = (ttlMs: number, signal?: AbortSignal) => Promise<string>;
-
 /**
  * Grants leases whose ids count up from a random number. The log would number them by their index, and so would a new cluster in its place:
  * an old owner would then renew the lease of another.
  */
-export function granting(client: Pick<StateClient<typeof storeState>, 'with'>, random = systemRandom): GrantLease {
+export function granting(client: Pick<StoreAccess, 'with'>, random = systemRandom): StoreAccess['grant'] {
   let last: number | undefined;
   return async (ttlMs, signal) => {
     last ??= Math.floor((1 + random()) * 2 ** 48);

@@ -1,16 +1,10 @@
 import { isQuorateError, QuorateError, type Clock } from '../../core/index.js';
 import type { Calls } from '../../state/index.js';
 import { fromBinary, keyText, toBinary } from '../binary-text.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from '../engine.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
-import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
+import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { ChangesAfter, StoreChange } from '../watches.js';
 import type { StoreAccess } from './access.js';
 import type { Change, KeyRow } from './read.js';

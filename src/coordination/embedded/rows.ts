@@ -1,5 +1,4 @@
-import type { CommandState, QueryState } from '../../state/index.js';
-import { counter, map, orderedMap } from '../../state/index.js';
+import { counter, map, orderedMap, type CommandState, type QueryState } from '../../state/index.js';
 import { history } from './history.js';
 
 /*
@@ -9,6 +8,9 @@ import { history } from './history.js';
 
 /** What is stored under a key: value, revision of its creation, revision of the last write, number of writes since its creation, lease. */
 export type Row = readonly [value: string, created: number, modified: number, version: number, lease: string];
+
+/** Where a row has its parts. */
+export const places = { value: 0, created: 1, modified: 2, version: 3, lease: 4 } as const;
 
 /** What a store counts. */
 export interface Head {

@@ -1,6 +1,13 @@
 import { defineState } from '../../state/index.js';
-import { readRange, type RangeRequest, type RangeResult } from './ranges.js';
-import { changesAfter, type Change, type KeyRange, type KeyRow } from './read.js';
+import {
+  changesAfter,
+  readRange,
+  type Change,
+  type KeyRange,
+  type KeyRow,
+  type RangeRequest,
+  type RangeResult,
+} from './read.js';
 import { collections, headOf, rangeOf, type Head, type ReadableStore, type Row, type WritableStore } from './rows.js';
 import { transact, type Transaction, type TransactionResult } from './transaction.js';
 import { forgetOldest, refusal, Write } from './write.js';

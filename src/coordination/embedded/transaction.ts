@@ -1,6 +1,5 @@
-import type { KeyRange, KeyRow } from './read.js';
-import { readRange, type RangeRequest, type RangeResult } from './ranges.js';
-import type { Row, WritableStore } from './rows.js';
+import { readRange, type KeyRange, type KeyRow, type RangeRequest, type RangeResult } from './read.js';
+import { places, type Row, type WritableStore } from './rows.js';
 import { refusal, Write } from './write.js';
 
 /** A condition on all rows of a range. */
@@ -52,14 +51,12 @@ export interface TransactionResult {
 /** As many as etcd has. */
 const MAX_OPERATIONS = 128;
 
-const places = { value: 0, created: 1, modified: 2, version: 3, lease: 4 } as const;
 const NO_ROW: Row = ['', 0, 0, 0, ''];
 
 /** Runs a transaction. What was read shows what its earlier steps wrote. */
 export function transact(state: WritableStore, transaction: Transaction): TransactionResult {
   const write = new Write(state);
-  const writtenKeys = new Set<string>();
-  const result = run(state, transaction, write, writtenKeys);
+  const result = run(state, transaction, write, new Set());
   return { ...result, revision: write.commit() };
 }
 

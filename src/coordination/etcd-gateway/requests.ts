@@ -1,5 +1,4 @@
-import type { RangeRequest, RangeResult } from '../embedded/ranges.js';
-import type { KeyRange } from '../embedded/read.js';
+import type { KeyRange, RangeRequest, RangeResult } from '../embedded/read.js';
 import type {
   Comparison,
   Operation,

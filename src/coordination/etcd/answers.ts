@@ -39,7 +39,6 @@ export interface TxnAnswer {
 /** What a watch sends. */
 export interface WatchAnswer {
   readonly header: Header;
-  readonly created?: boolean;
   readonly canceled?: boolean;
   readonly cancel_reason?: string;
   readonly events?: readonly { readonly type?: 'DELETE'; readonly kv: KeyValue }[];

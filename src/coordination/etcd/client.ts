@@ -3,18 +3,14 @@ import { linkAbort, onAbort } from '../../waiting/index.js';
 import type { User } from '../checks.js';
 import { EngineCalls } from '../engine-calls.js';
 import { unavailableError } from '../errors.js';
-import { Endpoints } from '../requests/endpoints.js';
-import { networkError, readAnswerText, readLines, type Fetch } from '../requests/fetch.js';
-import type { ServerSettings } from '../server.js';
+import { Endpoints, type HttpSettings } from '../requests/endpoints.js';
+import { networkError, readAnswerText, readLines } from '../requests/fetch.js';
 import { readAnswer } from './answers.js';
 
-/** What an {@link EtcdClient} is made with. */
-export interface EtcdClientOptions extends ServerSettings {
-  /** URLs without a slash at their ends. */
-  readonly endpoints: readonly string[];
+/** The settings of a store on etcd. */
+export interface EtcdSettings extends HttpSettings {
   /** `null` for a cluster without authentication. */
   readonly user: User | null;
-  readonly fetch: Fetch;
 }
 
 /** A request, and what is made of its answer. */
@@ -46,13 +42,13 @@ type Read<Result> = (response: Response, url: string, endpoint: string) => Promi
 
 /** Requests to the JSON gateway of etcd. */
 export class EtcdClient {
-  readonly #options: EtcdClientOptions;
+  readonly #options: EtcdSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
   /** What stands for the user; `''` without authentication. */
   #token: Promise<string> | null = null;
 
-  constructor(options: EtcdClientOptions) {
+  constructor(options: EtcdSettings) {
     const { endpoints, callTimeoutMs: timeoutMs, clock } = options;
     this.#options = options;
     this.#endpoints = new Endpoints(endpoints);

@@ -4,9 +4,7 @@ import { checkEndpoints } from '../requests/endpoints.js';
 import { checkFetch, type Fetch } from '../requests/fetch.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { EtcdClient } from './client.js';
 import { EtcdEngine } from './engine.js';
-import { Keys } from './keys.js';
 
 /** Options of {@link connectEtcd}. */
 export interface EtcdOptions extends ServerStoreOptions {
@@ -36,13 +34,13 @@ export async function connectEtcd(options: EtcdOptions = {}): Promise<Coordinati
   checkOptionKeys('connectEtcd', options, `endpoints username password prefix fetch ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
-  const client = new EtcdClient({
+  const engine = new EtcdEngine({
     ...settings,
+    prefix,
     endpoints: checkEndpoints(endpoints, EXAMPLE),
     user: checkUser(options),
     fetch: checkFetch(options.fetch),
   });
-  const engine = new EtcdEngine(client, new Keys(prefix), settings);
   return startStore(engine, options, () => engine.list('', undefined, 1));
 }
 

@@ -1,20 +1,13 @@
 import type { Clock, QuorateError } from '../../core/index.js';
 import { toBase64 } from '../binary-text.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from '../engine.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import type { Entry } from '../entry.js';
 import { conflictError, notHeldError } from '../errors.js';
-import type { ServerSettings } from '../server.js';
-import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
+import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import type { StoreChange } from '../watches.js';
 import type { Header, RangeAnswer, TxnAnswer } from './answers.js';
-import type { EtcdClient } from './client.js';
-import type { Keys } from './keys.js';
+import { EtcdClient, type EtcdSettings } from './client.js';
+import { Keys } from './keys.js';
 import { followRange, type RangeWatch } from './watch.js';
 
 /** How many entries etcd lists in one answer: more take it so long that others wait. */
@@ -40,11 +33,11 @@ export class EtcdEngine implements StoreEngine {
   readonly #keys: Keys;
   readonly #random: (() => number) | undefined;
 
-  constructor(client: EtcdClient, keys: Keys, { clock, random }: ServerSettings) {
-    this.#random = random;
-    this.#client = client;
-    this.#keys = keys;
-    this.clock = clock;
+  constructor(settings: EtcdSettings) {
+    this.#random = settings.random;
+    this.#client = new EtcdClient(settings);
+    this.#keys = new Keys(settings.prefix);
+    this.clock = settings.clock;
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {

@@ -1,12 +1,9 @@
 import { fromBase64, toBase64 } from '../binary-text.js';
-import { StoredEntry } from '../entry.js';
+import { decoder, encoder, StoredEntry } from '../entry.js';
 import type { KeyValue } from './answers.js';
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-
 /** Some keys, as etcd says it: from the first one to the one after the last. */
-export interface KeyRange {
+interface KeyRange {
   readonly key: string;
   readonly range_end: string;
 }

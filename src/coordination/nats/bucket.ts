@@ -1,7 +1,6 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { compactBytes, type Outcome } from '../../core/index.js';
-import type { JetStream, NatsLink } from './connection.js';
-import { isConflict, storeError } from './errors.js';
+import { isConflict, storeError, type JetStream, type NatsLink } from './connection.js';
 
 /** The last message of a subject. */
 export interface Message {

@@ -9,9 +9,8 @@ import {
 import { backOffMs } from '../../waiting/index.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { NatsLink } from './connection.js';
+import { NatsLink, storeError } from './connection.js';
 import { NatsEngine } from './engine.js';
-import { storeError } from './errors.js';
 
 /** Options of {@link connectNats}. */
 export interface NatsOptions extends ServerStoreOptions {

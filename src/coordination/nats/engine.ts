@@ -3,18 +3,12 @@ import type { Clock } from '../../core/index.js';
 import { deferred, linkAbort, pauseInBackground } from '../../waiting/index.js';
 import { unlessAway } from '../background.js';
 import { EngineCalls } from '../engine-calls.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from '../engine.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, SessionLostError, unavailableError } from '../errors.js';
 import { Lookout } from '../lookout.js';
 import type { ServerSettings } from '../server.js';
-import type { Listing, StoreCapabilities } from '../store.js';
+import { USUAL_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { Bucket } from './bucket.js';
 import type { NatsLink } from './connection.js';
 import { decodeKey, encodeKey, filterOf } from './keys.js';

@@ -1,8 +1,6 @@
+import { decoder, encoder } from '../entry.js';
 /** What a part of a subject may have without being encoded. */
 const PLAIN = /^[\w-]$/;
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** A key as a part of a subject: `/` becomes `.`, so that the server can filter by it, and what subjects do not take `=` with two digits. */
 export function encodeKey(key: string): string {

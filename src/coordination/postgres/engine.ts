@@ -1,18 +1,12 @@
 import type { Clock } from '../../core/index.js';
 import { retryTemporary } from '../../waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from '../engine.js';
-import { StoredEntry, type Entry } from '../entry.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { encoder, StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
 import type { ServerSettings } from '../server.js';
-import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
+import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import { isCollision, storeError } from './errors.js';
 
 /** A value of a statement: a text for all types but bytes. */
@@ -32,8 +26,6 @@ export type PostgresQuery = (
   values: PostgresValue[],
   signal: AbortSignal,
 ) => PromiseLike<readonly PostgresRow[]>;
-
-const encoder = new TextEncoder();
 
 /** The pauses after the server gave up a statement because of others. */
 const COLLISIONS = { backoffMs: 2, maxBackoffMs: 50 };

@@ -1,5 +1,5 @@
 import { ClosedError, isQuorateError, type Clock, type Report } from '../../core/index.js';
-import { holdProcess, unlessAborted } from '../../waiting/index.js';
+import { holdProcess, unlessAborted, whileHeld } from '../../waiting/index.js';
 import { whenLasting } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
@@ -122,15 +122,9 @@ export async function leave({ store, session, report }: Owner, key: string, toke
     (failed ??= whenLasting(store.clock, report))(error);
     return true;
   };
-  const release = holdProcess(store.clock);
-  try {
-    // Without the signal, with which it would not share a request with others.
-    await retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
-  } catch {
-    // The key belongs to another process, or ends with its session.
-  } finally {
-    release();
-  }
+  // Without the signal, with which it would not share a request with others.
+  const leaving = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
+  await whileHeld(store.clock, leaving).catch(() => {}); // the key belongs to another process, or ends with its session
 }
 
 /** Does something under a lock, and gives it back. Keeps the process alive: the action may wait only for the loss. */

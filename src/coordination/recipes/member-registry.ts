@@ -7,8 +7,14 @@ import { Feed, onAbort } from '../../waiting/index.js';
 import { checkName } from '../checks.js';
 import { signalOf } from '../waits.js';
 import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
-import { checkOwnInstance, mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
-import type { ServiceRegistration, ServiceRegistry } from './service-registry.js';
+import {
+  checkOwnInstance,
+  mergeInstances,
+  type RegisteredInstance,
+  type ServiceInstance,
+  type ServiceRegistration,
+  type ServiceRegistry,
+} from './service-instance.js';
 
 /** The entries of metadata that registrations use, of each member: it may have several registries. */
 const usedKeys = /* @__PURE__ */ new WeakMap<Membership, Set<string>>();
@@ -142,16 +148,12 @@ class MemberRegistration implements ServiceRegistration {
     );
   }
 
-  update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void> {
-    return this.#change(changes, options);
-  }
-
   /** There is always room for it: `true` is shorter than `false`. */
   drain(options?: CallOptions): Promise<void> {
-    return this.#change({ isDraining: true }, options);
+    return this.update({ isDraining: true }, options);
   }
 
-  async #change(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
+  async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
     signalOf('update', options);
     if (this.#closing !== null) throw new ClosedError('the registration');
     const instance = checkOwnInstance({ ...this.#instance, ...changes });

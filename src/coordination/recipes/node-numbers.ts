@@ -5,9 +5,9 @@ import { reporterOf, unlessAway } from '../background.js';
 import { checkName, requireFencing } from '../checks.js';
 import { unlessRefused } from '../errors.js';
 import type { Session } from '../session.js';
-import type { CoordinationStore, Guard } from '../store.js';
+import type { CoordinationStore } from '../store.js';
 import { retryCall, retryWhenLost, signalOf } from '../waits.js';
-import { leave, LOCK_FAILED, Place, type Grant, type Owner } from './grant.js';
+import { leave, LOCK_FAILED, Place, type Grant } from './grant.js';
 import type { OwnerOptions } from './queue.js';
 import { sharedSession } from './shared-session.js';
 
@@ -77,7 +77,8 @@ export class NodeNumbers {
       const number = this.#lowestFree(new Set(entries.map(({ key }) => key)));
       const key = this.#prefix + number;
       const token = await this.#create(key, session, signal);
-      if (token !== null) return new HeldNumber({ store, session, report: this.#report }, { key, token }, number);
+      if (token === null) continue;
+      return Object.assign(new Place({ store, session, report: this.#report }, { key, token }), { number });
     }
   }
 
@@ -108,14 +109,5 @@ export class NodeNumbers {
     const owner = { store: this.#store, session, report: this.#report };
     const entry = await owner.store.get(key).catch(unlessAway(owner.report));
     if (entry?.text === value) await leave(owner, key, entry.revision);
-  }
-}
-
-class HeldNumber extends Place implements NodeNumber {
-  readonly number: number;
-
-  constructor(owner: Owner, guard: Guard, number: number) {
-    super(owner, guard);
-    this.number = number;
   }
 }

@@ -96,28 +96,24 @@ export class Registration implements AsyncDisposable {
    *
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */
-  async update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void> {
-    await this.#update({ ...this.#instance, ...changes }, options);
-  }
-
-  /**
-   * Tells others to send nothing new. Before a process ends: drain, wait until others know and requests under way are answered, then
-   * deregister.
-   */
-  async drain(options?: CallOptions): Promise<void> {
-    await this.#update({ ...this.#instance, isDraining: true }, options);
-  }
-
-  async #update(to: RegisteredInstance, options: CallOptions = {}): Promise<void> {
+  async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
     const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal');
     this.#over.signal.throwIfAborted();
-    const instance = checkOwnInstance(to);
+    const instance = checkOwnInstance({ ...this.#instance, ...changes });
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
     this.#changed();
     // Later changes have this one in them.
     const written = withAnySignal([signal, this.#over.signal], (either) => this.#until(true, either));
     await whileHeld(this.#store.clock, written);
+  }
+
+  /**
+   * Tells others to send nothing new. Before a process ends: drain, wait until others know and requests under way are answered, then
+   * deregister.
+   */
+  drain(options?: CallOptions): Promise<void> {
+    return this.update({ isDraining: true }, options);
   }
 
   /** Waits until the store has the instance as it is now, or until it has not. @throws the reason of the signal */

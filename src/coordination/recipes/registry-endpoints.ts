@@ -1,5 +1,6 @@
 import { ClosedError, type Cancel, type Clock } from '../../core/index.js';
 import type { Endpoint } from '../../health/index.js';
+import type { CallOptions } from '../../host/index.js';
 import { Feed, onDeadline } from '../../waiting/index.js';
 import type { RegisteredInstance } from './service-instance.js';
 
@@ -15,11 +16,7 @@ type Follow = (signal: AbortSignal) => AsyncIterable<readonly RegisteredInstance
 /** The servers of lists of instances. One that is missing without a word stays for a while. */
 export function endpointsOf(
   follow: Follow,
-  {
-    clock,
-    graceMs,
-    signal,
-  }: { readonly clock: Clock; readonly graceMs: number; readonly signal?: AbortSignal | undefined },
+  { clock, graceMs, signal }: CallOptions & { readonly clock: Clock; readonly graceMs: number },
 ): Feed<readonly Endpoint[]> {
   const over = new AbortController();
   let known: ReadonlyMap<string, Known> | undefined;

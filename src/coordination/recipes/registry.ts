@@ -16,8 +16,12 @@ import type { CoordinationStore } from '../store.js';
 import { signalOf } from '../waits.js';
 import { Registration } from './registration.js';
 import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
-import { mergeInstances, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
-import type { ServiceRegistry } from './service-registry.js';
+import {
+  mergeInstances,
+  type RegisteredInstance,
+  type ServiceInstance,
+  type ServiceRegistry,
+} from './service-instance.js';
 import { stoppable } from './stoppable.js';
 
 /**

@@ -1,18 +1,12 @@
 import { compactBytes, type Clock } from '../../core/index.js';
 import { newIdentity } from '../../host/index.js';
 import { EngineCalls } from '../engine-calls.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from '../engine.js';
-import { StoredEntry, type Entry } from '../entry.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { decoder, StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
 import type { ServerSettings } from '../server.js';
-import type { Enqueued, Listing, StoreCapabilities } from '../store.js';
+import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
 import { RedisConnections, type RedisClient, type RedisReply } from './connections.js';
 
 /** What a {@link RedisEngine} is made with. */
@@ -21,8 +15,6 @@ export interface RedisEngineOptions extends ServerSettings {
   readonly keyPrefix: string;
   readonly pollMs: number;
 }
-
-const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** More entries than there are. */
 const ALL = Number.MAX_SAFE_INTEGER;

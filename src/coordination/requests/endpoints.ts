@@ -1,6 +1,16 @@
 import { checkList, InvalidOptionError, isQuorateError, QuorateError } from '../../core/index.js';
 import { withoutPassword } from '../checks.js';
-import { explainNotHttp } from './fetch.js';
+import type { ServerSettings } from '../server.js';
+import { explainNotHttp, type Fetch } from './fetch.js';
+
+/** The settings of an engine that is reached by HTTP. */
+export interface HttpSettings extends ServerSettings {
+  /** URLs without a slash at their ends. */
+  readonly endpoints: readonly string[];
+  readonly fetch: Fetch;
+  /** What all keys begin with. */
+  readonly prefix: string;
+}
 
 /** The servers of an engine: requests go to the one that answered last, and to the next when it does not. */
 export class Endpoints {
@@ -68,19 +78,12 @@ export function checkEndpoints(endpoints: string | readonly string[], example: s
   const list = typeof endpoints === 'string' ? [endpoints] : checkList('endpoints', endpoints, 'URLs');
   if (list.length === 0) throw new InvalidOptionError('endpoints', endpoints, `at least one URL, such as ${example}`);
   return list.map((endpoint) => {
-    const url = parse(/^https?:\/\//i.test(endpoint) ? endpoint : `http://${endpoint}`);
+    const text = /^https?:\/\//i.test(endpoint) ? endpoint : `http://${endpoint}`;
+    const url = URL.canParse(text) ? new URL(text) : null;
     if (url === null || url.username !== '' || url.search !== '' || url.hash !== '') {
       const allowed = `a URL without user, query and fragment, such as ${example}`;
       throw new InvalidOptionError('endpoints', withoutPassword(endpoint), allowed);
     }
     return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
   });
-}
-
-function parse(url: string): URL | null {
-  try {
-    return new URL(url);
-  } catch {
-    return null;
-  }
 }

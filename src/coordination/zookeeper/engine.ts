@@ -3,17 +3,11 @@ import { isQuorateError, type Clock, type QuorateError } from '../../core/index.
 import { WakeablePause } from '../../waiting/index.js';
 import { unlessAway } from '../background.js';
 import { EngineCalls } from '../engine-calls.js';
-import {
-  USUAL_CAPS,
-  type EngineSession,
-  type PutConditions,
-  type StoreEngine,
-  type WriteConditions,
-} from '../engine.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { StoredEntry, type Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
 import type { ServerSettings } from '../server.js';
-import type { Listing, StoreCapabilities } from '../store.js';
+import { USUAL_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { Connection, type ConnectionOptions } from './connection.js';
 import type { AccessList, Stat, Transaction, Watcher } from './load.js';
 import { readName, split, type Paths } from './paths.js';

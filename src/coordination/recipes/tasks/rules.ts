@@ -1,7 +1,6 @@
 import { QuorateError, reasonOf, type Report } from '../../../core/index.js';
 import { backOffMs } from '../../../waiting/index.js';
-import { isOver, type TaskRecord } from './record.js';
-import type { Reminder, StoredTask, TaskTable } from './table.js';
+import { isOver, type Reminder, type StoredTask, type TaskRecord, type TaskTable } from './table.js';
 
 /** Which attempt of which task has failed. */
 export interface TaskFailure {

@@ -6,9 +6,8 @@ import type { Guard } from '../../store.js';
 import { retryCall } from '../../waits.js';
 import type { Fenced } from '../fence.js';
 import { toJson } from '../json.js';
-import type { TaskRecord } from './record.js';
 import { partId, type TaskRules } from './rules.js';
-import type { StoredTask, TaskTable } from './table.js';
+import type { StoredTask, TaskRecord, TaskTable } from './table.js';
 
 /** A task that a worker has. `JSON.stringify` writes what a `Fence` checks of it: `engine` and `token`. */
 export interface Task<Input = unknown, Result = unknown> {

@@ -16,9 +16,8 @@ import { requireFencing } from '../../checks.js';
 import type { CoordinationStore, ListOptions } from '../../store.js';
 import { retryCall, signalOf } from '../../waits.js';
 import { toJson } from '../json.js';
-import type { TaskRecord, TaskState } from './record.js';
 import { TaskRules, type TaskFailure } from './rules.js';
-import { TaskTable } from './table.js';
+import { TaskTable, type TaskRecord, type TaskState } from './table.js';
 import type { Task } from './task.js';
 import { TaskWorker } from './worker.js';
 
