@@ -60,14 +60,10 @@ export function transact(state: WritableStore, transaction: Transaction): Transa
   return { ...result, revision: write.commit() };
 }
 
-type Partial = Omit<TransactionResult, 'revision'>;
+type Steps = Omit<TransactionResult, 'revision'>;
 
-function run(
-  state: WritableStore,
-  { compare, success, failure }: Transaction,
-  write: Write,
-  keys: Set<string>,
-): Partial {
+function run(state: WritableStore, transaction: Transaction, write: Write, keys: Set<string>): Steps {
+  const { compare, success, failure } = transaction;
   if (Math.max(compare.length, success.length, failure.length) > MAX_OPERATIONS) {
     throw refusal('too-large', `a transaction has at most ${MAX_OPERATIONS} steps; split it`);
   }

@@ -1,8 +1,9 @@
 import { isQuorateError, meaningOf, QuorateError, readBody } from '../../core/index.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
 import type { Operation, OperationResult } from '../embedded/transaction.js';
+import { encoder } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
-import { compact, Fields } from './json.js';
+import { compact, Fields, headerOf } from './json.js';
 import {
   fromDelete,
   fromPut,
@@ -13,7 +14,7 @@ import {
   toRangeRequest,
   toTransaction,
 } from './requests.js';
-import { answerWatch, headerOf } from './watch.js';
+import { answerWatch } from './watch.js';
 
 /** Answers a request of an HTTP server. */
 export type GatewayHandler = (request: Request) => Promise<Response>;
@@ -127,7 +128,8 @@ async function listLeases(access: StoreAccess, _: Fields, signal: AbortSignal): 
 }
 
 async function revokeLease(access: StoreAccess, fields: Fields): Promise<object> {
-  if (!(await access.with({}).revoke(fields.id('ID')))) throw noLease();
+  const isRevoked = await access.with({}).revoke(fields.id('ID'));
+  if (!isRevoked) throw new QuorateError('session-lost', 'requested lease not found');
   return headed(access);
 }
 
@@ -149,10 +151,6 @@ async function runAlone(access: StoreAccess, operation: Operation): Promise<[Ope
 async function headed(access: StoreAccess): Promise<{ readonly header: object }> {
   const { revision } = await access.with({ reads: 'local' }).head();
   return { header: headerOf(revision) };
-}
-
-function noLease(): QuorateError {
-  return new QuorateError('session-lost', 'requested lease not found');
 }
 
 /** What etcd says, by our codes. Its clients compare these texts. */
@@ -180,7 +178,6 @@ function refuse(error: unknown): Response {
 
 /** A body of one JSON object for each line. */
 function lines(objects: AsyncGenerator<object>): ReadableStream<Uint8Array> {
-  const encoder = new TextEncoder();
   return new ReadableStream({
     async pull(controller) {
       const next = await objects.next();

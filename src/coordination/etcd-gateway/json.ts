@@ -81,14 +81,12 @@ export function malformed(message: string): QuorateError {
 
 /** An answer without what etcd leaves out: 0, false, and what is empty. */
 export function compact(fields: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const isEmpty = (value: unknown): boolean => {
-    return value === undefined || value === null || value === '' || value === '0' || value === false || isNone(value);
-  };
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => !isEmpty(value)));
 }
 
-function isNone(value: unknown): boolean {
-  return Array.isArray(value) && value.length === 0;
+function isEmpty(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0;
+  return value === undefined || value === null || value === '' || value === '0' || value === false;
 }
 
 /** A row as etcd shows it. */
@@ -101,4 +99,9 @@ export function keyValue([key, [value, created, modified, version, lease]]: KeyR
     value: btoa(value),
     lease,
   });
+}
+
+/** The header of an answer. */
+export function headerOf(revision: number): Record<string, string> {
+  return { revision: String(revision) };
 }

@@ -6,7 +6,7 @@ import type {
   Transaction,
   TransactionResult,
 } from '../embedded/transaction.js';
-import { compact, Fields, keyValue, malformed } from './json.js';
+import { compact, Fields, headerOf, keyValue, malformed } from './json.js';
 
 /** `range_end`: absent for one key, a NUL for all from there on. */
 export function toRange(fields: Fields): KeyRange {
@@ -96,7 +96,7 @@ export function fromTransaction({ succeeded, results, revision }: TransactionRes
 }
 
 function fromOperation(result: OperationResult, revision: number): Record<string, unknown> {
-  const header = { revision: String(revision) };
+  const header = headerOf(revision);
   switch (result.type) {
     case 'range':
       return { response_range: { header, ...fromRange(result.result) } };

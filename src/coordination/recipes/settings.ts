@@ -72,10 +72,6 @@ export interface SetOptions extends CallOptions {
 
 const SET_KEYS = 'ifVersion note signal';
 
-function checkSetOptions(call: string, options: SetOptions): SetOptions {
-  return checkOptionKeys(call, checkOptions('options', options), SET_KEYS);
-}
-
 /**
  * Settings that all processes share, and that change in all of them at once. They are one value: what belongs together changes together.
  */
@@ -156,7 +152,7 @@ export class Settings<Value> {
    * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` holds no longer
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { signal } = checkSetOptions('set', options);
+    const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS);
     const checked = this.#check(value);
     toJson('value', checked);
     return whileHeld(this.#store.clock, this.#set(checked, options, { signal }));
@@ -167,7 +163,10 @@ export class Settings<Value> {
     for (;;) {
       const entry = await store.get(this.#key, call);
       const { version } = entry === null ? this.#first : parseVersion(entry);
-      if (ifVersion !== undefined && version !== ifVersion) throw this.#conflict(ifVersion, version);
+      if (ifVersion !== undefined && version !== ifVersion) {
+        const what = `the settings ${this.#prefix} have version ${version}, and no longer ${ifVersion}`;
+        throw new QuorateError('conflict', `${what}; read them, and decide again`);
+      }
       // Before it is replaced, so that no version is missing when this process ends now.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
       const next = { version: version + 1, value, changedAt: Math.max(store.clock.wall(), 0), note };
@@ -176,11 +175,6 @@ export class Settings<Value> {
       await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change does it
       return next;
     }
-  }
-
-  #conflict(ifVersion: number, version: number): QuorateError {
-    const what = `the settings ${this.#prefix} have version ${version}, and no longer ${ifVersion}`;
-    return new QuorateError('conflict', `${what}; read them, and decide again`);
   }
 
   /** Versions have as many digits, so that the oldest are listed first. */
@@ -216,7 +210,7 @@ export class Settings<Value> {
    */
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
-    const { signal } = checkSetOptions('rollback', options);
+    const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS);
     const value = version === 0 ? this.#first.value : await this.#former(version, { signal });
     return this.set(value, { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) });
   }

@@ -1,12 +1,10 @@
-import { isCount, isQuorateError, MalformedError, type Clock, type Report } from '../../../core/index.js';
+import { isCount, isQuorateError, MalformedError, type Report } from '../../../core/index.js';
 import { unlessAway } from '../../background.js';
 import { checkName } from '../../checks.js';
 import type { Entry } from '../../entry.js';
 import { unlessRefused } from '../../errors.js';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
 import { retryCall } from '../../waits.js';
-import type { Fenced } from '../fence.js';
-import { originOf } from '../grant.js';
 import { parseObject } from '../json.js';
 
 /** A task, and the revision that it was read with or written. */
@@ -41,15 +39,6 @@ export class TaskTable {
     this.store = store;
     this.#report = report;
     this.#prefix = `tasks/${checkName(name)}/`;
-  }
-
-  /** Who gives the tokens of tasks. */
-  get origin(): Pick<Fenced, 'engine' | 'cluster'> {
-    return originOf(this.store);
-  }
-
-  get clock(): Clock {
-    return this.store.clock;
   }
 
   /** What all processes compare times of tasks with, in whole milliseconds. */

@@ -5,6 +5,7 @@ import type { Session } from '../../session.js';
 import type { Guard } from '../../store.js';
 import { retryCall } from '../../waits.js';
 import type { Fenced } from '../fence.js';
+import { originOf } from '../grant.js';
 import { toJson } from '../json.js';
 import { partId, type TaskRules } from './rules.js';
 import type { StoredTask, TaskRecord, TaskTable } from './table.js';
@@ -98,7 +99,7 @@ export class RunningTask implements Task {
 
   /** What a `Fence` checks. */
   toJSON(): Fenced {
-    return { ...this.#table.origin, token: String(this.token) };
+    return { ...originOf(this.#table.store), token: String(this.token) };
   }
 
   /** Tells the handler to stop. */

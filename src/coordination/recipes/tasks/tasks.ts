@@ -157,17 +157,14 @@ export class Tasks<Input = unknown, Result = unknown> {
   async #requireRoom(signal: AbortSignal): Promise<void> {
     const { clock } = this.#store;
     const { maxTasks } = this.#options;
-    const full = (): never => {
-      throw new OverloadedError(`the queue of tasks`, maxTasks);
-    };
-    if (clock.now() < this.#fullUntil) full();
+    if (clock.now() < this.#fullUntil) throw new OverloadedError('the queue of tasks', maxTasks);
     if (this.#untilCount-- > 0) return;
     const room =
       maxTasks - (await retryCall(this.#store, signal, () => this.#table.reminders(maxTasks, signal))).length;
     this.#untilCount = Math.ceil(room / 10);
     if (room > 0) return;
     this.#fullUntil = clock.now() + COUNT_AGAIN_MS;
-    full();
+    throw new OverloadedError('the queue of tasks', maxTasks);
   }
 
   /**

@@ -47,8 +47,8 @@ export class TaskWorker {
   constructor(options: TaskWorkerOptions) {
     this.#options = options;
     this.#free = options.concurrency;
-    this.#bell = new WakeablePause(options.table.clock);
-    this.#room = new WakeablePause(options.table.clock);
+    this.#bell = new WakeablePause(options.table.store.clock);
+    this.#room = new WakeablePause(options.table.store.clock);
   }
 
   /** Resolves when it was stopped, and its tasks have ended. */
@@ -187,7 +187,7 @@ export class TaskWorker {
     const { handler, timeoutMs, table } = this.#options;
     if (timeoutMs === Infinity) return handler(task);
     const handling = Promise.resolve().then(async () => ({ result: await handler(task) }));
-    const handled = await waitAtMost({ clock: table.clock, timeoutMs }, handling);
+    const handled = await waitAtMost({ clock: table.store.clock, timeoutMs }, handling);
     if (handled !== undefined) return handled.result;
     const why = `the handler took longer than timeoutMs (${timeoutMs} ms); allow more time, or split the task`;
     const error = new QuorateError('timeout', why, { outcome: 'unknown' });
