@@ -79,14 +79,9 @@ export function isStoreCommand([noun = '']: readonly string[]): boolean {
 /** Understands the command lines that begin with `cluster`, `kv`, `lock` and `elect`. @throws UsageError */
 export function parseStoreCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {
   const [noun, ...others] = args;
-  switch (noun) {
-    case 'cluster':
-      return clusterCommand(others, environment);
-    case 'kv':
-      return keyCommand(others, environment);
-    default:
-      return lockCommand(noun as 'lock' | 'elect', others, environment);
-  }
+  if (noun === 'cluster') return clusterCommand(others, environment);
+  if (noun === 'kv') return keyCommand(others, environment);
+  return lockCommand(noun as 'lock' | 'elect', others, environment);
 }
 
 function clusterCommand(args: readonly string[], environment: NodeJS.ProcessEnv): StoreCommand {

@@ -88,21 +88,9 @@ export function parseTransactionCommand(args: readonly string[], environment: No
   }
 }
 
-type PlaceValues = {
-  readonly database?: string | undefined;
-  readonly table?: string | undefined;
-  readonly member?: readonly string[] | undefined;
-  readonly 'secret-file'?: string | undefined;
-};
+type Values = ReturnType<typeof parseOptions<typeof TRANSACTION_OPTIONS>>['values'];
 
-type NodeValues = PlaceValues & {
-  readonly cluster?: string | undefined;
-  readonly group?: string | undefined;
-  readonly reason?: string | undefined;
-  readonly json?: boolean | undefined;
-};
-
-function nodeCommand(verb: string, ids: readonly string[], values: NodeValues, nodes: readonly string[]): NodeCommand {
+function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes: readonly string[]): NodeCommand {
   const { cluster, group = 'two-phase-commit', reason, json = false, 'secret-file': secretFile = null } = values;
   if ((values.database ?? values.table ?? values.member) !== undefined)
     throw wrong('--node names nodes of atomic commitment, which have no --database, --table or --member');
@@ -116,7 +104,7 @@ function nodeCommand(verb: string, ids: readonly string[], values: NodeValues, n
 }
 
 /** Options come before the environment. */
-function placeChoice(values: PlaceValues, { QUORATE_DATABASE }: NodeJS.ProcessEnv): PlaceChoice {
+function placeChoice(values: Values, { QUORATE_DATABASE }: NodeJS.ProcessEnv): PlaceChoice {
   const { database, table, member = [], 'secret-file': secretFile = null } = values;
   const members = Object.fromEntries(member.map((text) => memberOf(text)));
   if (member.length > 0) {

@@ -1,6 +1,6 @@
 import { checkBytes, checkFunction, copyBytes } from '../../core/index.js';
 import type { Entry } from '../store.js';
-import { clearEntries, hasEntries, type MergeType, type Site } from './type.js';
+import { plainType, type MergeType, type Site } from './type.js';
 
 /**
  * Makes one update of several, in any order, some of them repeated: `Y.mergeUpdates` of Yjs, or for Automerge
@@ -24,7 +24,7 @@ export class MergedDocument {
 
   /** All updates as one, which leads to the document from an empty one; `undefined` when there is none. */
   get(): Uint8Array | undefined {
-    const updates = this.#updates();
+    const updates = this.#site.entries.map(({ value }) => copyBytes(value));
     return updates.length > 1 ? this.#merge(updates) : updates[0];
   }
 
@@ -56,14 +56,10 @@ export class MergedDocument {
   delete(): void {
     this.#site.clear();
   }
-
-  #updates(): Uint8Array[] {
-    return this.#site.entries.map(({ value }) => copyBytes(value));
-  }
 }
 
 /** A {@link MergedDocument}: for texts that several people edit at once. */
 export function document(merge: MergeUpdates): MergeType<MergedDocument> {
   checkFunction('merge', merge, 'a function that merges updates, such as Y.mergeUpdates');
-  return { view: (site) => new MergedDocument(site, merge), clear: clearEntries, isThere: hasEntries };
+  return plainType((site) => new MergedDocument(site, merge));
 }

@@ -1,4 +1,4 @@
-import { clearEntries, hasEntries, valueOf, type MergeType, type Site } from './type.js';
+import { plainType, valueOf, type MergeType, type Site } from './type.js';
 
 /** A value that keeps both writes when two replicas write at once, until one of them, or the user, decides. */
 export class MergedMultiRegister<Value> {
@@ -26,11 +26,7 @@ export class MergedMultiRegister<Value> {
   }
 }
 
-const type: MergeType<MergedMultiRegister<unknown>> = {
-  view: (site) => new MergedMultiRegister(site),
-  clear: clearEntries,
-  isThere: hasEntries,
-};
+const type = /* @__PURE__ */ plainType((site) => new MergedMultiRegister<unknown>(site));
 
 /** A {@link MergedMultiRegister} of plain data: for what must not be lost, and can be put together by the program or the user. */
 export function multiRegister<Value>(): MergeType<MergedMultiRegister<Value>> {

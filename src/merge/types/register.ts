@@ -1,7 +1,7 @@
 import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../clock/index.js';
 import { isQuorateError } from '../../core/index.js';
 import type { Entry } from '../store.js';
-import { clearEntries, hasEntries, valueOf, type MergeType, type Site } from './type.js';
+import { plainType, valueOf, type MergeType, type Site } from './type.js';
 
 /** A value of which the last write counts. When two replicas write at once, that with the later time wins, on all of them. */
 export class MergedRegister<Value> {
@@ -68,11 +68,7 @@ function parse(entry: Entry): Written | undefined {
   return isHybridTimestamp(stamp) ? { stamp, actor: entry.actor, value } : undefined;
 }
 
-const type: MergeType<MergedRegister<unknown>> = {
-  view: (site) => new MergedRegister(site),
-  clear: clearEntries,
-  isThere: hasEntries,
-};
+const type = /* @__PURE__ */ plainType((site) => new MergedRegister<unknown>(site));
 
 /** A {@link MergedRegister} of plain data: for titles, settings, and whatever may lose one of two writes at once. */
 export function register<Value>(): MergeType<MergedRegister<Value>> {

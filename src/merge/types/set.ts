@@ -1,5 +1,5 @@
 import { checkKey, type Key } from '../../core/index.js';
-import { clearEntries, hasEntries, type MergeType, type Site } from './type.js';
+import { hasEntries, plainType, type MergeType, type Site } from './type.js';
 
 /**
  * A set that several replicas may change at once. When one adds what another one removes at the same time, it stays: a removal takes away
@@ -50,11 +50,7 @@ export class MergedSet<Element extends Key> implements Iterable<Element> {
 
 const NOTHING_MORE = new Uint8Array(0);
 
-const type: MergeType<MergedSet<Key>> = {
-  view: (site) => new MergedSet(site),
-  clear: clearEntries,
-  isThere: hasEntries,
-};
+const type = /* @__PURE__ */ plainType((site) => new MergedSet<Key>(site));
 
 /** A {@link MergedSet} of strings or numbers. For larger elements use a `map` of registers. */
 export function set<Element extends Key = string>(): MergeType<MergedSet<Element>> {

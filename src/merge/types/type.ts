@@ -116,7 +116,7 @@ export function hasEntries(site: Site): boolean {
   return site.replica.store.find(site.path) !== undefined;
 }
 
-/** Removes all entries, as most kinds of values do. */
-export function clearEntries(site: Site): void {
-  site.clear();
+/** A kind of value that is there while it has entries, and is removed with them, as most are. */
+export function plainType<View>(view: (site: Site) => View): MergeType<View> {
+  return { view, clear: (site) => site.clear(), isThere: hasEntries };
 }
