@@ -1,4 +1,5 @@
-import { InvalidOptionError } from './errors.js';
+import { InvalidOptionError, QuorateError } from './errors.js';
+import { warn, type LogOptions } from './report.js';
 
 /** The range that {@link checkNumber} accepts. */
 export interface NumberRange {
@@ -97,4 +98,121 @@ export function checkRecord<Value>(
   if (type === '[object Object]') return Object.entries(value);
   const remedy = type === '[object Map]' ? '; use Object.fromEntries(map)' : '';
   throw new InvalidOptionError(name, value, `${allowed}${remedy}`);
+}
+
+/**
+ * Each option once: the compiler reports a missing one.
+ *
+ * @typeParam Options - the options of a call
+ * @deprecated an internal helper; it stays for programs that use it
+ */
+export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+
+type Split<Text, By extends string, Found = never> = Text extends `${infer First}${By}${infer Rest}`
+  ? Split<Rest, By, Found | First>
+  : Found | Text;
+type Words<Text> = Exclude<Split<Split<Text, '\n'>, ' '>, ''>;
+type KeysOf<Options> = Options extends unknown ? keyof Options & string : never;
+type Differing<A, B> = Exclude<A, B> | Exclude<B, A>;
+/** Makes the compiler name the keys that are missing from a list, or that are in it and not in the options. */
+type AllKeys<Options, Keys> = [Differing<KeysOf<Options>, Words<Keys>>] extends [never]
+  ? unknown
+  : { missingOrExtra: Differing<KeysOf<Options>, Words<Keys>> };
+
+/** Without these options a port, a connection or a file is open to everybody. */
+const PROTECTING: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
+
+/** Other libraries' words for ours. */
+const SYNONYMS: Readonly<Record<string, string>> = { ssl: 'tls', logger: 'log', pass: 'password', pwd: 'password' };
+
+/** By their text: as many as there are lists in the sources. */
+const lists = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
+
+function listOf(keys: string): ReadonlySet<string> {
+  return lists.get(keys) ?? lists.set(keys, new Set(keys.trim().split(/\s+/))).get(keys)!;
+}
+
+/**
+ * The one answer to an unknown option: a warning with the nearest name. A near miss of an option that protects throws, unless that option
+ * is given too. Values are never shown. About 20 ns for each key.
+ *
+ * @param call - the public function or class that takes them
+ * @param keys - all keys of `Options`, separated by spaces or line ends; the compiler checks the list
+ * @returns the options
+ * @throws QuorateError with code `unknown-option`
+ */
+export function checkOptionKeys<Options extends object | undefined, const Keys extends string>(
+  call: string,
+  options: Options,
+  keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
+): Options {
+  if (typeof options !== 'object' || options === null) return options; // `checkOptions` refuses these
+  const known = listOf(keys);
+  const given = options as Readonly<Record<string, unknown>>;
+  for (const key of Object.keys(given)) {
+    if (known.has(key) || given[key] === undefined) continue;
+    const protecting = PROTECTING.filter((name) => known.has(name) && given[name] === undefined);
+    const missed = nearest(key, protecting);
+    if (missed !== undefined) throw new QuorateError('unknown-option', describeUnknown(call, key, missed));
+    warn(
+      known.has('log') ? (options as LogOptions) : {},
+      'unknown-option',
+      describeUnknown(call, key, nearest(key, [...known])),
+    );
+  }
+  return options;
+}
+
+/** Those of the options that an inner part takes, so that it does not warn of the others. */
+export function pickOptions<Options extends object, const Keys extends string>(
+  options: Options,
+  keys: Keys,
+): Pick<Options, Words<Keys> & keyof Options> {
+  const known = listOf(keys);
+  return Object.fromEntries(Object.entries(options).filter(([key]) => known.has(key))) as never;
+}
+
+/**
+ * Throws for any unknown option.
+ *
+ * @param call - the function that takes them, for the error message
+ * @throws QuorateError with code `unknown-option`, which does not show the value; InvalidOptionError when they are not an object
+ * @deprecated an internal helper; it stays for programs that use it
+ */
+export function checkOptionNames(call: string, options: object, names: Readonly<Record<string, true>>): void {
+  const key = Object.keys(checkOptions('options', options)).find((name) => !Object.hasOwn(names, name));
+  if (key === undefined) return;
+  throw new QuorateError('unknown-option', describeUnknown(call, key, nearest(key, Object.keys(names))));
+}
+
+function describeUnknown(call: string, key: string, meant: string | undefined): string {
+  const remedy = meant === undefined ? 'remove it, or look up the options in the API docs' : `did you mean ${meant}?`;
+  return `${key} is not an option of ${call}; ${remedy}`;
+}
+
+/** The name that was probably meant: one with a typo or two, else the shortest that contains the given one or is a part of it. */
+export function nearest(name: string, known: readonly string[]): string | undefined {
+  const plain = (text: string): string => text.toLowerCase().replace(/[-_]/g, '');
+  const given = Object.hasOwn(SYNONYMS, plain(name)) ? SYNONYMS[plain(name)]! : plain(name);
+  const contains = (whole: string, part: string): boolean => part.length > 2 && whole.includes(part);
+  const byLength = [...known].sort((a, b) => a.length - b.length);
+  const within = (typos: number): string | undefined =>
+    byLength.find((other) => other.length > 2 * typos && isWithin(given, plain(other), typos));
+  return (
+    within(0) ??
+    within(1) ??
+    byLength.find((other) => contains(plain(other), given) || contains(given, plain(other))) ??
+    within(2)
+  );
+}
+
+/** Whether two texts differ by at most so many letters that are missing, extra, wrong or swapped with the next. */
+export function isWithin(a: string, b: string, typos: number): boolean {
+  if (a === b || typos === 0) return a === b;
+  let i = 0;
+  while (a[i] === b[i]) i++;
+  const skipping = (inA: number, inB: number): boolean => isWithin(a.slice(i + inA), b.slice(i + inB), typos - 1);
+  return (
+    skipping(1, 0) || skipping(0, 1) || skipping(1, 1) || (a[i] === b[i + 1] && a[i + 1] === b[i] && skipping(2, 2))
+  );
 }

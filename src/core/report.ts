@@ -1,6 +1,6 @@
 import type { Clock } from './clock.js';
+import { InvalidOptionError } from './errors.js';
 import { toLog, type Logger } from './log.js';
-import { checkFunction } from './options.js';
 import { reasonOf } from './reason.js';
 import { systemClock } from './system.js';
 import { tell } from './tell.js';
@@ -45,7 +45,7 @@ export function reporter<Details extends readonly unknown[] = []>(
   const { onError, clock = systemClock } = options;
   const log = options.log === undefined ? undefined : toLog(options.log);
   if (onError !== undefined) {
-    checkFunction('onError', onError);
+    if (typeof onError !== 'function') throw new InvalidOptionError('onError', onError, 'a function');
     return (error, ...details) => tell(() => onError(error as never, ...details));
   }
   if (log !== undefined)

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import type { Cancel } from '../core/clock.js';
 import { isQuorateError, TimeoutError } from '../core/errors.js';
-import { checkOptionKeys } from '../core/option-keys.js';
+import { checkOptionKeys } from '../core/options.js';
 import { checkFunction, checkNumber, checkOptions } from '../core/options.js';
 import { reporter, type Report, type ReportOptions } from '../core/report.js';
 import { systemClock } from '../core/system.js';

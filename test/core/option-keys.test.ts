@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { checkOptionKeys, checkOptionNames, pickOptions } from '../../src/core/index.js';
-import { nearest } from '../../src/core/option-keys.js';
+import { nearest } from '../../src/core/options.js';
 import { catchWarnings } from '../warnings.js';
 
 const KEYS = `id ttlMs timeoutMs callTimeoutMs weight

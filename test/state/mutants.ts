@@ -238,7 +238,7 @@ export const stateMutants: readonly Mutant[] = [
   {
     name: 'opens a port without a secret when the option is misspelt',
     suite: 'test/state/member.test.ts',
-    file: 'core/option-keys.ts',
+    file: 'core/options.ts',
     find: '.find((name) => !Object.hasOwn(names, name))',
     replace: '.find(() => false)',
   },

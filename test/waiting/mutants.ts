@@ -75,7 +75,7 @@ export const waitingMutants: readonly Mutant[] = [
   {
     name: 'opens a port without a secret that is misspelt',
     suite: 'test/core/option-keys.test.ts',
-    file: 'core/option-keys.ts',
+    file: 'core/options.ts',
     find: 'if (missed !== undefined) throw',
     replace: 'if (missed === null) throw',
   },

@@ -13,7 +13,7 @@ import {
   QuorateError,
   reasonOf,
 } from '../../core/index.js';
-import { nearest } from '../../core/option-keys.js';
+import { nearest } from '../../core/options.js';
 import { AGENT_KEYS, PROGRAM_KEYS } from '../../supervisor/agent/options.js';
 import type { AgentOptions, Gate, ProgramOptions } from '../../supervisor/index.js';
 import { WAITS_KEYS } from '../../supervisor/restarts/growing-waits.js';
