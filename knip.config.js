@@ -11,7 +11,7 @@ export default {
         'test/commands/*.ts',
         'test/browser/page.ts',
         'test/loader/*.js',
-        'test/{process/{file-journal-writer,stopping-member,store-waiter},id/print-gpid,transport/cluster-workers,supervisor/upgrading-agent}.ts',
+        'test/{process/{file-journal-writer,stopping-member,store-waiter},base/id/print-gpid,io/transport/cluster-workers,tools/supervisor/upgrading-agent}.ts',
       ],
       project: ['src/**/*.ts', 'test/**/*.ts', 'examples/**/*.ts', 'scripts/**/*.{ts,js,mjs,cjs}', '*.{ts,js}'],
       // Tests load them by name.

@@ -1,7 +1,7 @@
 import { entries } from './scripts/entries.js';
 
 /** @param {string} source */
-const isCore = (source) => source.endsWith('/core.ts');
+const isCore = (source) => /(raft|paxos)\/core\.ts$/.test(source);
 
 /** @type {Partial<import('typedoc').TypeDocOptions>} */
 export default {

@@ -29,7 +29,7 @@ export const entries = Object.entries(manifest.exports).flatMap(([subpath, targe
 /** The programs of the package, read from `bin` in package.json. */
 export const programs = Object.values(manifest.bin).map((output) => {
   const key = output.replace(/^dist\//, '').replace(/\.js$/, '');
-  return { key, source: `src/${key}.ts` };
+  return { key, source: `src/tools/${key}.ts` };
 });
 
 /** The packages that some entries need, and that those who use them install. */

@@ -1,8 +1,8 @@
 /** Makes the guide to errors from the table of errors and the comments in its source. */
 import { readFileSync } from 'node:fs';
 import { format, resolveConfig } from 'prettier';
-import { ERRORS, type ErrorCode } from '../src/core/error-table.js';
-import { httpStatusOf, QuorateError } from '../src/core/index.js';
+import { ERRORS, type ErrorCode } from '../src/base/core/error-table.js';
+import { httpStatusOf, QuorateError } from '../src/entries/core.js';
 
 /** Where the page is kept. */
 export const PAGE = new URL('../docs/guide/errors.md', import.meta.url);
@@ -15,7 +15,7 @@ const INTRODUCTION = `---
 title: Errors
 ---
 
-<!-- Written by npm run docs:errors. Edit src/core/error-table.ts or scripts/errors-page.ts instead. -->
+<!-- Written by npm run docs:errors. Edit src/base/core/error-table.ts or scripts/errors-page.ts instead. -->
 
 # Errors: what each code means
 
@@ -63,7 +63,7 @@ function rowOf([, code, meaning]: RegExpExecArray): unknown[] {
 
 /** The page as it should be. */
 export async function errorsPage(): Promise<string> {
-  const source = readFileSync(new URL('../src/core/error-table.ts', import.meta.url), 'utf8');
+  const source = readFileSync(new URL('../src/base/core/error-table.ts', import.meta.url), 'utf8');
   const kinds = [...source.matchAll(KIND)].map(([, meaning, kind, ...more]) => [kind, meaning, ...more]);
   const parts = [INTRODUCTION + table(['Kind', 'Meaning', 'Duration', 'Fault'], kinds), OUTCOMES];
   const sections = source.split(HEADING);

@@ -9,7 +9,7 @@ import { dirname, resolve } from 'node:path';
 export const filesOfThePage = {
   name: 'files-of-the-page',
   setup(build) {
-    build.onLoad({ filter: /[\\/]src[\\/]inspect[\\/]page[\\/]files\.ts$/ }, ({ path }) => ({
+    build.onLoad({ filter: /[\\/]src[\\/]tools[\\/]inspect[\\/]page[\\/]files\.ts$/ }, ({ path }) => ({
       loader: 'ts',
       contents: readFileSync(path, 'utf8')
         .replace(/^import .* from 'node:fs';$/m, '')

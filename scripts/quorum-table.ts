@@ -10,8 +10,8 @@ import {
   weighted,
   type QuorumSystem,
   type ReadWriteSystem,
-} from '../src/quorum/index.js';
-import { failureProbability, load, minimalQuorums, resilience } from '../src/quorum/analysis/index.js';
+} from '../src/entries/quorum.js';
+import { failureProbability, load, minimalQuorums, resilience } from '../src/entries/quorum/analysis.js';
 
 const BEGIN = '<!-- computed by npm run docs:quorum -->';
 const END = '<!-- end of what is computed -->';

@@ -1,4 +1,4 @@
-import type { Clock } from '../src/core/index.js';
+import type { Clock } from '../src/entries/core.js';
 
 /** The clock of a process that was busy: its timers fire before it has read what arrived, which `read` does. */
 export function busyClock(clock: Clock, read: () => void): Clock {

@@ -1,13 +1,4 @@
-import {
-  copyFileSync,
-  cpSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { copyFileSync, cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** A known bug, planted by replacing one passage of one source file. */
@@ -32,11 +23,10 @@ export function plant(mutant: Mutant): string {
   const real = new URL('src/', root);
   const copy = new URL('src/', folderOf(mutant));
   uproot(mutant);
-  mkdirSync(copy, { recursive: true });
-  for (const name of readdirSync(real)) {
-    if (name === 'core' && !mutant.file.startsWith('core/')) symlinkSync(new URL(name, real), new URL(name, copy));
-    else cpSync(new URL(name, real), new URL(name, copy), { recursive: true });
-  }
+  const shared = new URL('base/core', real);
+  const isShared = !mutant.file.startsWith('base/core/');
+  cpSync(real, copy, { recursive: true, filter: (path) => !isShared || path !== fileURLToPath(shared) });
+  if (isShared) symlinkSync(shared, new URL('base/core', copy));
   edit(mutant);
   return fileURLToPath(copy);
 }

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect } from 'vitest';
-import { seededRandom, streamOf } from '../src/core/random.js';
+import { seededRandom, streamOf } from '../src/base/core/random.js';
 import { isThorough } from './budget.js';
 
 // The same cases each time: what fails can be seen again, and what passes does so for everybody.

@@ -1,4 +1,4 @@
-import { VirtualClock } from '../src/testing/index.js';
+import { VirtualClock } from '../src/entries/testing.js';
 
 /** Processes of a test that share a clock, which stands still unless the test moves it. */
 export class VirtualTime {

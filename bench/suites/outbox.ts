@@ -1,5 +1,5 @@
 import { Outbox, type Query, type SqlDialect } from 'quorate/transaction';
-import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/transaction/databases.js';
+import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
 import type { Suite, TimedCase } from '../harness.js';
 import { ByHand } from '../transaction/by-hand.js';
 import { takeTurns, withFloor, type Ratios } from '../transaction/turns.js';

@@ -11,7 +11,7 @@ import {
   type Query,
   type SqlDialect,
 } from 'quorate/transaction';
-import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/transaction/databases.js';
+import { dialectsHere, startDatabase, type DatabaseHost } from '../../test/services/transaction/databases.js';
 import type { MeasuredCase, Suite } from '../harness.js';
 import { liveMemory } from '../memory.js';
 import { ByHand } from '../transaction/by-hand.js';

@@ -9,7 +9,7 @@ import {
   type PgPool,
   type SqliteHandle,
 } from 'quorate/transaction';
-import type { DatabaseHost } from '../../test/transaction/databases.js';
+import type { DatabaseHost } from '../../test/services/transaction/databases.js';
 
 /*
  * Each protocol given to the driver without the library. The floor writes the least from which a crash could be repaired. The other way writes all

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
-import { inMessages } from '../../src/transport/websocket/message.js';
+import { inMessages } from '../../src/io/transport/websocket/message.js';
 
 /** A connection of an attack. Nothing fails: what comes after its end is lost. */
 export interface AttackSocket {

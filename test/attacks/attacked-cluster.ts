@@ -3,9 +3,9 @@ import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isQuorateError, systemClock } from '../../src/core/index.js';
-import { openRequests, type Requests } from '../../src/host/index.js';
-import type { StreamTransport } from '../../src/transport/tcp.js';
+import { isQuorateError, systemClock } from '../../src/entries/core.js';
+import { openRequests, type Requests } from '../../src/entries/host.js';
+import type { StreamTransport } from '../../src/entries/transport/tcp.js';
 import type { FromServer, ServerSample, ToServer } from '../commands/attack-server.js';
 import { openTransport, type TransportChoice } from './attacked-transport.js';
 

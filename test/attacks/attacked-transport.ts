@@ -1,6 +1,10 @@
-import type { StreamTransport, StreamTransportOptions, TlsOptions } from '../../src/transport/tcp.js';
-import { openTcpTransport } from '../../src/transport/tcp.js';
-import { openWebSocketTransport } from '../../src/transport/websocket/node.js';
+import {
+  openTcpTransport,
+  type StreamTransport,
+  type StreamTransportOptions,
+  type TlsOptions,
+} from '../../src/entries/transport/tcp.js';
+import { openWebSocketTransport } from '../../src/entries/transport/websocket/node.js';
 
 /** What the cluster that is attacked talks over; `tls` is TCP with mutual TLS. */
 export const TRANSPORTS = ['tcp', 'tls', 'websocket'] as const;

@@ -1,8 +1,8 @@
 import type { ConnectionOptions } from 'node:tls';
-import { messagePackCodec } from '../../src/codec/index.js';
-import { systemClock } from '../../src/core/index.js';
+import { messagePackCodec } from '../../src/entries/codec.js';
+import { systemClock } from '../../src/entries/core.js';
 import { Random } from '../fuzz/random.js';
-import { frame, helloFrame } from '../transport/stream-bench.js';
+import { frame, helloFrame } from '../io/transport/stream-bench.js';
 import { dialPlainly, dialSecurely, dialWebSocket, type AttackSocket } from './attack-socket.js';
 import type { TransportName } from './attacked-transport.js';
 

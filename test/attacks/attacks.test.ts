@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { systemClock } from '../../src/core/index.js';
-import { openRequests } from '../../src/host/index.js';
-import type { StreamTransport } from '../../src/transport/tcp.js';
-import { until, untilRefused } from '../transport/stream-bench.js';
+import { systemClock } from '../../src/entries/core.js';
+import { openRequests } from '../../src/entries/host.js';
+import type { StreamTransport } from '../../src/entries/transport/tcp.js';
+import { until, untilRefused } from '../io/transport/stream-bench.js';
 import { openTransport, type TransportChoice, type TransportName } from './attacked-transport.js';
 import { Attacker } from './attacker.js';
 import { attacksOn } from './attacks.js';

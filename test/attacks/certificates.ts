@@ -1,4 +1,4 @@
-import { Authority, type Identity } from '../transport/certificates.js';
+import { Authority, type Identity } from '../io/transport/certificates.js';
 import { idsOf } from './attacker.js';
 
 /** Certificates for a cluster that is attacked: of its nodes, and of the attackers, who may have some, too. */

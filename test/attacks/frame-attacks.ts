@@ -1,7 +1,7 @@
-import { raftCodec } from '../../src/raft/index.js';
+import { raftCodec } from '../../src/entries/raft.js';
 import { raftMessage } from '../fuzz/raft-messages.js';
 import { anyValue } from '../fuzz/values.js';
-import { frame, helloFrame } from '../transport/stream-bench.js';
+import { frame, helloFrame } from '../io/transport/stream-bench.js';
 import { channelName, message, pause, type Attacker } from './attacker.js';
 import { again, bytewise, dial, flood, garbage, hold, open, silent, slowly, times, type Attack } from './tactics.js';
 

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { raftCodec, RaftNode, type RaftMessage } from '../../src/raft/index.js';
-import type { StreamTransport } from '../../src/transport/tcp.js';
-import { line, Notebook, startCluster, WatchedJournal } from '../raft/node-cluster.js';
-import { type Bare, frame, helloFrame, StreamBench, tcp, until } from '../transport/stream-bench.js';
+import { raftCodec, RaftNode, type RaftMessage } from '../../src/entries/raft.js';
+import type { StreamTransport } from '../../src/entries/transport/tcp.js';
+import { frame, helloFrame, StreamBench, tcp, until, type Bare } from '../io/transport/stream-bench.js';
+import { line, Notebook, startCluster, WatchedJournal } from '../replication/raft/node-cluster.js';
 import { channelName } from './attacker.js';
 
 const codec = raftCodec();

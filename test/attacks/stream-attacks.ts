@@ -1,23 +1,23 @@
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { messagePackCodec } from '../../src/codec/index.js';
-import { systemClock, type Transport } from '../../src/core/index.js';
-import { openRequests } from '../../src/host/index.js';
-import type { StreamTransport } from '../../src/transport/tcp.js';
+import { messagePackCodec } from '../../src/entries/codec.js';
+import { systemClock, type Transport } from '../../src/entries/core.js';
+import { openRequests } from '../../src/entries/host.js';
+import type { StreamTransport } from '../../src/entries/transport/tcp.js';
 import {
-  type Bare,
   bareSocket,
   controlsIn,
   frame,
   framesIn,
   helloFrame,
   StreamBench,
-  type StreamKind,
-  type StreamOptions,
   until,
   untilRefused,
-} from '../transport/stream-bench.js';
-import { watch } from '../transport/transport-suite.js';
+  type Bare,
+  type StreamKind,
+  type StreamOptions,
+} from '../io/transport/stream-bench.js';
+import { watch } from '../io/transport/transport-suite.js';
 
 const codec = messagePackCodec();
 const SECRET = 'a secret of more than sixteen bytes';

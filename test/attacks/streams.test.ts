@@ -1,7 +1,7 @@
 import { isThorough } from '../budget.js';
-import { Authority } from '../transport/certificates.js';
-import { tcp, tls } from '../transport/stream-bench.js';
-import { ws, wss } from '../transport/websocket-kinds.js';
+import { Authority } from '../io/transport/certificates.js';
+import { tcp, tls } from '../io/transport/stream-bench.js';
+import { ws, wss } from '../io/transport/websocket-kinds.js';
 import { attackSuite } from './stream-attacks.js';
 
 const authority = await Authority.create('an authority');

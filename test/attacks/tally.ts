@@ -1,4 +1,4 @@
-import type { CommittedCommand, StateMachine } from '../../src/host/index.js';
+import type { CommittedCommand, StateMachine } from '../../src/entries/host.js';
 
 /** A state machine of constant size: counts commands, and answers with how many there were. */
 export class Tally implements StateMachine<number> {

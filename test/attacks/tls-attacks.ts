@@ -1,4 +1,4 @@
-import { helloFrame } from '../transport/stream-bench.js';
+import { helloFrame } from '../io/transport/stream-bench.js';
 import type { Attacker } from './attacker.js';
 import {
   again,

@@ -5,9 +5,9 @@ import { clockCases, journalCases, machineCases, transportCases, VirtualClock } 
 import type { Clock } from 'quorate/core';
 import type { ConformanceCase, TransportSetup } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { memorySupports } from '../testing/conformance/memory-supports.js';
-import { raftSetup } from '../testing/conformance/raft-setup.js';
-import { PortNetwork, portSupports } from '../transport/port-network.js';
+import { memorySupports } from '../tools/testing/conformance/memory-supports.js';
+import { raftSetup } from '../tools/testing/conformance/raft-setup.js';
+import { PortNetwork, portSupports } from '../io/transport/port-network.js';
 import { webSocketCases } from './websocket/cases.js';
 import type { Dialer, WebSocketSettings } from './websocket/settings.js';
 

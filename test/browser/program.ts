@@ -2,8 +2,8 @@ import { codec, core, hashing, id, quorum, raft } from 'quorate';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { scenarioOf } from '../raft/raft-scenario.js';
-import { runScenario } from '../raft/raft-simulation.js';
+import { scenarioOf } from '../replication/raft/raft-scenario.js';
+import { runScenario } from '../replication/raft/raft-simulation.js';
 
 /** What the program finds out, as plain data: the same in Node, in a page and in a worker. */
 export interface Findings {

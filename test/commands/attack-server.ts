@@ -2,11 +2,11 @@
  * One server of the cluster that `npm run attack` attacks, as a process: a Raft node with its journal in a directory, and
  * a service that replicates what it is asked to put. The parent talks to it through the IPC channel.
  */
-import { systemClock } from '../../src/core/index.js';
-import { openRequests } from '../../src/host/index.js';
-import { RaftNode, type RaftNodeStatus } from '../../src/raft/index.js';
-import { openFileJournal } from '../../src/storage/file.js';
-import type { StreamTransport } from '../../src/transport/tcp.js';
+import { systemClock } from '../../src/entries/core.js';
+import { openRequests } from '../../src/entries/host.js';
+import { RaftNode, type RaftNodeStatus } from '../../src/entries/raft.js';
+import { openFileJournal } from '../../src/entries/storage/file.js';
+import type { StreamTransport } from '../../src/entries/transport/tcp.js';
 import { openTransport, type TransportChoice } from '../attacks/attacked-transport.js';
 import { Tally } from '../attacks/tally.js';
 

@@ -1,7 +1,7 @@
 /* All attacks at once, as a process: the parent sends an `AttackOrder`, and asks by each later message what was done. */
 import { Attacker } from '../attacks/attacker.js';
 import { attacksOn } from '../attacks/attacks.js';
-import type { Identity } from '../transport/certificates.js';
+import type { Identity } from '../io/transport/certificates.js';
 import type { TransportName } from '../attacks/attacked-transport.js';
 
 /** What is to be attacked. */

@@ -6,7 +6,7 @@ import {
   type ExploreProgress,
   type ExploreResult,
   type PropertyResult,
-} from '../../src/testing/index.js';
+} from '../../src/entries/testing.js';
 import { models } from '../models/index.js';
 
 /** One exploration: of a model, in a size. */

@@ -1,7 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { systemClock } from '../../src/core/index.js';
+import { systemClock } from '../../src/entries/core.js';
 import { bundledWorker } from './bundled-worker.js';
 import type { FuzzBlock, FuzzBlockResult } from './fuzz-worker.js';
 

@@ -2,10 +2,16 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
-import { isNodeId, isQuorateError, systemClock, type NodeId } from '../../src/core/index.js';
-import { parseRecording, raftReplayRules, replayRecording } from '../../src/testing/index.js';
-import type { Recording, ReplayPace, ReplayRules } from '../../src/testing/index.js';
-import { openTcpTransport, type HostPort } from '../../src/transport/tcp.js';
+import { isNodeId, isQuorateError, systemClock, type NodeId } from '../../src/entries/core.js';
+import {
+  parseRecording,
+  raftReplayRules,
+  replayRecording,
+  type Recording,
+  type ReplayPace,
+  type ReplayRules,
+} from '../../src/entries/testing.js';
+import { openTcpTransport, type HostPort } from '../../src/entries/transport/tcp.js';
 
 interface Options {
   readonly node?: NodeId;

@@ -1,6 +1,6 @@
-import * as raft from '../../src/raft/index.js';
-import { scenarioOf } from '../raft/raft-scenario.js';
-import { shrinkScenario } from '../raft/shrink-scenario.js';
+import * as raft from '../../src/entries/raft.js';
+import { scenarioOf } from '../replication/raft/raft-scenario.js';
+import { shrinkScenario } from '../replication/raft/shrink-scenario.js';
 import type { SeededRun } from './simulations.js';
 
 /** What a failing run of Raft takes: as little as is found, and the events that lead to the failure. */

@@ -1,10 +1,10 @@
-import * as raft from '../../src/raft/index.js';
-import { simulateMultiPaxos } from '../paxos/multi-paxos/simulation.js';
-import { simulateRegisters } from '../paxos/register/register-simulation.js';
-import { simulateFastPaxos, simulatePaxos } from '../paxos/single-decree/simulation.js';
-import { scenarioOf } from '../raft/raft-scenario.js';
-import { runScenario } from '../raft/raft-simulation.js';
-import { simulatePaxosCommit } from '../transaction/paxos-commit/simulation.js';
+import * as raft from '../../src/entries/raft.js';
+import { simulateMultiPaxos } from '../replication/paxos/multi-paxos/simulation.js';
+import { simulateRegisters } from '../replication/paxos/register/register-simulation.js';
+import { simulateFastPaxos, simulatePaxos } from '../replication/paxos/single-decree/simulation.js';
+import { scenarioOf } from '../replication/raft/raft-scenario.js';
+import { runScenario } from '../replication/raft/raft-simulation.js';
+import { simulatePaxosCommit } from '../services/transaction/paxos-commit/simulation.js';
 import { explainRaft } from './sim-raft.js';
 
 /** What `npm run sim` can say of the runs of a protocol. */

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
-import { systemClock, type Cancel } from '../../src/core/index.js';
-import { pauseInBackground } from '../../src/waiting/index.js';
+import { pauseInBackground } from '../../src/base/waiting/index.js';
+import { systemClock, type Cancel } from '../../src/entries/core.js';
 
 interface Pair {
   readonly LockIndex: number;

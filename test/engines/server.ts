@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemClock } from '../../src/core/index.js';
-import { pauseInBackground } from '../../src/waiting/index.js';
+import { pauseInBackground } from '../../src/base/waiting/index.js';
+import { systemClock } from '../../src/entries/core.js';
 
 /** A server that a test started for itself alone. */
 export interface EngineServer {

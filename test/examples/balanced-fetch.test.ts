@@ -7,8 +7,8 @@ import { Run } from '../../examples/balanced-fetch/run.js';
 import { serverNames, slowServer, type Ending, type Servers } from '../../examples/balanced-fetch/servers.js';
 import { simulate } from '../../examples/balanced-fetch/simulation.js';
 import { strategies, usualStrategies } from '../../examples/balanced-fetch/strategies.js';
-import { RoundRobin } from '../../src/balancer/index.js';
-import { VirtualClock } from '../../src/testing/index.js';
+import { RoundRobin } from '../../src/entries/balancer.js';
+import { VirtualClock } from '../../src/entries/testing.js';
 import { budget, isThorough } from '../budget.js';
 import { exampleForTests } from '../process/example.js';
 

@@ -3,10 +3,10 @@ import { resolve } from 'node:path';
 import { MessageChannel } from 'node:worker_threads';
 import { describe, expect, it } from 'vitest';
 import { PortTransport } from '../../examples/custom-transport/port-transport.js';
-import { transportCases, type TransportNetwork } from '../../src/testing/index.js';
+import { transportCases, type TransportNetwork } from '../../src/entries/testing.js';
 import { isThorough } from '../budget.js';
 import { bundledForTests } from '../process/bundle.js';
-import { runCases } from '../testing/conformance/run-cases.js';
+import { runCases } from '../tools/testing/conformance/run-cases.js';
 
 /** All in one thread: a port does not know where its other end is. */
 function network(): TransportNetwork {

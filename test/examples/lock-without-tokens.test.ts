@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { ExpiringLock } from '../../examples/lock-without-tokens/lock.js';
-import { runHistory, type LockMaker } from '../coordination/histories/document-history.js';
+import { runHistory, type LockMaker } from '../services/coordination/histories/document-history.js';
 import { bundledForTests } from '../process/bundle.js';
 
 const program = bundledForTests(['examples/lock-without-tokens/main.ts']);

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import type { JournalRecord } from '../../src/core/index.js';
-import { newMetadata, writeMetadata } from '../../src/storage/file/metadata.js';
-import { openFileJournal, type FileJournal } from '../../src/storage/file.js';
-import { VirtualClock } from '../../src/testing/index.js';
+import type { JournalRecord } from '../../src/entries/core.js';
+import { openFileJournal, type FileJournal } from '../../src/entries/storage/file.js';
+import { VirtualClock } from '../../src/entries/testing.js';
+import { newMetadata, writeMetadata } from '../../src/io/storage/file/metadata.js';
 import { DIRECTORY, MemoryFiles } from './memory-files.js';
 
 export const SEGMENT = 'segment-0000000000000000';

@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import type { FileLayer, OpenFile, OpenMode } from '../../src/storage/file.js';
+import type { FileLayer, OpenFile, OpenMode } from '../../src/entries/storage/file.js';
 
 /** The files of one directory, by name, in memory: neither faults nor forgets, and is fast. */
 export class MemoryFiles implements FileLayer {

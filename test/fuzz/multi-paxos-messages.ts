@@ -1,7 +1,7 @@
-import type { Member, Membership } from '../../src/host/index.js';
-import { compareBallots, type Ballot } from '../../src/paxos/ballot.js';
-import type { LogEntry, Vote } from '../../src/paxos/multi-paxos/entry.js';
-import type { MultiPaxosMessage } from '../../src/paxos/multi-paxos/messages.js';
+import type { Member, Membership } from '../../src/entries/host.js';
+import { compareBallots, type Ballot } from '../../src/replication/paxos/ballot.js';
+import type { LogEntry, Vote } from '../../src/replication/paxos/multi-paxos/entry.js';
+import type { MultiPaxosMessage } from '../../src/replication/paxos/multi-paxos/messages.js';
 import type { Random } from './random.js';
 
 /** A message that a node of Multi-Paxos may send. Ballots and places are small now and then, so that they meet. */

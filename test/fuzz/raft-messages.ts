@@ -1,5 +1,5 @@
-import type { Member } from '../../src/host/index.js';
-import type { Configuration, Entry, RaftMessage } from '../../src/raft/index.js';
+import type { Member } from '../../src/entries/host.js';
+import type { Configuration, Entry, RaftMessage } from '../../src/entries/raft.js';
 import type { Random } from './random.js';
 
 /** A message that a Raft server may send. Terms and indexes are small now and then, so that they meet. */

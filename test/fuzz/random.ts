@@ -1,4 +1,4 @@
-import { nextUint32, seedRandom, type RandomState } from '../../src/core/index.js';
+import { nextUint32, seedRandom, type RandomState } from '../../src/entries/core.js';
 
 /** Draws for fuzzing: all of an input follows from a seed and its number. */
 export class Random {

@@ -1,4 +1,4 @@
-import type { Ballot, RegisterMessage, RegisterRecord } from '../../src/paxos/core.js';
+import type { Ballot, RegisterMessage, RegisterRecord } from '../../src/entries/paxos/core.js';
 import type { Random } from './random.js';
 import { anyValue } from './values.js';
 

@@ -1,4 +1,4 @@
-import type { HeaderCodec } from '../../src/host/internal.js';
+import type { HeaderCodec } from '../../src/replication/log/snapshot-header.js';
 import { concatenate } from './mutate.js';
 import { assertRefusal, decoded, ensure, ensureSame, type Verdict } from './target.js';
 

@@ -1,5 +1,5 @@
-import { isQuorateError } from '../../src/core/index.js';
-import { findDifference } from '../../src/testing/compare.js';
+import { isQuorateError } from '../../src/entries/core.js';
+import { findDifference } from '../../src/tools/testing/compare.js';
 import type { Random } from './random.js';
 
 /** Whether a decoder took an input, or refused it in the way that its documentation says. */

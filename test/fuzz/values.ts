@@ -1,4 +1,4 @@
-import { messagePackCodec } from '../../src/codec/index.js';
+import { messagePackCodec } from '../../src/entries/codec.js';
 import type { Random } from './random.js';
 import { decoded } from './target.js';
 

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock, type Clock } from '../../src/core/index.js';
-import { VirtualClock } from '../../src/testing/virtual-clock.js';
-import { processHolds } from '../../src/waiting/process-hold.js';
+import { processHolds } from '../../src/base/waiting/process-hold.js';
+import { systemClock, type Clock } from '../../src/entries/core.js';
+import { VirtualClock } from '../../src/tools/testing/virtual-clock.js';
 import { catchWarnings } from '../warnings.js';
-import type { Row, Scene, Wait } from './table.js';
 import { loadTables } from './tables.js';
+import type { Row, Scene, Wait } from './table.js';
 
 type Handle = { close(): unknown } & Partial<AsyncDisposable & Disposable>;
 

@@ -1,4 +1,4 @@
-import type { Clock, ReportOptions } from '../../src/core/index.js';
+import type { Clock, ReportOptions } from '../../src/entries/core.js';
 
 /** What a row sets things up with. */
 export interface Scene {

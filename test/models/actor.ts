@@ -1,4 +1,4 @@
-import { BaseMachine, type NodeId } from '../../src/core/index.js';
+import { BaseMachine, type NodeId } from '../../src/entries/core.js';
 
 /** What an actor does in a step besides changing its state. */
 export type Send<Message> = (to: NodeId, message: Message) => void;

@@ -1,4 +1,4 @@
-import { always, sometimes, type Model } from '../../src/testing/index.js';
+import { always, sometimes, type Model } from '../../src/entries/testing.js';
 
 type ResourceManager = 'working' | 'prepared' | 'committed' | 'aborted' | 'failed';
 /** Where a transaction manager stands: it chooses, acts, then perhaps fails, which hides what it decided. */

@@ -1,6 +1,6 @@
-import type { Effects, Input, Machine, NodeId } from '../../src/core/index.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/testing/index.js';
-import type { AnyCommitProtocol, CommitCommand, CommitOutput } from '../../src/transaction/commit.js';
+import type { Effects, Input, Machine, NodeId } from '../../src/entries/core.js';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/entries/testing.js';
+import type { AnyCommitProtocol, CommitCommand, CommitOutput } from '../../src/entries/transaction/commit.js';
 
 /** What a resource made of the one transaction. It begins with work that is not prepared. */
 export type Work = 'open' | 'read' | 'prepared' | 'committed' | 'aborted';

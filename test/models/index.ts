@@ -4,16 +4,16 @@ import {
   type ExploreOptions,
   type ExploreResult,
   type Model,
-} from '../../src/testing/index.js';
-import { membershipModel, twoSuspicions } from '../membership/explored.js';
+} from '../../src/entries/testing.js';
+import { membershipModel, twoSuspicions } from '../replication/membership/explored.js';
 import { atomicCommitment } from './atomic-commitment.js';
 import { backupManager } from './backup-manager.js';
 import { multiPaxos } from './multi-paxos.js';
-import { acceptorsSymmetry, paxos, type PaxosBug, type PaxosState } from './paxos.js';
-import { paxosCommit, type PaxosCommitBug } from './paxos-commit.js';
 import { paxosCommitMachines } from './paxos-commit-machines.js';
+import { paxosCommit, type PaxosCommitBug } from './paxos-commit.js';
 import { paxosMachines } from './paxos-machines.js';
 import { paxosRegister } from './paxos-register.js';
+import { acceptorsSymmetry, paxos, type PaxosBug, type PaxosState } from './paxos.js';
 import { pingPong } from './ping-pong.js';
 import {
   adding,
@@ -26,8 +26,8 @@ import {
   type ExploredRaft,
   type RaftModel,
 } from './raft.js';
-import { clientsSymmetry, singleCopyRegister } from './register.js';
 import { registers } from './registers.js';
+import { clientsSymmetry, singleCopyRegister } from './register.js';
 import { transactionCommit } from './transaction-commit.js';
 import { managersSymmetry, twoPhaseCommit } from './two-phase-commit.js';
 

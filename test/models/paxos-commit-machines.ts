@@ -1,10 +1,10 @@
-import type { Input, NodeId } from '../../src/core/index.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/testing/index.js';
-import type { CommitDecision, Vote } from '../../src/transaction/commit/participant.js';
-import type { CommitCommand, CommitOutput } from '../../src/transaction/commit/protocol.js';
-import type { PaxosCommitMessage, PaxosCommitRecord } from '../../src/transaction/paxos-commit/messages.js';
-import * as paxosCommitModule from '../../src/transaction/paxos-commit/protocol.js';
-import type { PaxosCommitState } from '../../src/transaction/paxos-commit/state.js';
+import type { Input, NodeId } from '../../src/entries/core.js';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/entries/testing.js';
+import type { CommitDecision, Vote } from '../../src/services/transaction/commit/participant.js';
+import type { CommitCommand, CommitOutput } from '../../src/services/transaction/commit/protocol.js';
+import type { PaxosCommitMessage, PaxosCommitRecord } from '../../src/services/transaction/paxos-commit/messages.js';
+import type { PaxosCommitState } from '../../src/services/transaction/paxos-commit/state.js';
+import * as paxosCommitModule from '../../src/services/transaction/paxos-commit/protocol.js';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredPaxosCommit = Pick<typeof paxosCommitModule, 'paxosCommit'>;

@@ -1,4 +1,4 @@
-import { always, sometimes, type Model } from '../../src/testing/index.js';
+import { always, sometimes, type Model } from '../../src/entries/testing.js';
 import { majorities } from './paxos.js';
 
 /**

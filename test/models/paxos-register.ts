@@ -1,5 +1,5 @@
-import type { NodeId } from '../../src/core/index.js';
-import { compareValues } from '../../src/testing/explorer/compare.js';
+import type { NodeId } from '../../src/entries/core.js';
+import { compareValues } from '../../src/tools/testing/explorer/compare.js';
 import type { Actor, Send } from './actor.js';
 import { register, type RegisterMessage, type RegisterModel } from './register.js';
 

@@ -1,4 +1,4 @@
-import { always, sometimes, type Model, type Symmetry } from '../../src/testing/index.js';
+import { always, sometimes, type Model, type Symmetry } from '../../src/entries/testing.js';
 
 /** A bug that {@link paxos} can be given: the classics that two ballots do not show. */
 export type PaxosBug = 'lowest' | 'noRaise';

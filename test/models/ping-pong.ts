@@ -1,5 +1,5 @@
-import type { NodeId } from '../../src/core/index.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/testing/index.js';
+import type { NodeId } from '../../src/entries/core.js';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/entries/testing.js';
 import { ActorMachine, type Actor, type ActorState } from './actor.js';
 
 /** What the two send each other. */

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../src/core/index.js';
-import type * as Raft from '../../src/raft/index.js';
-import * as raftModule from '../../src/raft/index.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/testing/index.js';
+import type { NodeId } from '../../src/entries/core.js';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/entries/testing.js';
+import type * as Raft from '../../src/entries/raft.js';
+import * as raftModule from '../../src/entries/raft.js';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredRaft = Pick<typeof Raft, 'create' | 'initialState' | 'replay'>;

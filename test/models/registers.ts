@@ -1,7 +1,7 @@
-import type { NodeId } from '../../src/core/index.js';
-import * as paxosModule from '../../src/paxos/core.js';
-import type * as Paxos from '../../src/paxos/core.js';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/testing/index.js';
+import type { NodeId } from '../../src/entries/core.js';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../src/entries/testing.js';
+import * as paxosModule from '../../src/entries/paxos/core.js';
+import type * as Paxos from '../../src/entries/paxos/core.js';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredRegisters = Pick<typeof Paxos, 'RegisterMachine' | 'initialRegisterState' | 'replayRegister'>;

@@ -6,7 +6,7 @@
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ServerProcess } from '../../examples/replicated-kv/server-process.js';
-import type { NodeId } from '../../src/core/index.js';
+import type { NodeId } from '../../src/entries/core.js';
 import { KvClients } from './kv-clients.js';
 import { Network } from './network.js';
 

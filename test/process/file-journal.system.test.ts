@@ -3,10 +3,9 @@ import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openFileJournal } from '../../src/storage/file.js';
-import type { FileJournal } from '../../src/storage/file.js';
+import { openFileJournal, type FileJournal } from '../../src/entries/storage/file.js';
 import { budget } from '../budget.js';
-import { journalOptions, temporaryDirectory } from '../storage/temporary-place.js';
+import { journalOptions, temporaryDirectory } from '../io/storage/temporary-place.js';
 import { bundledForTests } from './bundle.js';
 
 const program = bundledForTests(['test/process/file-journal-writer.ts']);

@@ -5,9 +5,9 @@
  */
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { Heartbeats, type HeartbeatsEvents } from '../../src/detector/heartbeats.js';
-import { localGpid } from '../../src/id/node.js';
-import { openTcpTransport } from '../../src/transport/tcp.js';
+import { Heartbeats, type HeartbeatsEvents } from '../../src/entries/detector/heartbeats.js';
+import { localGpid } from '../../src/entries/id/node.js';
+import { openTcpTransport } from '../../src/entries/transport/tcp.js';
 
 /** What a test chooses. */
 export interface HeartbeatsProcessOptions {

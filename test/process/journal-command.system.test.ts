@@ -1,9 +1,9 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openFileJournal } from '../../src/storage/file.js';
-import { entry } from '../storage/records.js';
-import { journalOptions, temporaryDirectory, withJournal } from '../storage/temporary-place.js';
+import { openFileJournal } from '../../src/entries/storage/file.js';
+import { entry } from '../io/storage/records.js';
+import { journalOptions, temporaryDirectory, withJournal } from '../io/storage/temporary-place.js';
 import { freePorts } from './free-ports.js';
 import { journalPrograms } from './journal-servers.js';
 

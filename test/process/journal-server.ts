@@ -4,10 +4,10 @@
  * standard input.
  */
 import { createInterface } from 'node:readline';
-import { isQuorateError } from '../../src/core/index.js';
-import { RaftNode } from '../../src/raft/index.js';
-import { openFileJournal } from '../../src/storage/file.js';
-import { openTcpTransport } from '../../src/transport/tcp.js';
+import { isQuorateError } from '../../src/entries/core.js';
+import { RaftNode } from '../../src/entries/raft.js';
+import { openFileJournal } from '../../src/entries/storage/file.js';
+import { openTcpTransport } from '../../src/entries/transport/tcp.js';
 import { Lines } from './lines.js';
 
 /** What a test chooses. */

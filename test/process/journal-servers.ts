@@ -16,7 +16,7 @@ export interface JournalPrograms {
 
 /** Prepares a test file, at its top, for servers and the command. */
 export function journalPrograms(): JournalPrograms {
-  const program = bundledForTests(['test/process/journal-server.ts', 'src/cli/main.ts']);
+  const program = bundledForTests(['test/process/journal-server.ts', 'src/tools/cli/main.ts']);
   return {
     start: (options) => new Server(program('journal-server'), options),
     quorate: (...args) => run(program('main'), args),

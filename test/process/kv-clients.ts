@@ -3,9 +3,9 @@ import { CONTENDED_KEYS, Contention } from '../../examples/replicated-kv/content
 import { noted, type Call, type History, type Return } from '../../examples/replicated-kv/history.js';
 import { CLUSTER, KV_CHANNEL, type GetReply, type StatusReply } from '../../examples/replicated-kv/protocol.js';
 import { RecordedHistory, type Consistency } from '../../examples/replicated-kv/recorded-history.js';
-import { systemClock, type Cancel, type NodeId } from '../../src/core/index.js';
-import { openRequests, type Requests } from '../../src/host/index.js';
-import { openTcpTransport, type TcpTransport } from '../../src/transport/tcp.js';
+import { systemClock, type Cancel, type NodeId } from '../../src/entries/core.js';
+import { openRequests, type Requests } from '../../src/entries/host.js';
+import { openTcpTransport, type TcpTransport } from '../../src/entries/transport/tcp.js';
 
 /** How long anything here may take: far more than it does. */
 const BOUND_MS = 10_000;

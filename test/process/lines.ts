@@ -1,4 +1,4 @@
-import type { CommittedCommand, StateMachine } from '../../src/host/index.js';
+import type { CommittedCommand, StateMachine } from '../../src/entries/host.js';
 
 /** A state machine that keeps each command as a line, and answers with how many there are. */
 export class Lines implements StateMachine<number> {

@@ -2,8 +2,8 @@
  * A process that takes turns at a document with others: `lock-owner.ts PORT`, where a member of the embedded store listens. The document
  * is at its parent, which it asks by messages. It never looks whether it still has the lock, and ends with its parent.
  */
-import { Mutex, type CoordinationStore } from '../../src/coordination/index.js';
-import { connectStore } from '../../src/coordination/node.js';
+import { Mutex, type CoordinationStore } from '../../src/entries/coordination.js';
+import { connectStore } from '../../src/entries/coordination/node.js';
 
 /** A request to the document. */
 export interface DocumentRequest {

@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { accessOf } from '../../src/coordination/embedded/access.js';
-import type { CoordinationStore } from '../../src/coordination/index.js';
-import { openStore } from '../../src/coordination/node.js';
-import { temporaryDirectory } from '../storage/temporary-place.js';
+import type { CoordinationStore } from '../../src/entries/coordination.js';
+import { openStore } from '../../src/entries/coordination/node.js';
+import { accessOf } from '../../src/services/coordination/embedded/access.js';
+import { temporaryDirectory } from '../io/storage/temporary-place.js';
 import { bundledForTests } from './bundle.js';
 import { freePorts } from './free-ports.js';
 
-const program = bundledForTests(['src/cli/main.ts']);
+const program = bundledForTests(['src/tools/cli/main.ts']);
 
 /** Runs a script under a lock of a new store. */
 async function runLocked(verb: string, script: string): Promise<{ quorate: ChildProcess; store: CoordinationStore }> {

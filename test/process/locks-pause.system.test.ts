@@ -1,10 +1,10 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
-import { openStore } from '../../src/coordination/node.js';
-import { isQuorateError } from '../../src/core/index.js';
+import { openStore } from '../../src/entries/coordination/node.js';
+import { isQuorateError } from '../../src/entries/core.js';
 import { budget } from '../budget.js';
-import { SharedDocument } from '../coordination/histories/document.js';
-import { temporaryDirectory } from '../storage/temporary-place.js';
+import { temporaryDirectory } from '../io/storage/temporary-place.js';
+import { SharedDocument } from '../services/coordination/histories/document.js';
 import { bundledForTests } from './bundle.js';
 import { freePorts } from './free-ports.js';
 import type { DocumentAnswer, DocumentRequest } from './lock-owner.js';

@@ -1,14 +1,14 @@
 import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { RaftNode } from '../../src/raft/index.js';
-import { openFileJournal, type FileJournalOptions } from '../../src/storage/file.js';
-import { MemoryNetwork } from '../../src/transport/memory.js';
+import { RaftNode } from '../../src/entries/raft.js';
+import { openFileJournal, type FileJournalOptions } from '../../src/entries/storage/file.js';
+import { MemoryNetwork } from '../../src/entries/transport/memory.js';
 import { isThorough } from '../budget.js';
-import { MAY_MOUNT, SMALL_DISK, smallDisk, type SmallDisk } from '../storage/small-disk.js';
-import { journalOptions, temporaryDirectory } from '../storage/temporary-place.js';
-import { kvClusters } from './kv-cluster.js';
+import { MAY_MOUNT, SMALL_DISK, smallDisk, type SmallDisk } from '../io/storage/small-disk.js';
+import { journalOptions, temporaryDirectory } from '../io/storage/temporary-place.js';
 import { KvClients } from './kv-clients.js';
+import { kvClusters } from './kv-cluster.js';
 import { Lines } from './lines.js';
 
 const startKvCluster = kvClusters();

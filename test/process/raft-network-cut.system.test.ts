@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { isThorough } from '../budget.js';
-import { temporaryDirectory } from '../storage/temporary-place.js';
+import { temporaryDirectory } from '../io/storage/temporary-place.js';
 import { bundledForTests } from './bundle.js';
 import type { CutReport } from './cut-run.js';
 import { isolation } from './network.js';

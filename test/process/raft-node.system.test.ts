@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { isQuorateError } from '../../src/core/index.js';
-import { RaftNode, type RaftNodeEvents } from '../../src/raft/index.js';
-import { openFileJournal, type FileJournal } from '../../src/storage/file.js';
-import { openTcpTransport, type TcpTransport } from '../../src/transport/tcp.js';
-import { line, Notebook } from '../raft/node-cluster.js';
-import { temporaryDirectory } from '../storage/temporary-place.js';
+import { isQuorateError } from '../../src/entries/core.js';
+import { RaftNode, type RaftNodeEvents } from '../../src/entries/raft.js';
+import { openFileJournal, type FileJournal } from '../../src/entries/storage/file.js';
+import { openTcpTransport, type TcpTransport } from '../../src/entries/transport/tcp.js';
+import { temporaryDirectory } from '../io/storage/temporary-place.js';
+import { line, Notebook } from '../replication/raft/node-cluster.js';
 
 const IDS = ['a', 'b', 'c'];
 /** How long anything here may take: far more than it does. */

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { isThorough } from '../budget.js';
-import { temporaryDirectory } from '../storage/temporary-place.js';
+import { temporaryDirectory } from '../io/storage/temporary-place.js';
 import { kvClusters } from './kv-cluster.js';
 import { KvClients } from './kv-clients.js';
 import { pause } from './pause.js';

@@ -2,9 +2,9 @@
  * A Raft server as a process: `raft-server.ts ID DIRECTORY OPTIONS`, with options of the node as JSON. Listens on a free
  * port and prints the address, keeps its journal in the directory, and ends when its standard input does.
  */
-import { RaftNode, type RaftNodeOptions } from '../../src/raft/index.js';
-import { openFileJournal } from '../../src/storage/file.js';
-import { openTcpTransport } from '../../src/transport/tcp.js';
+import { RaftNode, type RaftNodeOptions } from '../../src/entries/raft.js';
+import { openFileJournal } from '../../src/entries/storage/file.js';
+import { openTcpTransport } from '../../src/entries/transport/tcp.js';
 import { Lines } from './lines.js';
 
 const [, , id, directory, json] = process.argv;

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { ReplicatedLog } from '../../src/host/index.js';
-import { MultiPaxosNode } from '../../src/paxos/index.js';
-import { RaftNode } from '../../src/raft/index.js';
-import { MemoryJournal } from '../../src/storage/memory.js';
-import { openTcpTransport, type TcpTransport } from '../../src/transport/tcp.js';
-import { Notebook } from '../host/log/log-cluster.js';
+import type { ReplicatedLog } from '../../src/entries/host.js';
+import { MultiPaxosNode } from '../../src/entries/paxos.js';
+import { RaftNode } from '../../src/entries/raft.js';
+import { MemoryJournal } from '../../src/entries/storage/memory.js';
+import { openTcpTransport, type TcpTransport } from '../../src/entries/transport/tcp.js';
+import { Notebook } from '../replication/log/log-cluster.js';
 
 /** How long anything here may take: far more than it does. */
 const PATIENCE = { timeout: 15_000, interval: 5 };

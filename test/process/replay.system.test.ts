@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openTcpTransport, type TcpTransport } from '../../src/transport/tcp.js';
+import { openTcpTransport, type TcpTransport } from '../../src/entries/transport/tcp.js';
 import { bundledForTests } from './bundle.js';
 
 const program = bundledForTests(['test/commands/replay.ts']);

@@ -7,10 +7,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Identity } from '../../examples/replicated-kv/certificates.js';
 import { askControl } from '../../examples/replicated-kv/control.js';
 import { CLUSTER } from '../../examples/replicated-kv/protocol.js';
-import type { QuorateError } from '../../src/core/index.js';
-import { openTcpTransport, type ConnectionRefusedError } from '../../src/transport/tcp.js';
+import type { QuorateError } from '../../src/entries/core.js';
+import { openTcpTransport, type ConnectionRefusedError } from '../../src/entries/transport/tcp.js';
 import { budget, isThorough } from '../budget.js';
-import { Authority } from '../transport/certificates.js';
+import { Authority } from '../io/transport/certificates.js';
 import { bundleExample } from './bundle.js';
 import { startDemo, type Ended, type Running } from './demo-process.js';
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openHistory } from '../../examples/replicated-kv/history.js';
 import { parseCall } from '../../examples/replicated-kv/options.js';
 import { fileRecords } from '../../examples/replicated-kv/workload.js';
-import { checkLinearizability, keyValueModel, parseKeyValueHistory } from '../../src/testing/index.js';
+import { checkLinearizability, keyValueModel, parseKeyValueHistory } from '../../src/entries/testing.js';
 import { budget, isThorough } from '../budget.js';
 import { bundleExample } from './bundle.js';
 import { startDemo, type Running } from './demo-process.js';

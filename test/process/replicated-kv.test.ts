@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../storage/temporary-place.js';
+import { temporaryDirectory } from '../io/storage/temporary-place.js';
 import { bundleExample } from './bundle.js';
 import { startDemo } from './demo-process.js';
 

@@ -1,8 +1,8 @@
 /*
  * A program with three parts that stop on signals: `shutdown-program.ts WORD...`, where each word adds something to it.
  */
-import { ClosedError } from '../../src/core/index.js';
-import { stopOnSignals } from '../../src/state/node.js';
+import { ClosedError } from '../../src/entries/core.js';
+import { stopOnSignals } from '../../src/entries/state/node.js';
 
 const has = (word: string): boolean => process.argv.includes(word);
 const say = (line: string): void => void process.stdout.write(`${line}\n`);

@@ -1,8 +1,8 @@
 /*
  * A member of a store that waits for a lock of its own when a signal comes: `stopping-member.ts ADDRESS DIRECTORY`.
  */
-import { Mutex } from '../../src/coordination/index.js';
-import { openStore } from '../../src/coordination/node.js';
+import { Mutex } from '../../src/entries/coordination.js';
+import { openStore } from '../../src/entries/coordination/node.js';
 
 const [, , address, directory] = process.argv;
 const store = await openStore({ id: 'a', members: { a: address! }, directory: directory!, stopOnSignals: true });

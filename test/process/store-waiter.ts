@@ -1,6 +1,5 @@
 /** Waits for what its argument names. Only the wait can keep it alive: timers of the system clock do not, and it has no socket. */
 import { once } from 'node:events';
-import { EngineCalls } from '../../src/coordination/engine-calls.js';
 import {
   createStore,
   Election,
@@ -11,10 +10,11 @@ import {
   Settings,
   unavailableError,
   type StoreEngine,
-} from '../../src/coordination/index.js';
-import { MemoryEngine } from '../../src/coordination/memory-engine.js';
-import { systemClock as clock } from '../../src/core/index.js';
-import { clientOf } from '../coordination/owners.js';
+} from '../../src/entries/coordination.js';
+import { systemClock as clock } from '../../src/entries/core.js';
+import { EngineCalls } from '../../src/services/coordination/engine-calls.js';
+import { MemoryEngine } from '../../src/services/coordination/memory-engine.js';
+import { clientOf } from '../services/coordination/owners.js';
 
 const engine = clientOf(new MemoryEngine(clock), clock);
 const store = createStore(engine);

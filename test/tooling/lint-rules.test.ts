@@ -32,102 +32,148 @@ describe('determinism', () => {
     ["export const n: number = Math['random']();", properties],
     ['export const { random } = Math;', properties],
     ['const m = Math;\nexport const n: number = m.random();', syntax],
-    ['export const signal: AbortSignal = AbortSignal.timeout(5);', properties],
+    ['export const signal: AbortSignal = AbortSignal.timeout(5);', syntax],
     ["import { randomUUID } from 'node:crypto';\nexport const id: string = randomUUID();", imports],
     ["import { readFileSync } from 'fs';\nexport const text: string = readFileSync('a', 'utf8');", imports],
     ["export const os: unknown = await import('node:os');", syntax],
   ])('refuses %j in a machine, a policy and the core', async (code, rule) => {
-    for (const file of ['src/raft/machine.ts', 'src/quorum/majority.ts', 'src/core/options.ts', 'src/id/gpid.ts'])
+    for (const file of [
+      'src/replication/raft/machine.ts',
+      'src/base/quorum/majority.ts',
+      'src/base/core/options.ts',
+      'src/base/id/gpid.ts',
+    ])
       expect(await rulesBrokenBy(file, code)).toContain(rule);
   });
 
   it('lets the edges name the platform', async () => {
-    const code = 'setTimeout(() => {}, Date.now() + performance.now() + Math.random());';
-    for (const file of ['transport/tcp', 'storage/file', 'host/host', 'inspect/page', 'id/node', 'core/system'])
+    const code = 'export const n: number = Date.now() + performance.now() + Math.random();';
+    for (const file of [
+      'io/transport/tcp',
+      'io/storage/file',
+      'tools/inspect/page',
+      'base/id/node',
+      'base/core/system',
+    ])
       expect(await rulesBrokenBy(`src/${file}.ts`, code)).toEqual([]);
   });
 
   it('keeps names of Node out of the edges that run anywhere', async () => {
     for (const file of [
-      'host/host',
-      'transport/memory',
-      'transport/memory/node',
-      'transport/stream/node',
-      'transport/worker/connection',
-      'transport/port',
-      'storage/memory',
-      'core/system',
+      'io/transport/memory',
+      'io/transport/memory/node',
+      'io/transport/stream/node',
+      'io/transport/worker/connection',
+      'io/transport/port',
+      'io/storage/memory',
+      'base/core/system',
     ])
       for (const code of ['Buffer.alloc(1);', 'setImmediate(() => {});', 'export const pid: number = process.pid;'])
         expect(await rulesBrokenBy(`src/${file}.ts`, code)).toEqual([globals]);
-    expect(await rulesBrokenBy('src/storage/file/segment.ts', 'Buffer.alloc(process.pid);')).toEqual([]);
+    expect(await rulesBrokenBy('src/io/storage/file/segment.ts', 'Buffer.alloc(process.pid);')).toEqual([]);
   });
 
   it('lets arithmetic, and names that only look alike, pass', async () => {
     const code = 'export function f(random: () => number): number {\n  return Math.max(random(), Math.PI);\n}';
-    expect(await rulesBrokenBy('src/raft/machine.ts', code)).toEqual([]);
+    expect(await rulesBrokenBy('src/replication/raft/machine.ts', code)).toEqual([]);
   });
 });
 
 describe('imports point one way', () => {
   it.each([
-    ['src/core/options.ts', '../id/index.js'],
-    ['src/quorum/tally.ts', '../codec/index.js'],
-    ['src/quorum/tally.ts', './analysis/index.js'],
-    ['src/host/host.ts', '../raft/index.js'],
-    ['src/transport/tcp/frames.ts', '../../host/index.js'],
-    ['src/raft/machine.ts', '../paxos/index.js'],
-    ['src/raft/machine.ts', '../testing/index.js'],
-    ['src/detector/phi.ts', '../balancer/index.js'],
-    ['src/membership/node.ts', '../coordination/index.js'],
-    ['src/raft/machine.ts', '../index.js'],
-    ['src/raft/machine.ts', '../core/errors.js'],
-    ['src/raft/machine.ts', 'quorate/core'],
-    ['src/index.ts', './testing/index.js'],
-    ['src/index.ts', './raft/machine.js'],
-    ['examples/replicated-kv/main.ts', '../../src/raft/index.js'],
-    ['bench/suites/raft-core.ts', '../../src/raft/index.js'],
+    ['base/core/options.ts', '../id/gpid.js'],
+    ['base/quorum/tally.ts', '../codec/bytes.js'],
+    ['io/driver/driver.ts', '../../replication/raft/node.js'],
+    ['io/transport/tcp/frames.ts', '../../requests/request.js'],
+    ['replication/raft/machine.ts', '../paxos/ballot.js'],
+    ['replication/raft/machine.ts', '../../tools/testing/virtual-clock.js'],
+    ['replication/raft/machine.ts', '../../entries/core.js'],
+    ['traffic/detector/phi.ts', '../balancer/balancer.js'],
+    ['traffic/unlisted/any.ts', '../../base/core/errors.js'],
   ])('refuses in %s an import of %s', async (file, from) => {
-    expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([imports]);
-    expect(await rulesBrokenBy(file, `import type { T } from '${from}';\nexport type U = T;`)).toEqual([imports]);
+    for (const code of [`export * from '${from}';`, `import type { T } from '${from}';\nexport type U = T;`])
+      expect(await rulesBrokenBy(`src/${file}`, code)).toEqual(['quorate/imports-point-down']);
   });
 
   it.each([
-    ['src/quorum/tally.ts', '../core/index.js'],
-    ['src/transport/tcp/frames.ts', '../../codec/index.js'],
-    ['src/transport/tcp/frames.ts', '../links.js'],
-    ['src/raft/node.ts', '../host/index.js'],
-    ['src/detector/heartbeats/heartbeats.ts', '../../host/index.js'],
-    ['src/raft/node.ts', '../storage/memory.js'],
-    ['src/balancer/p2c.ts', '../detector/index.js'],
-    ['src/coordination/lock.ts', '../raft/index.js'],
-    ['src/testing/cluster.ts', '../raft/index.js'],
-    ['src/index.ts', './raft/index.js'],
+    ['src/replication/raft/machine.ts', 'quorate/core'],
+    ['examples/replicated-kv/main.ts', '../../src/entries/raft.js'],
+    ['bench/suites/raft-core.ts', '../../src/entries/raft.js'],
+  ])('refuses in %s an import of %s', async (file, from) => {
+    expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([imports]);
+  });
+
+  it.each([
+    ['src/base/quorum/tally.ts', '../core/errors.js'],
+    ['src/io/transport/tcp/frames.ts', '../links.js'],
+    ['src/replication/raft/node.ts', '../log/log-host.js'],
+    ['src/replication/raft/node.ts', '../../io/storage/memory.js'],
+    ['src/entries/raft.ts', '../replication/raft/node.js'],
     ['examples/replicated-kv/main.ts', 'quorate/transport/tcp'],
-    ['test/raft/machine.test.ts', '../../src/raft/machine.js'],
+    ['test/replication/raft/machine.test.ts', '../../../src/replication/raft/machine.js'],
   ])('lets in %s an import of %s pass', async (file, from) => {
     expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([]);
   });
 });
 
+describe('the raw forms of the house rules', () => {
+  it.each([
+    'await Promise.race([]);',
+    'AbortSignal.any([]);',
+    "new AbortController().signal.addEventListener('abort', () => {});",
+    'export const pauseMs = (failures: number): number => 50 * 2 ** failures;',
+    'setTimeout(() => {}, 1);',
+    "process.emitWarning('it failed');",
+    "await import('yaml');",
+  ])('refuses %j, also at an edge', async (code) => {
+    expect(await rulesBrokenBy('src/io/transport/tcp/edge.ts', code)).toEqual([syntax]);
+    expect(await rulesBrokenBy('src/base/waiting/shutdown.ts', code)).toEqual([]);
+  });
+
+  it('lets a size pass', async () => {
+    expect(await rulesBrokenBy('src/io/storage/memory.ts', 'export const bytes: number = 4 * 2 ** 20;')).toEqual([]);
+  });
+});
+
 describe('packages stay where they belong', () => {
   it.each([
-    ['p-retry', 'src/transport/stream/dial.ts', ['src/transport/tcp/dial.ts', 'src/host/host.ts', 'src/raft/node.ts']],
-    ['ws', 'src/transport/websocket/node/edge.ts', ['src/transport/websocket.ts', 'src/transport/tcp/edge.ts']],
-    ['yalps', 'src/quorum/analysis/load-yalps.ts', ['src/quorum/analysis/strategy.ts', 'src/quorum/tally.ts']],
+    [
+      'p-retry',
+      'src/io/transport/stream/dial.ts',
+      ['src/io/transport/tcp/dial.ts', 'src/io/driver/driver.ts', 'src/replication/raft/node.ts'],
+    ],
+    [
+      'ws',
+      'src/io/transport/websocket/node/edge.ts',
+      ['src/io/transport/websocket.ts', 'src/io/transport/tcp/edge.ts'],
+    ],
+    ['yalps', 'src/base/quorum/analysis/load-yalps.ts', ['src/base/quorum/tally.ts']],
     [
       'eventemitter3',
-      'src/host/emitter.ts',
-      ['src/raft/node.ts', 'src/raft/machine.ts', 'src/transport/tcp.ts', 'src/core/machine.ts'],
+      'src/io/driver/emitter.ts',
+      [
+        'src/replication/raft/node.ts',
+        'src/replication/raft/machine.ts',
+        'src/io/transport/tcp.ts',
+        'src/base/core/machine.ts',
+      ],
     ],
-    ['murmurhash3js-revisited', 'src/hashing/key.ts', ['src/balancer/maglev.ts', 'src/id/gpid.ts']],
-    ['node:fs', 'src/storage/file.ts', ['src/storage/memory.ts', 'src/transport/memory.ts', 'src/host/host.ts']],
-    ['node:net', 'src/transport/tcp/dial.ts', ['src/transport/stream/dial.ts', 'src/transport/memory.ts']],
-    ['node:fs', 'src/id/node.ts', ['src/id/gpid.ts', 'src/testing/disk.ts', 'src/core/system.ts']],
-    ['node:crypto', 'src/hashing/node.ts', ['src/hashing/ketama.ts', 'src/hashing/sharding/epoch.ts']],
-    ['node:crypto', 'src/balancer/node.ts', ['src/balancer/members.ts', 'src/balancer/layers/retry.ts']],
-    ['node:http', 'src/health/node/http-check.ts', ['src/health/health-checks.ts']],
-    ['lodash', 'test/any.test.ts', ['src/storage/file.ts', 'src/inspect/page.ts']],
+    ['murmurhash3js-revisited', 'src/base/hashing/key.ts', ['src/traffic/balancer/maglev.ts', 'src/base/id/gpid.ts']],
+    [
+      'node:fs',
+      'src/io/storage/file.ts',
+      ['src/io/storage/memory.ts', 'src/io/transport/memory.ts', 'src/io/driver/driver.ts'],
+    ],
+    ['node:net', 'src/io/transport/tcp/dial.ts', ['src/io/transport/stream/dial.ts', 'src/io/transport/memory.ts']],
+    ['node:fs', 'src/base/id/node.ts', ['src/base/id/gpid.ts', 'src/tools/testing/disk.ts', 'src/base/core/system.ts']],
+    ['node:crypto', 'src/base/hashing/node.ts', ['src/base/hashing/ketama.ts', 'src/base/hashing/sharding/epoch.ts']],
+    [
+      'node:crypto',
+      'src/traffic/balancer/node.ts',
+      ['src/traffic/balancer/members.ts', 'src/traffic/balancer/layers/retry.ts'],
+    ],
+    ['node:http', 'src/traffic/health/node/http-check.ts', ['src/traffic/health/health-checks.ts']],
+    ['lodash', 'test/any.test.ts', ['src/io/storage/file.ts', 'src/tools/inspect/page.ts']],
   ])('%s', async (name, allowed, refused) => {
     const code = `export * from '${name}';`;
     expect(await rulesBrokenBy(allowed, code)).toEqual([]);
@@ -144,12 +190,12 @@ describe('tests', () => {
     ['await new Promise((resolve) => setTimeout(resolve, 100));', globals],
     ["import { setTimeout as sleep } from 'node:timers/promises';\nawait sleep(5);", imports],
   ])('refuses %j', async (code, rule) => {
-    expect(await rulesBrokenBy('test/raft/any.test.ts', code)).toEqual([rule]);
+    expect(await rulesBrokenBy('test/replication/raft/any.test.ts', code)).toEqual([rule]);
   });
 
   it('lets ordinary tests pass', async () => {
     const code = "it.each([1])('a', () => {});\nexport const at: number = Date.now();";
-    expect(await rulesBrokenBy('test/raft/any.test.ts', code)).toEqual([]);
+    expect(await rulesBrokenBy('test/replication/raft/any.test.ts', code)).toEqual([]);
   });
 });
 
@@ -158,14 +204,16 @@ describe('style', () => {
 
   it('limits the length of functions and files in src', async () => {
     const long = (n: number): string => `export function f(): void {\n${lines(n)}}`;
-    expect(await rulesBrokenBy('src/raft/a.ts', long(68))).not.toContain('max-lines-per-function');
-    expect(await rulesBrokenBy('src/raft/a.ts', long(69))).toContain('max-lines-per-function');
-    expect(await rulesBrokenBy('src/raft/a.ts', lines(501))).toContain('max-lines');
+    expect(await rulesBrokenBy('src/replication/raft/a.ts', long(68))).not.toContain('max-lines-per-function');
+    expect(await rulesBrokenBy('src/replication/raft/a.ts', long(69))).toContain('max-lines-per-function');
+    expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(501))).toContain('max-lines');
   });
 
   it('wants return types on what is exported', async () => {
     const rule = '@typescript-eslint/explicit-module-boundary-types';
-    expect(await rulesBrokenBy('src/raft/a.ts', 'export function f() {\n  return 1;\n}')).toEqual([rule]);
-    expect(await rulesBrokenBy('src/raft/a.ts', 'export function f(): number {\n  return 1;\n}')).toEqual([]);
+    expect(await rulesBrokenBy('src/replication/raft/a.ts', 'export function f() {\n  return 1;\n}')).toEqual([rule]);
+    expect(await rulesBrokenBy('src/replication/raft/a.ts', 'export function f(): number {\n  return 1;\n}')).toEqual(
+      [],
+    );
   });
 });

@@ -5,9 +5,9 @@ import { build } from 'tsup';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { entries } from '../../scripts/entries.js';
 import { filesOfThePage } from '../../scripts/files-of-the-page.js';
-import type * as balancers from '../../src/balancer/index.js';
-import type * as core from '../../src/core/index.js';
-import type * as layers from '../../src/balancer/layers.js';
+import type * as balancers from '../../src/entries/balancer.js';
+import type * as core from '../../src/entries/core.js';
+import type * as layers from '../../src/entries/balancer/layers.js';
 
 type Module = Readonly<Record<string, unknown>>;
 

@@ -4,7 +4,7 @@ import {
   type StreamTransport,
   type WebSocketTransportOptions,
 } from 'quorate/transport/websocket';
-import { Watch } from '../../../src/testing/conformance/watch.js';
+import { Watch } from '../../../src/tools/testing/conformance/watch.js';
 import { Control, PATIENCE_MS } from './control.js';
 import { CLUSTER, NODE, SECRET, type Dialer, type WebSocketSettings } from './settings.js';
 

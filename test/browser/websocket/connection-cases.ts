@@ -1,10 +1,10 @@
-import { holds, same } from '../../../src/testing/conformance/case.js';
-import type { Watch } from '../../../src/testing/conformance/watch.js';
-import type { PlatformWebSocket, WebSocketConstructor } from 'quorate/transport/websocket';
+import { holds, same } from '../../../src/tools/testing/conformance/case.js';
+import type { Watch } from '../../../src/tools/testing/conformance/watch.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import { PATIENCE_MS } from './control.js';
 import { NODE } from './settings.js';
+import type { PlatformWebSocket, WebSocketConstructor } from 'quorate/transport/websocket';
 
 /** The `readyState` of a WebSocket that is closed. */
 const CLOSED = 3;

@@ -1,7 +1,7 @@
 import { messagePackCodec } from 'quorate/codec';
 import type { Transport } from 'quorate/core';
-import { holds, same } from '../../../src/testing/conformance/case.js';
-import { messageValues } from '../../../src/testing/conformance/values.js';
+import { holds, same } from '../../../src/tools/testing/conformance/case.js';
+import { messageValues } from '../../../src/tools/testing/conformance/values.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import { NODE } from './settings.js';

@@ -1,6 +1,6 @@
 import type { QuorateError } from 'quorate/core';
 import { ConnectionRefusedError } from 'quorate/transport/websocket';
-import { holds, same } from '../../../src/testing/conformance/case.js';
+import { holds, same } from '../../../src/tools/testing/conformance/case.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import type { NodeStatus } from './settings.js';

@@ -1,6 +1,6 @@
 import { isQuorateError, systemClock } from 'quorate/core';
 import { openRequests, RequestError, type Requests } from 'quorate/host';
-import { holds, same } from '../../../src/testing/conformance/case.js';
+import { holds, same } from '../../../src/tools/testing/conformance/case.js';
 import type { WebSocketBench } from './bench.js';
 import type { WebSocketCases } from './cases.js';
 import { NODE } from './settings.js';

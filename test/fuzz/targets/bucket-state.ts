@@ -1,4 +1,4 @@
-import { AnchorHash, MementoHash, type BucketState, type Key } from '../../../src/hashing/index.js';
+import { AnchorHash, MementoHash, type BucketState, type Key } from '../../../src/entries/hashing.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target, type Verdict } from '../target.js';
 import { decodeValue, encodeValue, mutateOften } from '../values.js';

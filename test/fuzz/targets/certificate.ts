@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { findStranger } from '../../../src/transport/stream/handshake.js';
-import { namesIn } from '../../../src/transport/tcp/certificate.js';
+import { findStranger } from '../../../src/io/transport/stream/handshake.js';
+import { namesIn } from '../../../src/io/transport/tcp/certificate.js';
 import { der, objectId, sequence } from '../der.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';

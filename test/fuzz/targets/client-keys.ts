@@ -8,8 +8,8 @@ import {
   uriKey,
   urlParameter,
   type ProxyEndpoint,
-} from '../../../src/balancer/index.js';
-import { canonicalIp } from '../../../src/id/index.js';
+} from '../../../src/entries/balancer.js';
+import { canonicalIp } from '../../../src/entries/id.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target } from '../target.js';

@@ -8,8 +8,8 @@ import {
   isCausalContext,
   isVersionVector,
   type CausalContext,
-} from '../../../src/clock/index.js';
-import { answerComparison, beginComparison, RangeSet } from '../../../src/merge/ranges/index.js';
+} from '../../../src/entries/clock.js';
+import { answerComparison, beginComparison, RangeSet } from '../../../src/entries/merge/ranges.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 

@@ -1,6 +1,6 @@
-import { parseCommand, type Command } from '../../../src/cli/arguments.js';
-import { runCommand } from '../../../src/cli/run.js';
-import { UsageError } from '../../../src/cli/shell.js';
+import { parseCommand, type Command } from '../../../src/tools/cli/arguments.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { UsageError } from '../../../src/tools/cli/shell.js';
 import type { Random } from '../random.js';
 import { ensure, ensureSame, type Target } from '../target.js';
 

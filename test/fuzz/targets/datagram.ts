@@ -1,6 +1,6 @@
-import { isNodeId } from '../../../src/core/index.js';
-import { isChannelName } from '../../../src/transport/port.js';
-import { encodeDatagram, parseDatagram } from '../../../src/transport/udp/datagram.js';
+import { isNodeId } from '../../../src/entries/core.js';
+import { isChannelName } from '../../../src/io/transport/port.js';
+import { encodeDatagram, parseDatagram } from '../../../src/io/transport/udp/datagram.js';
 import { ensure, ensureSame, type Target } from '../target.js';
 
 /** Datagrams of the UDP transport. */

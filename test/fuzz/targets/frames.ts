@@ -1,7 +1,6 @@
-import { FrameParser, LENGTH_BYTES } from '../../../src/transport/stream/frame.js';
+import { FrameParser, LENGTH_BYTES } from '../../../src/io/transport/stream/frame.js';
 import { concatenate } from '../mutate.js';
-import type { Random } from '../random.js';
-import { Random as Draws } from '../random.js';
+import { Random as Draws, type Random } from '../random.js';
 import { ensure, ensureSame, type Target } from '../target.js';
 
 const MAX_FRAME_BYTES = 64;

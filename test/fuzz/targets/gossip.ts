@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import { isNodeId } from '../../../src/core/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { isNodeId } from '../../../src/entries/core.js';
 import {
   create,
   initialState,
@@ -8,9 +8,9 @@ import {
   type Member,
   type MembershipMachineOptions,
   type MembershipMessage,
-} from '../../../src/membership/index.js';
-import { encodePacket, parsePacket } from '../../../src/transport/gossip/packet.js';
-import { isChannelName } from '../../../src/transport/port.js';
+} from '../../../src/entries/membership.js';
+import { encodePacket, parsePacket } from '../../../src/io/transport/gossip/packet.js';
+import { isChannelName } from '../../../src/io/transport/port.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target } from '../target.js';
 

@@ -1,6 +1,6 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import { isNodeId } from '../../../src/core/index.js';
-import { Handshake } from '../../../src/transport/stream/handshake.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { isNodeId } from '../../../src/entries/core.js';
+import { Handshake } from '../../../src/io/transport/stream/handshake.js';
 import {
   encodeHello,
   encodeProof,
@@ -9,7 +9,7 @@ import {
   MAX_LABEL_LENGTH,
   parseHandshakeFrame,
   type Hello,
-} from '../../../src/transport/stream/hello.js';
+} from '../../../src/io/transport/stream/hello.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
 import { mutateValue } from '../values.js';

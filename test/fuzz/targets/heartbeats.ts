@@ -1,8 +1,13 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import { isNodeId, NOTHING } from '../../../src/core/index.js';
-import { create, initialState, parseMessage } from '../../../src/detector/heartbeats.js';
-import type { HeartbeatMachine, HeartbeatMessage } from '../../../src/detector/heartbeats.js';
-import { formatGpid, parseGpid } from '../../../src/id/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { isNodeId, NOTHING } from '../../../src/entries/core.js';
+import {
+  create,
+  initialState,
+  parseMessage,
+  type HeartbeatMachine,
+  type HeartbeatMessage,
+} from '../../../src/entries/detector/heartbeats.js';
+import { formatGpid, parseGpid } from '../../../src/entries/id.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 import { mutateValue } from '../values.js';

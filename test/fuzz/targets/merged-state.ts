@@ -1,4 +1,4 @@
-import { counter, map, MergeState, register, set } from '../../../src/merge/index.js';
+import { counter, map, MergeState, register, set } from '../../../src/entries/merge.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target } from '../target.js';
 

@@ -1,4 +1,4 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
 import { decoded, ensure, ensureSame, isWellFormed, sizeOf, type Target } from '../target.js';
 import { anyValue } from '../values.js';
 

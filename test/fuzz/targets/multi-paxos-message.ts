@@ -1,7 +1,7 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import type { Codec } from '../../../src/core/index.js';
-import { multiPaxosCodec } from '../../../src/paxos/multi-paxos/message-codec.js';
-import { parseMultiPaxosMessage } from '../../../src/paxos/multi-paxos/parse.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import type { Codec } from '../../../src/entries/core.js';
+import { multiPaxosCodec } from '../../../src/replication/paxos/multi-paxos/message-codec.js';
+import { parseMultiPaxosMessage } from '../../../src/replication/paxos/multi-paxos/parse.js';
 import { multiPaxosMessage } from '../multi-paxos-messages.js';
 import { decoded, ensure, ensureSame, isWellFormed, type Target, type Verdict } from '../target.js';
 import { mutateValue } from '../values.js';

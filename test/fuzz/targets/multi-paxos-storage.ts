@@ -1,8 +1,12 @@
-import type { JournalRecord } from '../../../src/core/index.js';
-import type { MultiPaxosRecord } from '../../../src/paxos/multi-paxos/entry.js';
-import { decodeRecord, snapshotHeader, encodeRecords } from '../../../src/paxos/multi-paxos/record-codec.js';
-import { concatenate } from '../mutate.js';
+import type { JournalRecord } from '../../../src/entries/core.js';
+import type { MultiPaxosRecord } from '../../../src/replication/paxos/multi-paxos/entry.js';
+import {
+  decodeRecord,
+  encodeRecords,
+  snapshotHeader,
+} from '../../../src/replication/paxos/multi-paxos/record-codec.js';
 import { anyBallot, anyEntry, anyMembership } from '../multi-paxos-messages.js';
+import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
 import { checkSnapshot } from '../snapshots.js';
 import { decoded, ensure, ensureSame, isWellFormed, type Target } from '../target.js';

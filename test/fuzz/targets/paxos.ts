@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import { NOTHING, type Input } from '../../../src/core/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { NOTHING, type Input } from '../../../src/entries/core.js';
 import {
   compareBallots,
   createFastPaxos,
@@ -11,8 +11,8 @@ import {
   type PaxosMachine,
   type PaxosMessage,
   type PaxosRecord,
-} from '../../../src/paxos/core.js';
-import { decodeRecord, encodeRecord } from '../../../src/paxos/single-decree/record-codec.js';
+} from '../../../src/entries/paxos/core.js';
+import { decodeRecord, encodeRecord } from '../../../src/replication/paxos/single-decree/record-codec.js';
 import { anyBallot } from '../multi-paxos-messages.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, isWellFormed, type Target } from '../target.js';

@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import { NOTHING } from '../../../src/core/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { NOTHING } from '../../../src/entries/core.js';
 import {
   configurationOf,
   create,
@@ -8,7 +8,7 @@ import {
   replay,
   type RaftMachine,
   type RaftState,
-} from '../../../src/raft/index.js';
+} from '../../../src/entries/raft.js';
 import { raftMessage } from '../raft-messages.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, type Target } from '../target.js';

@@ -1,6 +1,6 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import type { Codec } from '../../../src/core/index.js';
-import { parseMessage, raftCodec } from '../../../src/raft/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import type { Codec } from '../../../src/entries/core.js';
+import { parseMessage, raftCodec } from '../../../src/entries/raft.js';
 import { raftMessage } from '../raft-messages.js';
 import { decoded, ensure, ensureSame, isWellFormed, sizeOf, type Target, type Verdict } from '../target.js';
 import { mutateValue } from '../values.js';

@@ -1,6 +1,6 @@
-import type { JournalRecord } from '../../../src/core/index.js';
-import type { RaftRecord } from '../../../src/raft/index.js';
-import { decodeRecord, snapshotHeader, encodeRecord } from '../../../src/raft/record-codec.js';
+import type { JournalRecord } from '../../../src/entries/core.js';
+import type { RaftRecord } from '../../../src/entries/raft.js';
+import { decodeRecord, encodeRecord, snapshotHeader } from '../../../src/replication/raft/record-codec.js';
 import { concatenate } from '../mutate.js';
 import { configuration } from '../raft-messages.js';
 import type { Random } from '../random.js';

@@ -1,5 +1,5 @@
-import { formatRecording, parseRecording, type RecordedEvent } from '../../../src/testing/recorder/recording.js';
-import { parseKeyValueHistory } from '../../../src/testing/linearizability/json-lines.js';
+import { parseKeyValueHistory } from '../../../src/tools/testing/linearizability/json-lines.js';
+import { formatRecording, parseRecording, type RecordedEvent } from '../../../src/tools/testing/recorder/recording.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target } from '../target.js';
 import { anyValue } from '../values.js';

@@ -1,5 +1,5 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import { NOTHING, type Input } from '../../../src/core/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { NOTHING, type Input } from '../../../src/entries/core.js';
 import {
   compareBallots,
   initialRegisterState,
@@ -9,8 +9,8 @@ import {
   type Register,
   type RegisterCommand,
   type RegisterMessage,
-} from '../../../src/paxos/core.js';
-import { decodeRecord, encodeRecords } from '../../../src/paxos/register/journal.js';
+} from '../../../src/entries/paxos/core.js';
+import { decodeRecord, encodeRecords } from '../../../src/replication/paxos/register/journal.js';
 import type { Random } from '../random.js';
 import { registerMessage, registerRecord } from '../register-messages.js';
 import { decoded, ensure, ensureSame, type Target } from '../target.js';

@@ -1,8 +1,8 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import type { Channel, ChannelListener } from '../../../src/core/index.js';
-import { openRequests } from '../../../src/host/index.js';
-import { parseEnvelope, type Envelope } from '../../../src/host/requests/request-envelope.js';
-import { VirtualClock } from '../../../src/testing/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import type { Channel, ChannelListener } from '../../../src/entries/core.js';
+import { openRequests } from '../../../src/entries/host.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { parseEnvelope, type Envelope } from '../../../src/io/requests/request-envelope.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, isCount, type Target } from '../target.js';
 import { anyValue, mutateValue } from '../values.js';

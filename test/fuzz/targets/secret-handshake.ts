@@ -1,6 +1,6 @@
-import { Handshake, type Verdict } from '../../../src/transport/stream/handshake.js';
-import { encodeRefusal, parseHandshakeFrame } from '../../../src/transport/stream/hello.js';
-import { createProver } from '../../../src/transport/stream/prover.js';
+import { Handshake, type Verdict } from '../../../src/io/transport/stream/handshake.js';
+import { encodeRefusal, parseHandshakeFrame } from '../../../src/io/transport/stream/hello.js';
+import { createProver } from '../../../src/io/transport/stream/prover.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
 import { ensure, type Target } from '../target.js';

@@ -1,6 +1,6 @@
-import { RoundRobin } from '../../../src/balancer/index.js';
-import { CookieSessions, type CookieMode } from '../../../src/balancer/layers.js';
-import { hmacSigner } from '../../../src/balancer/node.js';
+import { RoundRobin } from '../../../src/entries/balancer.js';
+import { CookieSessions, type CookieMode } from '../../../src/entries/balancer/layers.js';
+import { hmacSigner } from '../../../src/entries/balancer/node.js';
 import type { Random } from '../random.js';
 import { ensure, ensureSame, type Target } from '../target.js';
 

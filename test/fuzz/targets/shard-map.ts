@@ -1,5 +1,5 @@
-import type { Key } from '../../../src/hashing/index.js';
-import { newerMap, ShardMap, type Shard } from '../../../src/hashing/sharding/index.js';
+import type { Key } from '../../../src/entries/hashing.js';
+import { newerMap, ShardMap, type Shard } from '../../../src/entries/hashing/sharding.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, sizeOf, type Target } from '../target.js';
 import { decodeValue, encodeValue, mutateOften } from '../values.js';

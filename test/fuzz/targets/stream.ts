@@ -1,8 +1,8 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import type { ByteStream, ByteStreamListener, StreamEdge } from '../../../src/transport/stream/byte-stream.js';
-import { encodeHello } from '../../../src/transport/stream/hello.js';
-import { StreamNode } from '../../../src/transport/stream/node.js';
-import { checkStreamOptions } from '../../../src/transport/stream/options.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import type { ByteStream, ByteStreamListener, StreamEdge } from '../../../src/io/transport/stream/byte-stream.js';
+import { encodeHello } from '../../../src/io/transport/stream/hello.js';
+import { StreamNode } from '../../../src/io/transport/stream/node.js';
+import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';
 import { ensure, ensureSame, type Target } from '../target.js';

@@ -5,11 +5,11 @@ import {
   parseGpid,
   parseMessageId,
   type Gpid,
-} from '../../../src/id/index.js';
-import { formatAddress, parseAddress } from 'quorate/core';
-import { checkAddress } from '../../../src/transport/tcp/address.js';
+} from '../../../src/entries/id.js';
+import { checkAddress } from '../../../src/io/transport/tcp/address.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, type Target } from '../target.js';
+import { formatAddress, parseAddress } from 'quorate/core';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

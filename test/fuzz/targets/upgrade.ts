@@ -1,9 +1,9 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer, get, type Server } from 'node:http';
-import type { ByteStream, StreamRefusal } from '../../../src/transport/stream/byte-stream.js';
-import { Acceptor } from '../../../src/transport/websocket/node/acceptor.js';
-import { loadWs } from '../../../src/transport/websocket/node/load-ws.js';
-import { checkWebSocketOptions } from '../../../src/transport/websocket/node/options.js';
+import type { ByteStream, StreamRefusal } from '../../../src/io/transport/stream/byte-stream.js';
+import { Acceptor } from '../../../src/io/transport/websocket/node/acceptor.js';
+import { loadWs } from '../../../src/io/transport/websocket/node/load-ws.js';
+import { checkWebSocketOptions } from '../../../src/io/transport/websocket/node/options.js';
 import { FedSocket } from '../fed-socket.js';
 import { concatenate } from '../mutate.js';
 import type { Random } from '../random.js';

@@ -1,7 +1,7 @@
-import { messagePackCodec } from '../../../src/codec/index.js';
-import { isNodeId } from '../../../src/core/index.js';
-import { encodeHello, parseHello, type Hello } from '../../../src/transport/worker/hello.js';
-import { PacketReader, PacketWriter } from '../../../src/transport/worker/packet.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { isNodeId } from '../../../src/entries/core.js';
+import { encodeHello, parseHello, type Hello } from '../../../src/io/transport/worker/hello.js';
+import { PacketReader, PacketWriter } from '../../../src/io/transport/worker/packet.js';
 import type { Random } from '../random.js';
 import { decoded, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.js';
 import { mutateValue } from '../values.js';

@@ -1,7 +1,7 @@
-import * as strategies from '../../../src/balancer/index.js';
-import * as layers from '../../../src/balancer/layers.js';
-import { hmacSigner } from '../../../src/balancer/node.js';
-import { unlessAborted } from '../../../src/waiting/index.js';
+import * as strategies from '../../../src/entries/balancer.js';
+import * as layers from '../../../src/entries/balancer/layers.js';
+import { unlessAborted } from '../../../src/base/waiting/index.js';
+import { hmacSigner } from '../../../src/entries/balancer/node.js';
 import type { Row, Scene, Tables, Wait } from '../table.js';
 
 const { RoundRobin } = strategies;

@@ -1,6 +1,6 @@
-import { FleetCache } from '../../../src/cache/fleet/index.js';
-import { BloomFilter, Cache } from '../../../src/cache/index.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { BloomFilter, Cache } from '../../../src/entries/cache.js';
+import { FleetCache } from '../../../src/entries/cache/fleet.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Scene, Tables, Wait } from '../table.js';
 
 type Make = (more: object, scene: Scene) => Pick<Cache<string, string>, 'fetch'>;

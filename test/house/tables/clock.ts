@@ -1,8 +1,8 @@
-import { CausalBroadcast } from '../../../src/clock/broadcast/index.js';
-import { HybridClock, LamportClock } from '../../../src/clock/index.js';
-import type { ReportOptions } from '../../../src/core/index.js';
-import { VirtualClock } from '../../../src/testing/virtual-clock.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { HybridClock, LamportClock } from '../../../src/entries/clock.js';
+import { CausalBroadcast } from '../../../src/entries/clock/broadcast.js';
+import type { ReportOptions } from '../../../src/entries/core.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
 import type { Tables } from '../table.js';
 
 const MACHINE = { make: 'a machine is given the options of its host, which has checked them' };

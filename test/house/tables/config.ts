@@ -1,5 +1,5 @@
-import { openConfig, type ConfigSource } from '../../../src/config/index.js';
-import { environment, file } from '../../../src/config/node.js';
+import { openConfig, type ConfigSource } from '../../../src/entries/config.js';
+import { environment, file } from '../../../src/entries/config/node.js';
 import type { Tables } from '../table.js';
 
 const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;

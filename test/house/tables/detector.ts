@@ -1,8 +1,8 @@
-import { Heartbeats } from '../../../src/detector/heartbeats.js';
-import * as d from '../../../src/detector/index.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { gpidOf } from '../../detector/heartbeats/any-message.js';
+import { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { gpidOf } from '../../traffic/detector/heartbeats/any-message.js';
 import type { Scene, Tables } from '../table.js';
+import * as d from '../../../src/entries/detector.js';
 
 const LINK = { loss: 0.01, delay: { meanMs: 1, varianceMs2: 1 } };
 const NEEDS = { ...LINK, mistakeRecurrenceMs: 60_000, mistakeDurationMs: 1000 };

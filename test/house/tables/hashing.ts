@@ -1,6 +1,6 @@
-import * as h from '../../../src/hashing/index.js';
-import { md5 } from '../../../src/hashing/node.js';
-import { rebalance, Rebalancer, ShardMap } from '../../../src/hashing/sharding/index.js';
+import * as h from '../../../src/entries/hashing.js';
+import { md5 } from '../../../src/entries/hashing/node.js';
+import { rebalance, Rebalancer, ShardMap } from '../../../src/entries/hashing/sharding.js';
 import type { Tables } from '../table.js';
 
 export default {

@@ -1,6 +1,6 @@
-import { HealthChecks, OutlierDetector, rollingRestart } from '../../../src/health/index.js';
-import { dnsEndpoints, httpCheck, tcpCheck } from '../../../src/health/node.js';
-import { FakeDns } from '../../health/fake-dns.js';
+import { HealthChecks, OutlierDetector, rollingRestart } from '../../../src/entries/health.js';
+import { dnsEndpoints, httpCheck, tcpCheck } from '../../../src/entries/health/node.js';
+import { FakeDns } from '../../traffic/health/fake-dns.js';
 import type { Tables } from '../table.js';
 
 const fail = (): never => {

@@ -1,9 +1,9 @@
-import { openRequests, type RequestsOptions } from '../../../src/host/index.js';
-import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../src/host/sessions.js';
-import { VirtualClock } from '../../../src/testing/index.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { deferred } from '../../../src/waiting/index.js';
-import { forgetful, PART } from '../../host/log/house-scenes.js';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { openRequests, type RequestsOptions } from '../../../src/entries/host.js';
+import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { forgetful, PART } from '../../replication/log/house-scenes.js';
 import type { Scene, Tables } from '../table.js';
 
 /** A client, and a server `a` that answers only who the members are, until it is told to. */

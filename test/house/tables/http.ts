@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { balancedFetch } from '../../../src/http/index.js';
-import { fetchListener, reverseProxy } from '../../../src/http/node.js';
+import { balancedFetch } from '../../../src/entries/http.js';
+import { fetchListener, reverseProxy } from '../../../src/entries/http/node.js';
 import type { Scene, Tables } from '../table.js';
 
 async function* invalid(): AsyncGenerator<string[]> {

@@ -1,5 +1,5 @@
-import { messageIds } from '../../../src/id/index.js';
-import { localGpid } from '../../../src/id/node.js';
+import { messageIds } from '../../../src/entries/id.js';
+import { localGpid } from '../../../src/entries/id/node.js';
 import type { Tables } from '../table.js';
 
 export default {

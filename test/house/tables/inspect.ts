@@ -1,5 +1,5 @@
-import { inspect } from '../../../src/inspect/index.js';
-import { openInspection } from '../../../src/inspect/node.js';
+import { inspect } from '../../../src/entries/inspect.js';
+import { openInspection } from '../../../src/entries/inspect/node.js';
 import type { Tables } from '../table.js';
 
 const unopened = () => ({ member: Promise.reject(new Error('the disk is full')) });

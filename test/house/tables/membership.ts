@@ -1,6 +1,6 @@
-import { memberEndpoints, Membership } from '../../../src/membership/index.js';
-import { openMembership, type GroupMember } from '../../../src/membership/node.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
+import { memberEndpoints, Membership } from '../../../src/entries/membership.js';
+import { openMembership, type GroupMember } from '../../../src/entries/membership/node.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Tables } from '../table.js';
 
 const MACHINE = { make: 'a machine is given the options of its host, which has checked them' };
@@ -24,7 +24,7 @@ export default {
   'quorate/membership': {
     plain: `MAX_METADATA_BYTES MAX_METADATA_ENTRIES memberHealth packMessage parseMessage presets`,
     rows: {
-      Distances: { make: 'it takes no options; test/membership/reports.test.ts closes it' },
+      Distances: { make: 'it takes no options; test/replication/membership/reports.test.ts closes it' },
       memberEndpoints: { make: (more, { keep }) => memberEndpoints(keep(member()), more) },
       create: MACHINE,
       initialState: MACHINE,

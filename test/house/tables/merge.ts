@@ -1,9 +1,9 @@
-import type { ReportOptions } from '../../../src/core/index.js';
-import { counter, MergeState } from '../../../src/merge/index.js';
-import { answerComparison, beginComparison, RangeSet } from '../../../src/merge/ranges/index.js';
-import { openMergeReplica } from '../../../src/merge/replica/index.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { Group } from '../../merge/group.js';
+import type { ReportOptions } from '../../../src/entries/core.js';
+import { counter, MergeState } from '../../../src/entries/merge.js';
+import { answerComparison, beginComparison, RangeSet } from '../../../src/entries/merge/ranges.js';
+import { openMergeReplica } from '../../../src/entries/merge/replica.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { Group } from '../../replication/merge/group.js';
 import type { Tables } from '../table.js';
 
 const shape = { visits: counter() };

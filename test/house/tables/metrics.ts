@@ -1,5 +1,5 @@
-import { callSpans, channelSpans, collector, exportMetrics, Metrics } from '../../../src/metrics/index.js';
-import { FakeOpenTelemetry } from '../../metrics/fake-opentelemetry.js';
+import { callSpans, channelSpans, collector, exportMetrics, Metrics } from '../../../src/entries/metrics.js';
+import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.js';
 import type { Tables } from '../table.js';
 
 const { api } = new FakeOpenTelemetry();

@@ -1,7 +1,7 @@
-import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/paxos/index.js';
-import { MemoryJournal } from '../../../src/storage/memory.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { logRow, MACHINE, partsOf } from '../../host/log/house-scenes.js';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { logRow, MACHINE, partsOf } from '../../replication/log/house-scenes.js';
 import { VirtualTime } from '../../virtual-time.js';
 import type { Tables, Wait, Waiting } from '../table.js';
 

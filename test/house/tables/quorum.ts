@@ -1,6 +1,6 @@
-import * as a from '../../../src/quorum/analysis/index.js';
-import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/quorum/index.js';
-import { deferred, pause } from '../../../src/waiting/index.js';
+import * as a from '../../../src/entries/quorum/analysis.js';
+import { deferred, pause } from '../../../src/base/waiting/index.js';
+import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/entries/quorum.js';
 import type { Row, Tables } from '../table.js';
 
 const system = majority(['a', 'b', 'c']);

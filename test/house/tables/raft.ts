@@ -1,6 +1,6 @@
-import { RaftNode, seedNewCluster } from '../../../src/raft/index.js';
-import { MemoryJournal } from '../../../src/storage/memory.js';
-import { logRow, MACHINE, onLoneLeader } from '../../host/log/house-scenes.js';
+import { RaftNode, seedNewCluster } from '../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { logRow, MACHINE, onLoneLeader } from '../../replication/log/house-scenes.js';
 import type { Tables } from '../table.js';
 
 const open = (options: Parameters<typeof RaftNode.open>[0]) => RaftNode.open({ ...options, maxUncommittedBytes: 100 });

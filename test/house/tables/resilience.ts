@@ -1,5 +1,5 @@
-import * as r from '../../../src/resilience/index.js';
-import { pause } from '../../../src/waiting/index.js';
+import * as r from '../../../src/entries/resilience.js';
+import { pause } from '../../../src/base/waiting/index.js';
 import type { Row, Scene, Tables, Wait } from '../table.js';
 
 type Runs = Pick<r.Policy, 'run'>;

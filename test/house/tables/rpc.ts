@@ -1,8 +1,8 @@
-import { httpClient, httpHandler } from '../../../src/rpc/http.js';
-import * as rpc from '../../../src/rpc/index.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { deferred } from '../../../src/waiting/index.js';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Scene, Tables, Wait } from '../table.js';
+import * as rpc from '../../../src/entries/rpc.js';
 
 const service = rpc.defineService('service', { run: rpc.method() });
 const serverOf = (run: () => Promise<void>, options: object): rpc.RpcServer =>

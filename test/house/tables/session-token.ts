@@ -1,4 +1,4 @@
-import { SessionReplica } from '../../../src/session-token/index.js';
+import { SessionReplica } from '../../../src/entries/session-token.js';
 import type { Tables } from '../table.js';
 
 export default {

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { MultiPaxosNode } from '../../../src/paxos/index.js';
-import { defineState, openClient, openReplica, openReplicaOn } from '../../../src/state/index.js';
-import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/state/node.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { deferred } from '../../../src/waiting/index.js';
-import { partsOf } from '../../host/log/house-scenes.js';
+import { deferred } from '../../../src/base/waiting/index.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { defineState, openClient, openReplica, openReplicaOn } from '../../../src/entries/state.js';
+import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { partsOf } from '../../replication/log/house-scenes.js';
 import type { Scene, Tables, Wait } from '../table.js';
 
 const state = defineState({}, {});

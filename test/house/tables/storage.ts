@@ -1,7 +1,12 @@
 import { join } from 'node:path';
-import { decryptReplay, EncryptedJournal } from '../../../src/storage/encrypted.js';
-import { backupFileJournal, backUpRegularly, openFileJournal, openJournalBackup } from '../../../src/storage/file.js';
-import { MemoryJournal } from '../../../src/storage/memory.js';
+import { decryptReplay, EncryptedJournal } from '../../../src/entries/storage/encrypted.js';
+import {
+  backupFileJournal,
+  backUpRegularly,
+  openFileJournal,
+  openJournalBackup,
+} from '../../../src/entries/storage/file.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import type { Scene, Tables } from '../table.js';
 
 const waits = {

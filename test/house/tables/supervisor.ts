@@ -1,5 +1,5 @@
-import { memoryStore } from '../../../src/coordination/index.js';
-import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/supervisor/index.js';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { AgentClient, Fleet, openAgent, type Agent } from '../../../src/entries/supervisor.js';
 import type { Scene, Tables } from '../table.js';
 
 /** No process starts for it. */

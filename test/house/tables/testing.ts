@@ -1,5 +1,5 @@
-import { NOTHING } from '../../../src/core/index.js';
-import { FixedTimeout } from '../../../src/detector/index.js';
+import { NOTHING } from '../../../src/entries/core.js';
+import { FixedTimeout } from '../../../src/entries/detector.js';
 import {
   checkLinearizability,
   explore,
@@ -15,8 +15,8 @@ import {
   simulate,
   Simulation,
   wideAreaTrace,
-} from '../../../src/testing/index.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
+} from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import type { Tables } from '../table.js';
 
 const nodes = ['a'];

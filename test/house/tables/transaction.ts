@@ -1,13 +1,5 @@
 import Sqlite from 'libsql';
-import { MemoryJournal } from '../../../src/storage/memory.js';
-import {
-  CommitNode,
-  CommitOperator,
-  paxosCommit,
-  threePhaseCommit,
-  threePhaseCommitThatMaySplit,
-  twoPhaseCommit,
-} from '../../../src/transaction/commit.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import {
   AtBranches,
   BranchFence,
@@ -27,9 +19,17 @@ import {
   sqliteDatabase,
   TransactionTable,
   XaBranches,
-} from '../../../src/transaction/index.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { MockServer } from '../../transaction/mock-server.js';
+} from '../../../src/entries/transaction.js';
+import {
+  CommitNode,
+  CommitOperator,
+  paxosCommit,
+  threePhaseCommit,
+  threePhaseCommitThatMaySplit,
+  twoPhaseCommit,
+} from '../../../src/entries/transaction/commit.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { MockServer } from '../../services/transaction/mock-server.js';
 import type { Scene, Tables } from '../table.js';
 
 const fail = (): never => {

@@ -1,13 +1,13 @@
 import { MessageChannel } from 'node:worker_threads';
 import { WebSocket } from 'ws';
-import { createTransport } from '../../../src/transport/custom.js';
-import { openGossipTransport } from '../../../src/transport/gossip.js';
-import { MemoryNetwork } from '../../../src/transport/memory.js';
-import { openTcpTransport, type StreamTransport } from '../../../src/transport/tcp.js';
-import { openUdpTransport } from '../../../src/transport/udp.js';
-import { openWebSocketTransport as openBrowserTransport } from '../../../src/transport/websocket.js';
-import { openWebSocketTransport } from '../../../src/transport/websocket/node.js';
-import { openPortTransport } from '../../../src/transport/worker.js';
+import { createTransport } from '../../../src/entries/transport/custom.js';
+import { openGossipTransport } from '../../../src/entries/transport/gossip.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { openTcpTransport, type StreamTransport } from '../../../src/entries/transport/tcp.js';
+import { openUdpTransport } from '../../../src/entries/transport/udp.js';
+import { openWebSocketTransport as openBrowserTransport } from '../../../src/entries/transport/websocket.js';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+import { openPortTransport } from '../../../src/entries/transport/worker.js';
 import type { Row, Scene, Tables } from '../table.js';
 
 type Open<Made> = (more: object) => Made | Promise<Made>;

@@ -1,0 +1,18 @@
+/**
+ * The folders of `src`, from the bottom up. A folder may import from those of earlier families, and from those in earlier lists of its own
+ * family. Lint holds this order, and `docs/pictures/draw-families.ts` draws it.
+ *
+ * @type {Readonly<Record<string, readonly (readonly string[])[]>>}
+ */
+export const families = {
+  base: [['core'], ['collections'], ['waiting'], ['codec', 'id', 'clock', 'hashing', 'quorum', 'config']],
+  io: [['driver'], ['requests', 'transport', 'storage', 'sql']],
+  traffic: [['detector', 'resilience'], ['health'], ['balancer'], ['http'], ['rpc', 'cache']],
+  replication: [
+    ['consensus', 'log'],
+    ['sessions', 'raft', 'paxos', 'membership'],
+    ['state', 'merge', 'session-token', 'broadcast'],
+  ],
+  services: [['coordination'], ['transaction']],
+  tools: [['metrics'], ['inspect'], ['supervisor'], ['cli', 'testing']],
+};

@@ -1,0 +1,149 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { isNodeId, type NodeId } from '../core/node-id.js';
+import { isCount } from '../core/parsing.js';
+import { CountReader, CountWriter } from './bytes.js';
+import { isVersionVector } from './vector.js';
+
+/**
+ * A set of events, each known by its dot: its node, and its number among the events of that node, from 1. Takes little memory where
+ * few are missing in between. Plain data; the functions for it change it.
+ *
+ * A replica notes in it which changes it has seen, so that it tells a value that it never had from one that was removed.
+ */
+export interface CausalContext {
+  /** By node: how many of its events are there from the first on, without a gap. */
+  vector: Record<NodeId, number>;
+  /** By node: those beyond a gap, as first and last number of each run, ascending. Nodes without any are missing. */
+  beyond: Record<NodeId, number[]>;
+}
+
+/** A set without events. */
+export function emptyContext(): CausalContext {
+  return { vector: {}, beyond: {} };
+}
+
+/** A copy that shares nothing with the original. */
+export function copyContext({ vector, beyond }: CausalContext): CausalContext {
+  const copied = Object.entries(beyond).map(([node, runs]) => [node, runs.slice()] as const);
+  return { vector: { ...vector }, beyond: Object.fromEntries(copied) };
+}
+
+/** Whether event number `count` of a node is in the set. O(log gaps). */
+export function hasDot({ vector, beyond }: CausalContext, node: NodeId, count: number): boolean {
+  if (count <= (vector[node] ?? 0)) return true;
+  const runs = beyond[node];
+  if (runs === undefined) return false;
+  const run = firstRunTo(runs, count);
+  return run < runs.length && runs[run]! <= count;
+}
+
+/** The highest number of a node's events in the set; 0 for none. That of its next event is one more. */
+export function newestCount({ vector, beyond }: CausalContext, node: NodeId): number {
+  return beyond[node]?.at(-1) ?? vector[node] ?? 0;
+}
+
+/** Adds the events of a node from number `first` to `last`. O(log gaps), and O(gaps) where it closes or opens one. */
+export function addDots({ vector, beyond }: CausalContext, node: NodeId, first: number, last = first): void {
+  const known = vector[node] ?? 0;
+  if (last <= known) return;
+  const runs = beyond[node];
+  if (runs === undefined) {
+    if (first <= known + 1) vector[node] = last;
+    else beyond[node] = [first, last];
+    return;
+  }
+  addRun(runs, Math.max(first, known + 1), last);
+  if (runs[0] !== known + 1) return;
+  vector[node] = runs[1]!;
+  runs.splice(0, 2);
+  if (runs.length === 0) delete beyond[node];
+}
+
+/** Adds all events of another set, which stays as it is. O(nodes), and as {@link addDots} for each of its runs beyond a gap. */
+export function mergeContext(context: CausalContext, { vector, beyond }: CausalContext): void {
+  for (const node in vector) addDots(context, node, 1, vector[node]);
+  for (const node in beyond) {
+    const runs = beyond[node]!;
+    for (let i = 0; i < runs.length; i += 2) addDots(context, node, runs[i]!, runs[i + 1]);
+  }
+}
+
+/** Whether a value from outside is a {@link CausalContext}. */
+export function isCausalContext(value: unknown): value is CausalContext {
+  if (typeof value !== 'object' || value === null) return false;
+  const { vector, beyond } = value as Partial<CausalContext>;
+  if (!isVersionVector(vector) || Object.prototype.toString.call(beyond) !== '[object Object]') return false;
+  return Object.entries(beyond!).every(([node, runs]) => isNodeId(node) && areRuns(runs, vector[node] ?? 0));
+}
+
+/** The bytes of a set: the same for equal ones. @throws InvalidOptionError for an invalid node id or number */
+export function encodeContext({ vector, beyond }: CausalContext): Uint8Array {
+  const writer = new CountWriter();
+  const begun = Object.keys(vector).filter((node) => vector[node]! > 0);
+  const nodes = [...new Set([...begun, ...Object.keys(beyond)])].sort();
+  writer.count(nodes.length);
+  for (const node of nodes) {
+    const runs = beyond[node] ?? [];
+    let before = vector[node] ?? 0;
+    writer.node(node);
+    if (!areRuns(runs, before) && (runs.length > 0 || before === 0))
+      throw new InvalidOptionError(`beyond.${node}`, runs, 'ascending runs of whole numbers, as addDots makes them');
+    writer.count(before);
+    writer.count(runs.length / 2);
+    for (const count of runs) {
+      writer.count(count - before);
+      before = count;
+    }
+  }
+  return writer.finish();
+}
+
+/** The set of the bytes that {@link encodeContext} made. @throws MalformedError for any others */
+export function decodeContext(bytes: Uint8Array): CausalContext {
+  const reader = new CountReader(bytes, 'a causal context');
+  const { vector, beyond } = emptyContext();
+  for (let left = reader.count(); left > 0; left--) {
+    const node = reader.node();
+    let before = reader.count();
+    if (before > 0) vector[node] = before;
+    const runs: number[] = [];
+    for (let i = 2 * reader.count(); i > 0; i--) runs.push((before += reader.count(i % 2 === 0 ? 2 : 0)));
+    if (runs.length > 0) beyond[node] = runs;
+    reader.check(before > 0 && Number.isSafeInteger(before));
+  }
+  reader.end();
+  return { vector, beyond };
+}
+
+/** Puts a run among others, and joins it with those that it meets. */
+function addRun(runs: number[], first: number, last: number): void {
+  const from = firstRunTo(runs, first - 1);
+  let [low, high, to] = [first, last, from];
+  for (; to < runs.length && runs[to]! <= last + 1; to += 2) {
+    low = Math.min(low, runs[to]!);
+    high = Math.max(high, runs[to + 1]!);
+  }
+  runs.splice(from, to - from, low, high);
+}
+
+/** Where the first run stands that does not end before `count`; behind all when there is none. */
+function firstRunTo(runs: readonly number[], count: number): number {
+  let [low, high] = [0, runs.length / 2];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (runs[2 * middle + 1]! < count) low = middle + 1;
+    else high = middle;
+  }
+  return 2 * low;
+}
+
+/** Whether a value has runs as {@link CausalContext} has them, the first of them not next to `before`. */
+function areRuns(runs: unknown, before: number): boolean {
+  if (!Array.isArray(runs) || runs.length === 0 || runs.length % 2 !== 0) return false;
+  let last = before;
+  return runs.every((count, i) => {
+    const isBehind = isCount(count) && count >= last + (i % 2 === 0 ? 2 : 0);
+    last = count as number;
+    return isBehind;
+  });
+}

@@ -1,0 +1,65 @@
+import { MalformedError } from '../core/errors.js';
+import { checkNodeId, type NodeId } from '../core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { isCount } from '../core/parsing.js';
+
+/** A moment of a {@link LamportClock}. Plain data. No two are equal, as long as no two nodes have one id. */
+export interface LamportTimestamp {
+  /** A whole number from 1. */
+  readonly time: number;
+  readonly node: NodeId;
+}
+
+/** Options of a {@link LamportClock}. */
+export interface LamportClockOptions {
+  /** The id of this node. It breaks ties. */
+  readonly id: NodeId;
+  /** The time of the last timestamp that this node made or received in an earlier run. @defaultValue 0: there was none */
+  readonly after?: number;
+}
+
+/**
+ * A logical clock that counts (Lamport, 1978): an effect always comes after its cause, and all nodes put all events in the same order. Its
+ * numbers say nothing about the time of day: use a `HybridClock` for that.
+ */
+export class LamportClock {
+  readonly #node: NodeId;
+  #time: number;
+
+  /** @throws InvalidOptionError */
+  constructor(options: LamportClockOptions) {
+    const { id, after = 0 } = checkOptions('options', options, 'an object with id');
+    checkOptionKeys('LamportClock', options, 'id after');
+    this.#node = checkNodeId('id', id);
+    this.#time = checkNumber('after', after, { min: 0 });
+  }
+
+  /** The time of the last event; 0 before the first. */
+  get time(): number {
+    return this.#time;
+  }
+
+  /** The timestamp of an event here, such as a message that is sent. */
+  tick(): LamportTimestamp {
+    return { time: ++this.#time, node: this.#node };
+  }
+
+  /**
+   * Takes in the timestamp of a message from another node, and returns that of its arrival, which comes after it.
+   *
+   * @throws MalformedError for a time that is not a whole number, or more than 2^52, which no honest node reaches
+   */
+  receive({ time }: LamportTimestamp): LamportTimestamp {
+    if (!isCount(time) || time > MAX_TIME) throw new MalformedError('the time that was received is out of range');
+    this.#time = Math.max(this.#time, time);
+    return this.tick();
+  }
+}
+
+/** Half of what a number holds: a bad peer cannot use up the times of all. */
+const MAX_TIME = 2 ** 52;
+
+/** Negative when `a` comes first, positive when `b` does, 0 for one and the same. A total order: by time, then by id. */
+export function compareLamportTimestamps(a: LamportTimestamp, b: LamportTimestamp): number {
+  return a.time - b.time || (a.node < b.node ? -1 : Number(a.node > b.node));
+}

@@ -1,0 +1,210 @@
+import { checkBytes } from '../core/bytes.js';
+import { MAX_COUNT_BYTES, readCount, writeCount } from '../core/counts.js';
+import { InvalidOptionError, MalformedError } from '../core/errors.js';
+import { numberView } from './number-view.js';
+import { decodeText, encodeText, isAscii } from './utf8.js';
+
+/** Memory beyond this is given up at the next beginning, so that one huge message does not hold it for good. */
+const KEPT_BYTES = 4 << 20;
+
+const INITIAL_BYTES = 4096;
+
+/**
+ * Puts a message together in memory that is used again for the next one: for codecs of a protocol's own, where
+ * MessagePack is too slow or too long. Numbers are big endian. Read it with a {@link ByteReader}.
+ */
+export class ByteWriter {
+  #bytes = new Uint8Array(INITIAL_BYTES);
+  #view = new DataView(this.#bytes.buffer);
+  #used = 0;
+
+  /** How many bytes were written since {@link begin}. */
+  get length(): number {
+    return this.#used;
+  }
+
+  /** Begins another message in the same memory. */
+  begin(): void {
+    if (this.#bytes.length > KEPT_BYTES) this.#allocate(INITIAL_BYTES);
+    this.#used = 0;
+  }
+
+  /** One byte. */
+  byte(value: number): void {
+    this.#reserve(1);
+    this.#bytes[this.#used++] = value;
+  }
+
+  /** A float64: eight bytes, for whole numbers too, so that any number comes back as it was. */
+  number(value: number): void {
+    this.#reserve(8);
+    this.#view.setFloat64(this.#used, value);
+    this.#used += 8;
+  }
+
+  /**
+   * A text of at most 255 ASCII characters, such as a node id: its length in a byte, and a byte for each.
+   *
+   * @throws InvalidOptionError when it has more characters, or others that do not fit into a byte
+   */
+  ascii(text: string): void {
+    this.#reserve(1 + text.length);
+    let codes = text.length;
+    this.#bytes[this.#used] = text.length;
+    for (let i = 0; i < text.length; i++) {
+      const code = text.charCodeAt(i);
+      codes |= code;
+      this.#bytes[this.#used + 1 + i] = code;
+    }
+    if (codes > 0xff) throw new InvalidOptionError('text', text, 'at most 255 ASCII characters');
+    this.#used += 1 + text.length;
+  }
+
+  /** A text as UTF-8, and before it how many bytes, in four. Half of a character of two units becomes U+FFFD. */
+  text(text: string): void {
+    this.#reserve(4 + 3 * text.length);
+    const written = encodeText(text, this.#bytes, this.#used + 4);
+    this.#view.setUint32(this.#used, written);
+    this.#used += 4 + written;
+  }
+
+  /** Bytes, and before them how many, in four. @throws InvalidOptionError when they are something else */
+  block(bytes: Uint8Array): void {
+    checkBytes('bytes', bytes);
+    this.#reserve(4 + bytes.length);
+    this.#view.setUint32(this.#used, bytes.length);
+    this.#bytes.set(bytes, this.#used + 4);
+    this.#used += 4 + bytes.length;
+  }
+
+  /** A safe integer from 0, in as few bytes as it needs: seven bits in each (LEB128). */
+  count(value: number): void {
+    this.#reserve(MAX_COUNT_BYTES);
+    this.#used = writeCount(this.#bytes, this.#used, value);
+  }
+
+  /** Bytes, and before them how many, as a count: shorter than {@link block} for small ones. */
+  piece(bytes: Uint8Array): void {
+    this.count(bytes.length);
+    this.#reserve(bytes.length);
+    this.#bytes.set(bytes, this.#used);
+    this.#used += bytes.length;
+  }
+
+  /** What was written since {@link begin}: a view that the next message overwrites. */
+  written(): Uint8Array {
+    return this.#bytes.subarray(0, this.#used);
+  }
+
+  #reserve(count: number): void {
+    const needed = this.#used + count;
+    if (needed <= this.#bytes.length) return;
+    const written = this.written();
+    this.#allocate(Math.max(needed, 2 * this.#bytes.length));
+    this.#bytes.set(written);
+  }
+
+  #allocate(count: number): void {
+    this.#bytes = new Uint8Array(count);
+    this.#view = new DataView(this.#bytes.buffer);
+  }
+}
+
+/**
+ * Reads what a {@link ByteWriter} wrote, or anybody else: never beyond the end, and what it returns is never larger than
+ * what it read. All methods throw {@link MalformedError} when the bytes end before the value does.
+ */
+export class ByteReader {
+  readonly #bytes: Uint8Array;
+  #at = 0;
+
+  constructor(bytes: Uint8Array) {
+    // Parts of a Buffer would be Buffers, whose `slice` shares memory.
+    this.#bytes =
+      bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  /** How many bytes are left. */
+  get left(): number {
+    return this.#bytes.length - this.#at;
+  }
+
+  /** One byte. */
+  byte(): number {
+    return this.#bytes[this.#take(1)]!;
+  }
+
+  /** A float64: any number, so it is still to be checked. */
+  number(): number {
+    return numberView(this.#bytes, this.#take(8), 8).getFloat64(0);
+  }
+
+  /**
+   * A short text, of one character for each byte.
+   *
+   * @param likely - what it probably is, as the last one of its kind: returned if so, which saves making a text that other
+   * code has to hash and check anew
+   */
+  ascii(likely = ''): string {
+    const length = this.byte();
+    const start = this.#take(length);
+    if (isAscii(likely, this.#bytes, start, length)) return likely;
+    let text = '';
+    for (let i = 0; i < length; i++) text += String.fromCharCode(this.#bytes[start + i]!);
+    return text;
+  }
+
+  /** What `text` of {@link ByteWriter} wrote. */
+  text(): string {
+    const length = this.#length();
+    const start = this.#take(length);
+    const text = decodeText(this.#bytes, start, start + length);
+    if (text === undefined) throw new MalformedError('a text is not UTF-8');
+    return text;
+  }
+
+  /** Bytes with their length before them: a view, no copy. */
+  block(): Uint8Array {
+    return this.#part(this.#length());
+  }
+
+  /** What `count` of {@link ByteWriter} wrote. */
+  count(): number {
+    const cursor = { at: this.#at };
+    const count = readCount(this.#bytes, cursor);
+    if (count < 0) throw new MalformedError('a count is cut off, or too large');
+    this.#at = cursor.at;
+    return count;
+  }
+
+  /** What `piece` of {@link ByteWriter} wrote: a view, no copy. */
+  piece(): Uint8Array {
+    return this.#part(this.count());
+  }
+
+  /** Goes past a text or a block. */
+  skipBlock(): void {
+    this.#take(this.#length());
+  }
+
+  /** @throws MalformedError when something is left: nothing may follow the message */
+  end(): void {
+    if (this.left > 0) throw new MalformedError(`${this.left} bytes too many`);
+  }
+
+  #length(): number {
+    const [bytes, at] = [this.#bytes, this.#take(4)];
+    return ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
+  }
+
+  #part(length: number): Uint8Array {
+    return this.#bytes.subarray(this.#take(length), this.#at);
+  }
+
+  #take(count: number): number {
+    const start = this.#at;
+    if (count > this.left) throw new MalformedError(`cut off: ${count - this.left} bytes are missing`);
+    this.#at += count;
+    return start;
+  }
+}

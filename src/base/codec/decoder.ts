@@ -1,0 +1,193 @@
+import { MalformedError } from '../core/errors.js';
+import { numberView } from './number-view.js';
+import { decodeText, KeyCache } from './utf8.js';
+
+/** What the encoder and the decoder allow. */
+export interface Limits {
+  /** How deep values may be nested; a value that is no container has depth 1, its container 2, and so on. */
+  readonly maxDepth: number;
+  /** How many values, map keys among them, one frame may hold. */
+  readonly maxValues: number;
+}
+
+const NO_BYTES = new Uint8Array(0);
+
+/**
+ * Decodes MessagePack that anybody may have sent. It refuses what promises more than there is, before room is reserved for it;
+ * what is nested too deep or holds too many values; and what the value model does not know: extension types, integers beyond
+ * the safe range, numbers that are not finite, map keys that are not strings, text that is not UTF-8, bytes after the value.
+ *
+ * What it returns depends on the bytes only, so that all members of a cluster make the same of them. One instance is not
+ * re-entrant.
+ */
+export class Decoder {
+  readonly #limits: Limits;
+  readonly #keys = new KeyCache();
+  #bytes: Uint8Array = NO_BYTES;
+  #at = 0;
+  /** Values promised so far and not seen yet; each takes at least one byte. */
+  #pending = 0;
+  #values = 0;
+
+  constructor(limits: Limits) {
+    this.#limits = limits;
+  }
+
+  /** @throws {@link MalformedError} saying what is wrong and where */
+  decode(bytes: Uint8Array): unknown {
+    this.#begin(bytes);
+    try {
+      const value = this.#value(1);
+      if (this.#at !== bytes.length) this.#refuse('bytes follow the value');
+      return value;
+    } finally {
+      this.#begin(NO_BYTES); // so that no large message is kept until the next one
+    }
+  }
+
+  #begin(bytes: Uint8Array): void {
+    this.#bytes = bytes;
+    this.#at = 0;
+    this.#values = 0;
+    this.#pending = 1;
+  }
+
+  #value(depth: number): unknown {
+    if (this.#at >= this.#bytes.length) this.#refuse('the bytes end too early');
+    if (depth > this.#limits.maxDepth) this.#refuse(`nested deeper than ${this.#limits.maxDepth}`);
+    const head = this.#bytes[this.#at++]!;
+    this.#pending--;
+    this.#values++;
+    if (head < 0x80) return head;
+    if (head >= 0xe0) return head - 0x100;
+    if (head < 0x90) return this.#map(head & 0x0f, depth);
+    if (head < 0xa0) return this.#array(head & 0x0f, depth);
+    if (head < 0xc0) return this.#text(head & 0x1f);
+    return this.#longValue(head, depth);
+  }
+
+  #longValue(head: number, depth: number): unknown {
+    switch (head) {
+      case 0xc0:
+        return null;
+      case 0xc2:
+        return false;
+      case 0xc3:
+        return true;
+      case 0xc4: // bin and str with 8, 16, 32 bits of length
+      case 0xc5:
+      case 0xc6:
+        return this.#binary(this.#unsigned(head - 0xc4));
+      case 0xd9:
+      case 0xda:
+      case 0xdb:
+        return this.#text(this.#unsigned(head - 0xd9));
+      case 0xca:
+        return this.#finite(this.#number(4).getFloat32(0));
+      case 0xcb:
+        return this.#finite(this.#number(8).getFloat64(0));
+      case 0xcc: // integers of 8, 16, 32 bits
+      case 0xcd:
+      case 0xce:
+        return this.#unsigned(head - 0xcc);
+      case 0xd0:
+        return this.#number(1).getInt8(0);
+      case 0xd1:
+        return this.#number(2).getInt16(0);
+      case 0xd2:
+        return this.#number(4).getInt32(0);
+      case 0xcf:
+        return this.#safe(this.#number(8).getBigUint64(0));
+      case 0xd3:
+        return this.#safe(this.#number(8).getBigInt64(0));
+      case 0xdc:
+      case 0xdd:
+        return this.#array(this.#unsigned(head - 0xdb), depth);
+      case 0xde:
+      case 0xdf:
+        return this.#map(this.#unsigned(head - 0xdd), depth);
+      default:
+        this.#at--;
+        return this.#refuse(head === 0xc1 ? 'type byte c1 is not used' : 'extension types are not allowed');
+    }
+  }
+
+  #array(size: number, depth: number): unknown[] {
+    this.#promise(size);
+    const array: unknown[] = [];
+    for (let i = 0; i < size; i++) array.push(this.#value(depth + 1));
+    return array;
+  }
+
+  #map(pairs: number, depth: number): Record<string, unknown> {
+    this.#promise(2 * pairs);
+    const map: Record<string, unknown> = {};
+    for (let i = 0; i < pairs; i++) {
+      const key = this.#key();
+      map[key] = this.#value(depth + 1);
+    }
+    return map;
+  }
+
+  #key(): string {
+    const at = this.#at;
+    const head = this.#bytes[this.#at++]!;
+    this.#pending--;
+    this.#values++;
+    let length = head & 0x1f;
+    if (head >= 0xd9 && head <= 0xdb) length = this.#unsigned(head - 0xd9);
+    else if (head < 0xa0 || head >= 0xc0) this.#refuse('a map key is not a string', at);
+    const start = this.#take(length);
+    const key = this.#keys.decode(this.#bytes, start, start + length) ?? this.#refuse('a map key is not UTF-8', start);
+    if (key === '__proto__') this.#refuse('the key __proto__ is not allowed', at);
+    return key;
+  }
+
+  #text(length: number): string {
+    const start = this.#take(length);
+    return decodeText(this.#bytes, start, start + length) ?? this.#refuse('a string is not UTF-8', start);
+  }
+
+  #binary(length: number): Uint8Array {
+    const start = this.#take(length);
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + start, length);
+  }
+
+  /** An integer of 1, 2 or 4 bytes, for a width of 0, 1 or 2. */
+  #unsigned(width: number): number {
+    if (width === 0) return this.#bytes[this.#take(1)]!;
+    return width === 1 ? this.#number(2).getUint16(0) : this.#number(4).getUint32(0);
+  }
+
+  /** The next bytes, at the beginning of a view. */
+  #number(length: number): DataView {
+    return numberView(this.#bytes, this.#take(length), length);
+  }
+
+  #finite(number: number): number {
+    return Number.isFinite(number) ? number : this.#refuse('a number is not finite');
+  }
+
+  #safe(integer: bigint): number {
+    const number = Number(integer);
+    return Number.isSafeInteger(number) ? number : this.#refuse('an integer is beyond the safe range');
+  }
+
+  #take(length: number): number {
+    const start = this.#at;
+    this.#at += length;
+    if (this.#at > this.#bytes.length) this.#refuse('more is promised than there are bytes', start);
+    return start;
+  }
+
+  #promise(values: number): void {
+    this.#pending += values;
+    if (this.#pending > this.#bytes.length - this.#at) this.#refuse('more is promised than there are bytes');
+    const { maxValues } = this.#limits;
+    if (this.#values + this.#pending > maxValues) this.#refuse(`more than ${maxValues} values`);
+  }
+
+  #refuse(problem: string, at = this.#at): never {
+    throw new MalformedError(`malformed MessagePack at byte ${at}: ${problem}`);
+  }
+}

@@ -1,0 +1,55 @@
+import { checkBytes, copyBytes } from '../core/bytes.js';
+import type { Codec } from '../core/codec.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { Decoder } from './decoder.js';
+import { explainFailure, NotEncodableError } from './encode-error.js';
+import { Encoder } from './encoder.js';
+
+/** Limits of {@link messagePackCodec}. Both sides should have the same. */
+export interface MessagePackOptions {
+  /**
+   * How deep values may be nested: a number has depth 1, an array around it 2.
+   *
+   * @defaultValue 64: far above any message of this library, far below what would endanger a stack
+   */
+  readonly maxDepth?: number;
+  /**
+   * How many values, map keys among them, one encoded value may hold. Bounds the memory that hostile bytes can claim:
+   * an empty map takes one byte on the wire and about sixty in memory.
+   *
+   * @defaultValue 1,048,576: at most some 64 MiB of small objects
+   */
+  readonly maxValues?: number;
+}
+
+/**
+ * MessagePack, with a decoder that is safe for bytes from outside (see `decoder.ts`). Fields of objects that are undefined are
+ * left out; everything else that is not a value of the model is refused. -0 becomes 0. Strings should be well-formed Unicode: a
+ * lone surrogate becomes U+FFFD in strings of more than 50 characters, and in shorter ones bytes that other languages refuse.
+ *
+ * Not for values that must be compared as bytes: equal objects whose keys were added in another order encode
+ * differently.
+ *
+ * @returns a codec whose `encode` throws {@link NotEncodableError} and whose `decode` throws `MalformedError`;
+ * both linear in the size of the value
+ * @throws InvalidOptionError
+ */
+export function messagePackCodec(options: MessagePackOptions = {}): Codec {
+  checkOptionKeys('messagePackCodec', options, 'maxDepth maxValues');
+  const maxDepth = checkNumber('maxDepth', checkOptions('options', options).maxDepth ?? 64, { min: 1, max: 1024 });
+  const maxValues = checkNumber('maxValues', options.maxValues ?? 1 << 20, { min: 1 });
+  const encoder = new Encoder({ maxDepth, maxValues });
+  const decoder = new Decoder({ maxDepth, maxValues });
+  const encodeShared = (value: unknown): Uint8Array => {
+    try {
+      return encoder.encode(value);
+    } catch (error) {
+      throw error instanceof NotEncodableError ? error : explainFailure(value, maxDepth, error);
+    }
+  };
+  return {
+    encode: (value) => copyBytes(encodeShared(value)),
+    encodeShared,
+    decode: (bytes) => decoder.decode(checkBytes('bytes', bytes)),
+  };
+}

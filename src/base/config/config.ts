@@ -1,0 +1,322 @@
+import type { Cancel, Clock } from '../core/clock.js';
+import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.js';
+import { Listeners } from '../core/listeners.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { reasonOf } from '../core/reason.js';
+import { reporter, type Report, type ReportOptions } from '../core/report.js';
+import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.js';
+import { checkClock } from '../core/system.js';
+import { checkSignal, unlessAborted, waitAtMost, withLimit } from '../waiting/index.js';
+import { build, type Built, type NamedLayer } from './build.js';
+import { ConfigError, type ConfigProblem } from './config-error.js';
+import type { ConfigSource } from './source.js';
+import { isSame } from './tree.js';
+
+/** A day: platforms have no timers beyond 24. */
+const LONGEST_MS = 86_400_000;
+
+/** Options of {@link openConfig}. It reports refused changes, and sources that it cannot watch. */
+export interface ConfigOptions<Schema extends StandardSchema<unknown, unknown>> extends ReportOptions {
+  /** What the settings must be: a schema of zod, valibot, arktype or another library that follows Standard Schema. */
+  readonly schema: Schema;
+  /** Where the settings come from. Later sources win. */
+  readonly sources: Iterable<ConfigSource>;
+  /**
+   * How long sources must say the same before a change is taken, so that no file is read while it is half written; in milliseconds.
+   *
+   * @defaultValue 100: editors write a file in less
+   */
+  readonly settleMs?: number;
+  /**
+   * How often all sources are read without being told of a change, in milliseconds, up to a day; for sources that cannot be watched, such
+   * as network drives. `Infinity` for never.
+   *
+   * @defaultValue `Infinity`
+   */
+  readonly refreshMs?: number;
+  /** How long sources and the schema may take together, in milliseconds, up to a day. @defaultValue 10000 */
+  readonly timeoutMs?: number;
+  /** Ends the first reading. */
+  readonly signal?: AbortSignal | undefined;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** What is known of settings. */
+export interface ConfigStatus {
+  /** Counts the changes; 1 are the first settings. */
+  readonly version: number;
+  /** When these settings were taken, in milliseconds since 1970. */
+  readonly changedAt: number;
+  /** Why newer settings were refused; null when the newest ones hold. */
+  readonly error: unknown;
+  /** Settings that the schema does not know, with their places: most are misspelled. */
+  readonly ignored: readonly string[];
+}
+
+/** Is called after a change, with the new and the former settings. */
+export type ConfigListener<Value> = (value: Value, previous: Value) => void;
+
+/**
+ * Settings that change while the program runs. A change is taken as a whole, or not at all: then the last good settings stay. Open it
+ * with {@link openConfig}.
+ */
+export class Config<Value> implements AsyncDisposable {
+  readonly #schema: StandardSchema<unknown, Value>;
+  readonly #sources: readonly ConfigSource[];
+  readonly #clock: Clock;
+  readonly #report: Report;
+  readonly #rounds: Rounds;
+  readonly #listeners = new Listeners<Parameters<ConfigListener<Value>>>();
+  readonly #unwatch: (() => void)[] = [];
+  #current: { readonly value: Value } | null = null;
+  #status: ConfigStatus = { version: 0, changedAt: 0, error: null, ignored: [] };
+  /** What was taken or refused last. */
+  #decided: Reading | null = null;
+  /** What was read last, and may be half written. */
+  #seen: Reading | null = null;
+
+  /** @internal */
+  constructor(options: ConfigOptions<StandardSchema<unknown, Value>>) {
+    checkOptions('options', options, 'an object with a schema and sources');
+    checkOptionKeys('openConfig', options, 'schema sources onError log settleMs refreshMs timeoutMs signal clock');
+    const { settleMs = 100, refreshMs = Infinity, timeoutMs = 10_000 } = options;
+    this.#schema = checkSchema('schema', options.schema);
+    this.#sources = checkList('sources', options.sources, 'sources').map(checkSource);
+    this.#clock = checkClock(options.clock);
+    this.#report = reporter(options, 'the settings may be out of date');
+    this.#rounds = new Rounds({
+      clock: this.#clock,
+      settleMs: checkNumber('settleMs', settleMs, { min: 0, max: LONGEST_MS, integer: false }),
+      refreshMs: refreshMs === Infinity ? refreshMs : checkNumber('refreshMs', refreshMs, { min: 1, max: LONGEST_MS }),
+      timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: LONGEST_MS, integer: false }),
+      round: (signal, isAsked) => this.#round(signal, isAsked),
+    });
+  }
+
+  /** @internal Watches the sources, and reads the first settings. */
+  async start(signal: AbortSignal | null | undefined): Promise<void> {
+    const listener = { changed: () => this.#rounds.changed(), failed: (error: unknown) => this.#failed(error) };
+    try {
+      for (const source of this.#sources) this.#unwatch.push(source.watch?.(listener) ?? (() => {}));
+      await this.reload({ signal });
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  /** The settings that hold: one frozen object, until a change replaces it. O(1). */
+  get value(): Value {
+    return this.#current!.value;
+  }
+
+  /** What is known of the settings, and why newer ones were refused. */
+  status(): ConfigStatus {
+    return this.#status;
+  }
+
+  /**
+   * Calls a function after each change, with the new and the former settings. What it throws is an uncaught error.
+   *
+   * @returns a function that ends this; it may be called twice
+   */
+  subscribe(listener: ConfigListener<Value>): () => void {
+    return this.#listeners.add(listener);
+  }
+
+  /**
+   * Reads all sources now, and takes what they say without waiting for it to settle.
+   *
+   * @throws ConfigError when the settings are refused, and the former ones stay; ClosedError
+   */
+  async reload(options: { readonly signal?: AbortSignal | null | undefined } = {}): Promise<Value> {
+    const signal = checkSignal(checkOptionKeys('reload', options, 'signal').signal);
+    await waitAtMost({ clock: this.#clock, signal }, this.#rounds.run());
+    return this.value;
+  }
+
+  async #round(signal: AbortSignal, isAsked: boolean): Promise<void> {
+    const reading = await readSources(this.#sources, signal);
+    if (!isAsked) {
+      if (isSameReading(reading, this.#decided)) return;
+      const isSettled = isSameReading(reading, this.#seen);
+      this.#seen = reading;
+      if (!isSettled) return this.#rounds.changed();
+    }
+    try {
+      if (reading.problems.length > 0) throw new ConfigError(reading.problems);
+      this.#take(await unlessAborted(build(reading.layers, this.#schema), signal));
+      this.#decided = reading;
+    } catch (error) {
+      if (isQuorateError(signal.reason, 'closed')) throw error;
+      this.#decided = reading;
+      if (isAsked) this.#status = { ...this.#status, error };
+      else this.#failed(error);
+      throw error;
+    }
+  }
+
+  #take({ value, ignored }: Built<Value>): void {
+    const former = this.#current;
+    if (former !== null && isSame(former.value, value)) {
+      this.#status = { ...this.#status, error: null, ignored };
+      return;
+    }
+    this.#current = { value };
+    this.#status = { version: this.#status.version + 1, changedAt: this.#clock.wall(), error: null, ignored };
+    if (former !== null) this.#listeners.tell(value, former.value);
+  }
+
+  #failed(error: unknown): void {
+    this.#status = { ...this.#status, error };
+    this.#report(error);
+  }
+
+  /** Stops watching. The settings stay as they are. */
+  async close(): Promise<void> {
+    this.#rounds.close(new ClosedError('the config'));
+    this.#listeners.clear();
+    for (const end of this.#unwatch.splice(0)) end();
+  }
+
+  /** As {@link Config.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+function checkSource(source: ConfigSource): ConfigSource {
+  const { name, read } = Object(source) as Partial<ConfigSource>;
+  if (typeof name === 'string' && typeof read === 'function') return source;
+  throw new InvalidOptionError('sources', source, 'sources such as defaults({ port: 8080 }), with a name and read()');
+}
+
+/**
+ * Reads settings, has a schema check them, and follows their changes until it is closed. It does not keep the process alive.
+ *
+ * @throws ConfigError when the first settings are refused; InvalidOptionError
+ */
+export async function openConfig<Schema extends StandardSchema<unknown, unknown>>(
+  options: ConfigOptions<Schema>,
+): Promise<Config<SchemaOutput<Schema>>> {
+  const config = new Config(options as ConfigOptions<StandardSchema<unknown, SchemaOutput<Schema>>>);
+  await config.start(options.signal);
+  return config;
+}
+
+/** All that the sources said at one time. */
+interface Reading {
+  readonly layers: readonly NamedLayer[];
+  /** What kept sources from being read. */
+  readonly problems: readonly ConfigProblem[];
+}
+
+/** Reads all sources at the same time. When the signal aborts, those that have not answered count as failed. */
+async function readSources(sources: readonly ConfigSource[], signal: AbortSignal): Promise<Reading> {
+  const layers: NamedLayer[] = [];
+  const problems: (readonly ConfigProblem[])[] = [];
+  const read = async (source: ConfigSource, at: number): Promise<void> => {
+    const { name } = source;
+    try {
+      layers[at] = { ...(await unlessAborted(Promise.resolve(source.read({ signal })), signal)), name };
+    } catch (error) {
+      const problem = { setting: '', message: reasonOf(error), place: name };
+      problems[at] = error instanceof ConfigError ? error.problems : [problem];
+    }
+  };
+  await Promise.all(sources.map(read));
+  return { layers: layers.flat(), problems: problems.flat() };
+}
+
+/** Whether sources said the same twice: then there is nothing to decide, and no file was read while it was half written. */
+function isSameReading(one: Reading, other: Reading | null): boolean {
+  const essence = ({ layers, problems }: Reading): unknown => [
+    problems,
+    layers.map(({ values, variables = {} }) => [values, variables]),
+  ];
+  return other !== null && isSame(essence(one), essence(other));
+}
+
+/** When {@link Rounds} begin. */
+interface RoundsOptions {
+  readonly clock: Clock;
+  /** From a change to the round that looks at it. */
+  readonly settleMs: number;
+  /** Between rounds without a change; `Infinity` for none. */
+  readonly refreshMs: number;
+  /** How long a round may take. */
+  readonly timeoutMs: number;
+  /** @param isAsked - whether the program asked for it */
+  readonly round: (signal: AbortSignal, isAsked: boolean) => Promise<void>;
+}
+
+/** Does something again after each change, one round at a time, and with one timer. */
+class Rounds {
+  readonly #options: RoundsOptions;
+  #current: Promise<void> | null = null;
+  /** Waits for the current one. */
+  #next: Promise<void> | null = null;
+  #isNextAsked = false;
+  /** Whether something changed after the last round began. */
+  #isStale = false;
+  readonly #closing = new AbortController();
+  /** Of the next round. */
+  #cancelTimer: Cancel = () => {};
+
+  constructor(options: RoundsOptions) {
+    this.#options = options;
+  }
+
+  /** Something may have changed. */
+  changed(): void {
+    if (this.#isStale) return;
+    this.#isStale = true;
+    if (this.#current === null && this.#next === null) this.#schedule();
+  }
+
+  /** Runs a round that begins from now on: all who ask while one waits share it. */
+  run(): Promise<void> {
+    this.#isNextAsked = true;
+    return (this.#next ??= this.#begin());
+  }
+
+  async #begin(): Promise<void> {
+    await this.#current?.catch(() => {});
+    this.#closing.signal.throwIfAborted();
+    const isAsked = this.#isNextAsked;
+    this.#current = this.#next;
+    this.#next = null;
+    this.#isNextAsked = false;
+    this.#isStale = false;
+    this.#cancelTimer();
+    const { clock, timeoutMs, round } = this.#options;
+    const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessEnd: true };
+    try {
+      await withLimit({ ...limit, what: 'it' }, (signal) => round(signal, isAsked));
+    } catch (error) {
+      this.#closing.signal.throwIfAborted();
+      throw error;
+    } finally {
+      this.#current = null;
+      if (this.#next === null) this.#schedule();
+    }
+  }
+
+  #schedule(): void {
+    const { clock, settleMs, refreshMs } = this.#options;
+    const waitMs = this.#isStale ? settleMs : refreshMs;
+    this.#cancelTimer();
+    if (this.#closing.signal.aborted || waitMs === Infinity) return;
+    this.#cancelTimer = clock.after(waitMs, () => {
+      this.#next ??= this.#begin();
+      this.#next.catch(() => {}); // the round has reported it
+    });
+  }
+
+  /** Ends the current round, and begins no other. */
+  close(reason: unknown): void {
+    this.#closing.abort(reason);
+    this.#cancelTimer();
+  }
+}

@@ -1,0 +1,205 @@
+import { watch as watchFolder, type FSWatcher } from 'node:fs';
+import { lstat, readlink, stat } from 'node:fs/promises';
+import { basename, dirname, extname, join, parse, resolve, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { InvalidOptionError, isQuorateError } from '../../core/errors.js';
+import { checkBoolean, checkOptionKeys } from '../../core/options.js';
+import { reasonOf } from '../../core/reason.js';
+import { ConfigError } from '../config-error.js';
+import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.js';
+import { parseDotenv } from './dotenv.js';
+import { parseJson } from './json.js';
+import { LineError, type ParsedFile } from './lines.js';
+import { readTextFile } from './text-file.js';
+import { parseToml } from './toml.js';
+import { checkVariables, settingsOf, type VariablesOptions } from './variables.js';
+import { parseYaml } from './yaml.js';
+
+/** As much as a ConfigMap of Kubernetes may have; what is larger is data, not settings. */
+const MAX_BYTES = 1_048_576;
+
+/** How the settings of a file are written. */
+export type ConfigFormat = 'json' | 'yaml' | 'toml' | 'env';
+
+/** Options of {@link file}. */
+export interface FileOptions {
+  /** For `.env`: variables that begin so are settings, as for {@link environment}. @defaultValue `''`: all are */
+  readonly prefix?: string;
+  /** For `.env`: settings of other variables, as for {@link environment}. @defaultValue none */
+  readonly names?: Readonly<Record<string, string>>;
+  /** Whether the file may be missing. @defaultValue false: a wrong path would go unnoticed */
+  readonly optional?: boolean;
+  /** @defaultValue by the end of its name: `.json`, `.jsonc`, `.yaml`, `.yml`, `.toml`, `.env`, `.env.local` */
+  readonly format?: ConfigFormat;
+}
+
+const FORMATS: Readonly<Record<string, ConfigFormat>> = {
+  '.json': 'json',
+  '.jsonc': 'json',
+  '.yaml': 'yaml',
+  '.yml': 'yaml',
+  '.toml': 'toml',
+  '.env': 'env',
+};
+
+/**
+ * Settings of a file, which is watched. JSON may have comments and trailing commas. YAML needs the package `yaml`, and TOML `smol-toml`.
+ *
+ * @throws InvalidOptionError
+ */
+export function file(path: string | URL, options: FileOptions = {}): ConfigSource {
+  const name = path instanceof URL ? fileURLToPath(path) : path;
+  if (typeof name !== 'string' || name === '') throw new InvalidOptionError('path', path, 'the path of a file');
+  checkOptionKeys('file', options, 'prefix names optional format');
+  const variables = checkVariables({ prefix: '', ...options });
+  const isOptional = checkBoolean('optional', options.optional ?? false);
+  const format = options.format ?? formatOf(name);
+  const watches = new Set<FileWatch>();
+  return {
+    name,
+    async read() {
+      try {
+        for (const watch of watches) await watch.renew();
+        const text = await readTextFile(name, MAX_BYTES);
+        // A full disk leaves such files. Read as no settings, it would undo them all.
+        if (text.trim() === '') throw refused(name, 'the file is empty; if that is meant, write a comment into it');
+        const { lineOf, ...layer } = await parseText(text, format, variables);
+        const placeOf = (at: readonly string[]): string | undefined => {
+          const line = lineOf(at);
+          return line === undefined ? undefined : `${name}:${line}`;
+        };
+        return { ...layer, placeOf } as ConfigLayer;
+      } catch (error) {
+        const isMissing = (error as { readonly code?: unknown }).code === 'ENOENT';
+        if (isMissing && isOptional) return { values: {} };
+        if (isMissing) throw refused(name, 'the file is not there; create it, or pass optional: true');
+        if (isQuorateError(error, 'too-large')) throw refused(name, `the file has more than ${MAX_BYTES} bytes`);
+        if (isQuorateError(error, 'malformed')) throw refused(name, reasonOf(error.cause));
+        if (error instanceof LineError) throw refused(`${name}:${error.line}`, error.message);
+        throw error;
+      }
+    },
+    watch(listener) {
+      const watch = new FileWatch(name, listener);
+      watches.add(watch);
+      return () => {
+        watches.delete(watch);
+        watch.close();
+      };
+    },
+  };
+}
+
+function formatOf(name: string): ConfigFormat {
+  const base = basename(name).toLowerCase();
+  const format = base.startsWith('.env') ? 'env' : FORMATS[extname(base)];
+  if (format !== undefined) return format;
+  throw new InvalidOptionError('path', name, `a file that ends in ${Object.keys(FORMATS).join(', ')}; or pass format`);
+}
+
+function refused(place: string, message: string): ConfigError {
+  return new ConfigError([{ setting: '', message, place }]);
+}
+
+type ParsedLayer = ParsedFile & Pick<ConfigLayer, 'variables'>;
+
+const PARSERS = { json: parseJson, yaml: parseYaml, toml: parseToml };
+
+async function parseText(text: string, format: ConfigFormat, options: VariablesOptions): Promise<ParsedLayer> {
+  if (format !== 'env') return await PARSERS[format](text);
+  const written = parseDotenv(text);
+  const variables = Object.fromEntries(Array.from(written, ([variable, { text: value }]) => [variable, value]));
+  const { values, variableOf } = settingsOf(variables, options);
+  return { values, variables, lineOf: (path) => written.get(variableOf(path) ?? '')?.line };
+}
+
+/** More symbolic links than a system follows. */
+const MAX_LINKS = 40;
+
+/**
+ * Watches the folders in which a file can be replaced: editors rename a new file to the old name, and Kubernetes and deployments turn
+ * symbolic links. It tells of all that happens in them; the reader of the file sees whether it changed.
+ */
+export class FileWatch {
+  readonly #path: string;
+  readonly #listener: ConfigSourceListener;
+  /** By folder and inode: a folder that was replaced is another one. */
+  readonly #watchers = new Map<string, FSWatcher>();
+  #isClosed = false;
+
+  constructor(path: string, listener: ConfigSourceListener) {
+    this.#path = resolve(path);
+    this.#listener = listener;
+  }
+
+  /** Finds the folders again. To be called before each reading, so that no change is missed between the two. */
+  async renew(): Promise<void> {
+    // A folder that was made while others were opened has not been told of: so it looks again until there is none.
+    for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) if (!this.#follow(await foldersOf(this.#path))) return;
+  }
+
+  /** Watches these folders and no others; returns whether there were new ones. */
+  #follow(folders: ReadonlyMap<string, string>): boolean {
+    if (this.#isClosed) return false;
+    const opened = Array.from(folders).filter(([key, folder]) => !this.#watchers.has(key) && this.#open(key, folder));
+    for (const [key, watcher] of this.#watchers) {
+      if (folders.has(key)) continue;
+      this.#watchers.delete(key);
+      watcher.close();
+    }
+    return opened.length > 0;
+  }
+
+  /** Returns whether it could. */
+  #open(key: string, folder: string): boolean {
+    try {
+      const watcher = watchFolder(folder, { persistent: false }, () => this.#listener.changed());
+      this.#watchers.set(key, watcher);
+      watcher.on('error', (error) => {
+        this.#watchers.delete(key);
+        watcher.close();
+        this.#listener.failed(error);
+      });
+      return true;
+    } catch (error) {
+      this.#listener.failed(error); // the system has a limit on watches
+      return false;
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const watcher of this.#watchers.values()) watcher.close();
+    this.#watchers.clear();
+  }
+}
+
+/** The folder of a file, and those of all links on the way to it. Of what is missing, the nearest folder that is there. */
+async function foldersOf(path: string): Promise<ReadonlyMap<string, string>> {
+  const folders = new Map<string, string>();
+  let target = path;
+  for (let i = 0; i < MAX_LINKS; i++) {
+    const end = await follow(target);
+    const folder = dirname(end.at);
+    const found = await stat(folder).catch(() => null);
+    if (found !== null) folders.set(`${folder} ${found.dev}:${found.ino}`, folder);
+    if (end.target === null) break;
+    target = end.target;
+  }
+  return folders;
+}
+
+/** Goes along a path to its first link, to what is missing, or to its end. */
+async function follow(path: string): Promise<{ readonly at: string; readonly target: string | null }> {
+  const { root } = parse(path);
+  const names = path.slice(root.length).split(sep);
+  let at = root;
+  for (const [i, name] of names.entries()) {
+    at = join(at, name);
+    const found = await lstat(at).catch(() => null);
+    if (found === null) break;
+    if (!found.isSymbolicLink()) continue;
+    return { at, target: resolve(dirname(at), await readlink(at), ...names.slice(i + 1)) };
+  }
+  return { at, target: null };
+}

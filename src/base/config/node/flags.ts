@@ -1,0 +1,44 @@
+import { checkList } from '../../core/options.js';
+import type { ConfigSource, ConfigValues } from '../source.js';
+import { merge, valueAt } from '../tree.js';
+
+/** A flag: `--port`, `--port=8080`, `--database.host`. */
+const FLAG = /^--(?!-)([^=]+)(?:=([^]*))?$/;
+
+/**
+ * Settings of the command line: `--port 8080`, `--port=8080`, `--database.host=db`, `--verbose`, `--no-color`. A flag that is there
+ * several times is a list. What follows a flag is its value, unless it begins with `-`: write `--verbose=true` before other arguments.
+ * `--` ends the flags.
+ *
+ * For flags with help and short names take a package such as `commander`, and give its result to `defaults`.
+ *
+ * @param args - by default those of the process
+ */
+export function flags(args: readonly string[] = process.argv.slice(2)): ConfigSource {
+  const given = checkList('args', args, 'arguments');
+  const values = parse(given);
+  const placeOf = (path: readonly string[]): string | undefined =>
+    valueAt(values, path) === undefined ? undefined : `--${path.join('.')}`;
+  return { name: 'flags', read: () => ({ values, placeOf }) };
+}
+
+function parse(args: readonly string[]): ConfigValues {
+  const found = new Map<string, (string | boolean)[]>();
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  for (let i = 0; i < end; i++) {
+    const [, name, text] = FLAG.exec(args[i]!) ?? [];
+    if (name === undefined) continue;
+    const next = i + 1 < end ? args[i + 1]! : '--';
+    const isAlone = text === undefined && /^-(?![\d.])/.test(next);
+    const isOff = isAlone && name.startsWith('no-');
+    const value = text ?? (isAlone ? !isOff : next);
+    if (text === undefined && !isAlone) i++;
+    const key = isOff ? name.slice('no-'.length) : name;
+    found.set(key, [...(found.get(key) ?? []), value]);
+  }
+  const each = Array.from(found, ([name, values]) => {
+    const value: unknown = values.length === 1 ? values[0] : values;
+    return name.split('.').reduceRight<unknown>((inner, part) => Object.fromEntries([[part, inner]]), value);
+  });
+  return each.reduce(merge, {}) as ConfigValues;
+}

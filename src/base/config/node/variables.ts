@@ -1,0 +1,134 @@
+import { InvalidOptionError } from '../../core/errors.js';
+import { checkOptionKeys, checkOptions, checkRecord } from '../../core/options.js';
+import { ConfigError } from '../config-error.js';
+import type { ConfigSource, ConfigValues } from '../source.js';
+import { isGroup, keyOf, type Path } from '../tree.js';
+
+/** Which variables are settings. */
+export interface VariablesOptions {
+  /**
+   * Variables that begin so are settings: with `SHOP_`, `SHOP_DATABASE__MAX_SIZE` is `database.maxSize`. Two `_` lead into a group. The
+   * schema decides how a name is spelled.
+   *
+   * @defaultValue none: only `names` are settings
+   */
+  readonly prefix?: string;
+  /** Settings of other variables: `{ DATABASE_URL: 'database.url' }`. @defaultValue none */
+  readonly names?: Readonly<Record<string, string>>;
+}
+
+/** The settings among variables, and the variable of each. */
+interface SettingVariables {
+  readonly values: ConfigValues;
+  readonly variableOf: (path: Path) => string | undefined;
+}
+
+/** @throws InvalidOptionError */
+export function checkVariables(options: VariablesOptions): VariablesOptions {
+  const { prefix, names = {} } = checkOptions('options', options);
+  if (prefix !== undefined && typeof prefix !== 'string')
+    throw new InvalidOptionError('prefix', prefix, "a text such as 'SHOP_'");
+  for (const [variable, setting] of checkRecord('names', names, "settings by variables: { PORT: 'port' }"))
+    if (typeof setting !== 'string' || setting === '')
+      throw new InvalidOptionError(`names.${variable}`, setting, "the name of a setting, such as 'database.url'");
+  return { ...(prefix !== undefined && { prefix }), names };
+}
+
+/** Finds settings by the names of variables. @throws ConfigError when two are about the same */
+export function settingsOf(
+  variables: Readonly<Record<string, string | undefined>>,
+  { prefix, names = {} }: VariablesOptions,
+): SettingVariables {
+  const values = newGroup();
+  const found = new Map<string, string>();
+  for (const [variable, text] of Object.entries(variables)) {
+    const path = pathOf(variable, prefix, names);
+    if (text === undefined || path === null) continue;
+    found.set(keyOf(path), variable);
+    if (put(values, path, text)) continue;
+    const message = 'is set twice, or is a value and a group at once; remove one of the variables';
+    throw new ConfigError([{ setting: path.join('.'), message, place: variable }]);
+  }
+  return { values, variableOf: (path) => found.get(keyOf(path)) };
+}
+
+/** Without a prototype, so that all names are names as others. */
+function newGroup(): Record<string, unknown> {
+  return Object.create(null) as Record<string, unknown>;
+}
+
+/** Sets what is not set yet; returns whether it could. */
+function put(group: Record<string, unknown>, [name = '', ...rest]: Path, value: string): boolean {
+  if (rest.length > 0) {
+    const inner = (group[name] ??= newGroup());
+    return isGroup(inner) && put(inner, rest, value);
+  }
+  if (name in group) return false;
+  group[name] = value;
+  return true;
+}
+
+function pathOf(variable: string, prefix: string | undefined, names: Readonly<Record<string, string>>): Path | null {
+  if (Object.hasOwn(names, variable)) return names[variable]!.split('.');
+  // On Windows, and where people type them, variables may be in lower case.
+  if (prefix === undefined || !variable.toLowerCase().startsWith(prefix.toLowerCase())) return null;
+  const path = variable.slice(prefix.length).split('__').map(camelCase);
+  return path.includes('') ? null : path;
+}
+
+function camelCase(words: string): string {
+  return words.toLowerCase().replace(/(?<=[^_])_+(\w)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/** Options of {@link environment}. */
+export interface EnvironmentOptions extends VariablesOptions {
+  /** @defaultValue `process.env` */
+  readonly variables?: Readonly<Record<string, string | undefined>>;
+}
+
+/**
+ * Settings of the environment. References of all sources may name its variables: `${HOME}`. Variables by which Kubernetes tells of services
+ * are no settings, unless `names` has them.
+ *
+ * @throws InvalidOptionError
+ */
+export function environment(options: EnvironmentOptions = {}): ConfigSource {
+  checkOptionKeys('environment', options, 'prefix names variables');
+  const checked = checkVariables(options);
+  return {
+    name: 'environment',
+    read() {
+      const variables = { ...(options.variables ?? process.env) };
+      const { prefix, names = {} } = checked;
+      const links = prefix === undefined ? new Set() : serviceLinks(variables, prefix);
+      const own = Object.entries(variables).filter(([name]) => !links.has(name) || Object.hasOwn(names, name));
+      const { values, variableOf } = settingsOf(Object.fromEntries(own), checked);
+      return { values, placeOf: variableOf, variables };
+    },
+  };
+}
+
+const ADDRESS = /^(.+)_PORT_(\d+)_(?:TCP|UDP|SCTP)_ADDR$/;
+
+/**
+ * The variables by which Kubernetes tells each container of the services around it. Those of a service `shop` begin with `SHOP_`, as the
+ * settings of a program of that name do: `SHOP_PORT=tcp://10.0.0.1:80`. What a person has set to something else is none of them.
+ */
+function serviceLinks(variables: Readonly<Record<string, string | undefined>>, prefix: string): ReadonlySet<string> {
+  const links = new Set<string>();
+  const own = Object.entries(variables).filter(([name]) => name.startsWith(prefix));
+  for (const [name, host] of own) {
+    const [, service, port] = ADDRESS.exec(name) ?? [];
+    if (service === undefined) continue;
+    const link = name.slice(0, -'_ADDR'.length);
+    for (const end of ['', '_PROTO', '_PORT', '_ADDR']) links.add(`${link}${end}`);
+    for (const [other, text] of own) {
+      const isLink =
+        (other === `${service}_PORT` && text === variables[link]) ||
+        (other === `${service}_SERVICE_HOST` && text === host) ||
+        (other.startsWith(`${service}_SERVICE_PORT`) && text === port);
+      if (isLink) links.add(other);
+    }
+  }
+  return links;
+}

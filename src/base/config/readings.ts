@@ -1,0 +1,103 @@
+import type { SchemaIssue, SchemaResult, StandardSchema } from '../core/standard-schema.js';
+import type { ConfigValues } from './source.js';
+import { replaceAt, valueAt, type Path } from './tree.js';
+
+const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
+const SWITCHES: Readonly<Record<string, boolean>> = {
+  true: true,
+  yes: true,
+  on: true,
+  1: true,
+  false: false,
+  no: false,
+  off: false,
+  0: false,
+};
+
+/** What was tried for a text that the schema refuses. */
+interface Trial {
+  /** The text itself, and then what it may mean. */
+  readonly readings: readonly unknown[];
+  /** What the schema has against each. */
+  readonly complaints: string[];
+}
+
+/** The environment has only texts, and people put numbers in quotes. The last reading is a list. */
+function readingsOf(value: unknown): unknown[] {
+  if (typeof value !== 'string') return [value];
+  const text = value.trim();
+  const number = NUMBER.test(text) ? Number(text) : NaN;
+  const isExact = Number.isFinite(number) && (!Number.isInteger(number) || Number.isSafeInteger(number));
+  const lower = text.toLowerCase();
+  return [
+    value,
+    ...(isExact ? [number] : []),
+    ...(Object.hasOwn(SWITCHES, lower) ? [SWITCHES[lower]] : []),
+    ...(/^[[{]/.test(text) ? jsonOf(text) : []),
+    text === '' ? [] : text.split(',').map((item) => item.trim()),
+  ];
+}
+
+/**
+ * The reading whose complaint helps. When the text and the list are refused in the same words, the schema wants another type, and what it
+ * has against the number is of use: that it is too large, and not that it is a text.
+ */
+function mostTelling({ readings, complaints }: Trial): unknown {
+  const [first = '', last = ''] = [complaints[0], complaints.at(-1)];
+  const common = Array.from(first).findIndex((letter, i) => letter !== last[i]);
+  const isAboutType = common < 0 || common > first.length / 2;
+  return isAboutType && readings.length > 2 ? readings[1] : readings[0];
+}
+
+/** Texts and numbers in JSON. */
+const LITERAL = /"(?:[^"\\]|\\.)*"?|[\d.e+-]+/gi;
+
+/** Whole numbers that would be rounded, such as ids, become texts. */
+function jsonOf(text: string): unknown[] {
+  const isRounded = (literal: string): boolean => /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal));
+  try {
+    return [JSON.parse(text.replace(LITERAL, (literal) => (isRounded(literal) ? `"${literal}"` : literal)))];
+  } catch {
+    return [];
+  }
+}
+
+/** What a schema says, and the settings as they were read for it. */
+export interface Checked<Output> {
+  readonly result: SchemaResult<Output>;
+  readonly read: unknown;
+}
+
+/** The names that lead to what an issue is about. */
+export function pathOf({ path = [] }: SchemaIssue): Path {
+  return path.map((part) => String(typeof part === 'object' ? part.key : part));
+}
+
+/**
+ * Has a schema check settings. Where it refuses a text, the text is read as a number, a boolean or a list, and checked again; where it
+ * takes the text, that stays one, whatever it looks like.
+ */
+export async function check<Output>(
+  schema: StandardSchema<unknown, Output>,
+  settings: ConfigValues,
+): Promise<Checked<Output>> {
+  let read: unknown = settings;
+  const trials = new Map<string, Trial>();
+  for (;;) {
+    // A schema may answer with any thenable.
+    const result = await schema['~standard'].validate(read);
+    if (result.issues === undefined) return { result, read };
+    const complaints = new Map(result.issues.map((issue) => [JSON.stringify(pathOf(issue)), issue]));
+    let isOther = false;
+    for (const [key, issue] of complaints) {
+      const path = pathOf(issue);
+      const trial = trials.get(key) ?? { readings: readingsOf(valueAt(read, path)), complaints: [] };
+      trials.set(key, trial);
+      const tried = trial.complaints.push(issue.message);
+      if (trial.readings.length === 1 || tried > trial.readings.length) continue;
+      read = replaceAt(read, path, tried < trial.readings.length ? trial.readings[tried] : mostTelling(trial));
+      isOther = true;
+    }
+    if (!isOther) return { result, read };
+  }
+}

@@ -1,0 +1,88 @@
+import { tell } from './call-listener.js';
+import type { Clock } from './clock.js';
+import { InvalidOptionError } from './errors.js';
+import { toLog, type Logger } from './log.js';
+import { reasonOf } from './reason.js';
+import { systemClock } from './system.js';
+
+/** The option `log`. */
+export interface LogOptions {
+  /**
+   * Gets warnings, and failures in the background if there is no `onError`: pino, winston, `console` or a function.
+   *
+   * @defaultValue warnings of the process
+   */
+  readonly log?: Logger | undefined;
+}
+
+/** Who hears of a failure in the background: `onError` if given, else `log` if given, else a warning of the process. */
+export interface ReportOptions extends LogOptions {
+  /** Gets each failure in the background. @defaultValue `log` gets it */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/** Reports a failure. Never throws. */
+export type Report<Details extends readonly unknown[] = []> = (error: unknown, ...details: Details) => void;
+
+/** After how many milliseconds a warning of the same kind is printed again, and how many kinds are remembered. */
+const [AGAIN_MS, MAX_KINDS] = [60_000, 100];
+
+/**
+ * Makes the function by which an object reports failures that no caller awaits.
+ *
+ * @param event - what failed, the same text each time
+ * @param fieldsOf - what the log shows of the further arguments of `onError`; no secrets
+ * @throws InvalidOptionError
+ */
+export function reporter<Details extends readonly unknown[] = []>(
+  options: LogOptions & {
+    readonly onError?: ((error: never, ...details: Details) => void) | undefined;
+    readonly clock?: Clock | undefined;
+  },
+  event: string,
+  fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
+): Report<Details> {
+  const { onError, clock = systemClock } = options;
+  const log = options.log === undefined ? undefined : toLog(options.log);
+  if (onError !== undefined) {
+    if (typeof onError !== 'function') throw new InvalidOptionError('onError', onError, 'a function');
+    return (error, ...details) => tell(() => onError(error as never, ...details));
+  }
+  if (log !== undefined)
+    return (error, ...details) => tell(() => log('error', event, { ...fieldsOf?.(...details), error }));
+  const isDue = onceInAWhile(AGAIN_MS);
+  return (error, ...details) => {
+    const { code, stack } = Object(error) as { readonly code?: unknown; readonly stack?: string };
+    const kind = typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
+    if (!isDue(kind, clock.now())) return;
+    const fields = Object.entries(fieldsOf?.(...details) ?? {}).map(([name, value]) => `${name}: ${reasonOf(value)}`);
+    const message = `${event}${fields.length === 0 ? '' : ` (${fields.join(', ')})`}: ${reasonOf(error)}`;
+    warnProcess(message, typeof code === 'string' ? { code } : { ...(stack !== undefined && { detail: stack }) });
+  };
+}
+
+/** Makes a function that says whether a kind was not let through within the last `ms` milliseconds. */
+function onceInAWhile(ms: number): (kind: string, now: number) => boolean {
+  const times = new Map<string, number>();
+  return (kind, now) => {
+    if (times.has(kind) && now - times.get(kind)! < ms) return false;
+    times.delete(kind);
+    if (times.size === MAX_KINDS) times.delete(times.keys().next().value!);
+    times.set(kind, now);
+    return true;
+  };
+}
+
+const isNew = /* @__PURE__ */ onceInAWhile(Infinity);
+
+/** Warns of a mistake in the program, such as an unknown option: by `log` if given, else once as a warning of the process. */
+export function warn({ log }: LogOptions, code: string, message: string): void {
+  if (log !== undefined) toLog(log)('warn', message, { code });
+  else if (isNew(message, 0)) warnProcess(message, { code });
+}
+
+function warnProcess(message: string, more: { readonly code?: string; readonly detail?: string }): void {
+  const { process, console } = globalThis as { readonly process?: Partial<NodeJS.Process>; readonly console: Console };
+  if (process?.emitWarning === undefined) console.warn(`QuorateWarning: ${message}`);
+  else process.emitWarning(message, { type: 'QuorateWarning', ...more });
+}

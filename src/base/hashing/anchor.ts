@@ -1,0 +1,129 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.js';
+import type { Nodes } from './consistent-hash.js';
+import { hashKey32, type KeyHash } from './key.js';
+import { derive32, mix32 } from './mix.js';
+
+const MAX_CAPACITY = 0x100_0000;
+/** Makes of the hash of a key the one that the next buckets come from. */
+const NEXT = 0x3c6e_f372;
+
+/** Options of {@link AnchorHash}. */
+export interface AnchorHashOptions {
+  /**
+   * The greatest number of nodes there will ever be, from 1 to 2^24. Processes that are to agree must have the same, and
+   * it cannot change, so there is no default; twice what is expected costs little.
+   */
+  readonly capacity: number;
+  /** Hashes keys. @defaultValue `hashKey32` */
+  readonly hash?: KeyHash;
+}
+
+/**
+ * AnchorHash (Mendelson, Vargaftik, Barabash, Lorenz, Keslassy & Orda 2020): equal shares and quick lookups for many nodes
+ * that come and go, up to a fixed number. Only the keys of a changed node move. All weights are 1; for others use
+ * `RendezvousHash` or `Maglev`. Without a known maximum use `MementoHash`.
+ *
+ * **It depends on the history of removals**, not only on the list of nodes. Give a new process the `toJSON()` of another
+ * one, and make the same changes in the same order everywhere.
+ *
+ * About 1 + ln(capacity / nodes) steps a lookup, 20 bytes for each node of the capacity. The fullest of ten nodes has 1 %
+ * more keys than the average, of a hundred 3 %.
+ */
+export class AnchorHash extends BucketHash {
+  /** The greatest number of nodes. */
+  readonly capacity: number;
+  // The arrays of the paper. Of bucket b: A[b] is 0 while it is in use, and else how many were just after it was removed;
+  // K[b] is the bucket that then took its place, which is b while it is in use; W lists the buckets in use first, and
+  // L[b] is where in it b is. R[n] is the bucket whose removal left n in use, a stack with the top at R[used].
+  // W and L only keep chains of K short: by longer ones MementoHash finds the same without them.
+  readonly #A: Uint32Array;
+  readonly #K: Uint32Array;
+  readonly #W: Uint32Array;
+  readonly #L: Uint32Array;
+  readonly #R: Uint32Array;
+  #used: number;
+
+  /** @throws InvalidOptionError for a wrong option, or more nodes than the capacity */
+  constructor(nodes: Nodes, options: AnchorHashOptions) {
+    super('AnchorHash', checkOptions('options', options, 'an object with a capacity').hash ?? hashKey32);
+    checkOptionKeys('AnchorHash', options, 'capacity hash');
+    this.capacity = checkNumber('capacity', options.capacity, { min: 1, max: MAX_CAPACITY });
+    this.#A = new Uint32Array(this.capacity);
+    this.#R = new Uint32Array(this.capacity);
+    this.#K = Uint32Array.from(this.#A, (_, bucket) => bucket);
+    this.#W = this.#K.slice();
+    this.#L = this.#K.slice();
+    this.#used = this.capacity;
+    const names = this.checked(nodes);
+    if (names.length > this.capacity) throw this.#full(names.length);
+    for (let bucket = this.capacity - 1; bucket >= names.length; bucket--) this.removeBucket(bucket);
+    names.forEach((node, bucket) => this.name(bucket, node));
+  }
+
+  /**
+   * Makes one from the state of another, which places keys alike.
+   *
+   * @throws MalformedError when it is not a state of an AnchorHash, InvalidOptionError for more buckets than there can be
+   */
+  static from(state: unknown, options: Omit<AnchorHashOptions, 'capacity'> = {}): AnchorHash {
+    const checked = checkBucketState(state, 'anchor');
+    const hash = new AnchorHash([], { ...options, capacity: checked.buckets });
+    // A new one has removed all, from the last to the first: put them back, then remove those of the state in its order.
+    for (let bucket = 0; bucket < checked.buckets; bucket++) hash.addBucket();
+    for (const bucket of checked.removed) hash.removeBucket(bucket);
+    hash.nameAll(checked);
+    return hash;
+  }
+
+  /** The state as plain data, for {@link AnchorHash.from}. */
+  toJSON(): BucketState {
+    // From the first removal, which left the most in use, to the last.
+    const removed = Array.from(this.#R.subarray(this.#used)).reverse();
+    return { algorithm: 'anchor', buckets: this.capacity, nodes: this.nodesByBucket(), removed };
+  }
+
+  /** @internal */
+  protected addBucket(): number {
+    if (this.#used === this.capacity) throw this.#full(this.capacity + 1);
+    const count = this.#used++;
+    const bucket = this.#R[count]!;
+    this.#A[bucket] = 0;
+    // What had taken its place goes back to the end of the list.
+    this.#L[this.#W[count]!] = count;
+    this.#W[this.#L[bucket]!] = bucket;
+    this.#K[bucket] = bucket;
+    return bucket;
+  }
+
+  /** @internal */
+  protected removeBucket(bucket: number): void {
+    const count = --this.#used;
+    this.#R[count] = bucket;
+    this.#A[bucket] = count;
+    // The last of the list takes its place.
+    const last = this.#W[count]!;
+    this.#W[this.#L[bucket]!] = last;
+    this.#K[bucket] = last;
+    this.#L[last] = this.#L[bucket]!;
+  }
+
+  /** @internal */
+  protected bucketOf(hash: number): number {
+    let bucket = hash % this.capacity;
+    const other = mix32(hash ^ NEXT);
+    for (let count = this.#A[bucket]!; count > 0; count = this.#A[bucket]!) {
+      let next = derive32(other, bucket) % count;
+      // Who was at this place when `bucket` was removed: whoever had been removed by then has been replaced.
+      while (this.#A[next]! >= count) next = this.#K[next]!;
+      bucket = next;
+    }
+    return bucket;
+  }
+
+  #full(count: number): InvalidOptionError {
+    const allowed = `at least ${count}, the number of nodes: make an AnchorHash with a higher capacity, or a MementoHash, which has no limit`;
+    return new InvalidOptionError('capacity', this.capacity, allowed);
+  }
+}

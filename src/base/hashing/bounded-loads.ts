@@ -1,0 +1,140 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkNodes, sortedNames, type ConsistentHash, type Nodes } from './consistent-hash.js';
+import type { Key } from './key.js';
+import { HashRing } from './ring.js';
+
+/** A place on a node, until you call `done`. */
+export interface Lease {
+  /** The node. */
+  readonly node: string;
+  /** Gives the place back. Further calls do nothing. */
+  readonly done: () => void;
+}
+
+/** Options of {@link BoundedLoads}. */
+export interface BoundedLoadsOptions {
+  /**
+   * How much more than its share a node may have at a time: 0.25 is a quarter more. Lower values are more even, and move
+   * more keys to other nodes.
+   *
+   * @defaultValue 0.25
+   */
+  readonly epsilon?: number;
+  /**
+   * Makes the algorithm that places keys.
+   *
+   * @defaultValue `(nodes) => new HashRing(nodes)`
+   */
+  readonly placement?: (nodes: Nodes) => ConsistentHash;
+}
+
+interface Member {
+  weight: number;
+  load: number;
+}
+
+/**
+ * Consistent hashing with bounded loads (Mirrokni, Thorup & Zadimoghaddam 2018), for keys of which some are very popular: a
+ * key goes to the first node that it prefers and that has room. No node has more than 1 + `epsilon` times its share of what
+ * is open.
+ *
+ * Two processes may place a popular key on different nodes. Not for data that is on one node only, nor where nobody calls
+ * `done`.
+ *
+ * A lookup, and more while nodes are full.
+ */
+export class BoundedLoads {
+  readonly #epsilon: number;
+  readonly #placement: ConsistentHash;
+  readonly #members = new Map<string, Member>();
+  #totalLoad = 0;
+  /** Null when nodes or weights have changed since it was added up. */
+  #totalWeight: number | null = null;
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes = [], options: BoundedLoadsOptions = {}) {
+    const { epsilon = 0.25, placement = (initial: Nodes) => new HashRing(initial) } = checkOptions('options', options);
+    checkOptionKeys('BoundedLoads', options, 'epsilon placement');
+    this.#epsilon = checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
+    const list = checkNodes(nodes);
+    this.#placement = placement(list);
+    for (const [node, weight] of list) this.#members.set(node, { weight, load: 0 });
+    if (this.#placement.nodes.join() === sortedNames(this.#members.keys()).join()) return;
+    const allowed = 'a function that returns a ConsistentHash with the given nodes';
+    throw new InvalidOptionError('placement', placement, allowed);
+  }
+
+  /** The nodes, in ascending order. */
+  get nodes(): readonly string[] {
+    return this.#placement.nodes;
+  }
+
+  /** How many leases of each node are out, as of now, in order of name. */
+  get loads(): ReadonlyMap<string, number> {
+    return new Map(sortedNames(this.#members.keys()).map((node) => [node, this.#members.get(node)!.load]));
+  }
+
+  /** Adds a node, or changes the weight of one, which keeps its load. @throws InvalidOptionError */
+  add(node: string, weight = 1): void {
+    this.#placement.add(node, weight);
+    const member = this.#members.get(node);
+    // Leases have the member in hand, so it stays the same one.
+    if (member === undefined) this.#members.set(node, { weight, load: 0 });
+    else member.weight = weight;
+    this.#totalWeight = null;
+  }
+
+  /** Removes a node and forgets its load. Returns whether it was there. */
+  remove(node: string): boolean {
+    if (!this.#placement.remove(node)) return false;
+    this.#totalLoad -= this.#members.get(node)!.load;
+    this.#members.delete(node);
+    this.#totalWeight = null;
+    return true;
+  }
+
+  /** The node that {@link BoundedLoads.acquire} would choose; undefined when no node has a weight. */
+  peek(key: Key): string | undefined {
+    const first = this.#placement.get(key);
+    if (first === undefined || this.#hasRoom(first)) return first;
+    // Twice as many at a time, since fewer preferences are the beginning of more.
+    for (let seen = 1, count = 2; ; seen = count, count *= 2) {
+      const preferred = this.#placement.getN(key, count);
+      const found = preferred.slice(seen).find((node) => this.#hasRoom(node));
+      if (found !== undefined) return found;
+      // The room left is on nodes that the placement gives no keys to, such as one too light for a point of a ring.
+      if (preferred.length < count) return first;
+    }
+  }
+
+  /** Takes a place on the first node with room that the key prefers; undefined when no node has a weight. */
+  acquire(key: Key): Lease | undefined {
+    const node = this.peek(key);
+    if (node === undefined) return undefined;
+    const member = this.#members.get(node)!;
+    member.load++;
+    this.#totalLoad++;
+    let over = false;
+    const done = (): void => {
+      if (over) return;
+      over = true;
+      // Of a node that was removed, or removed and added again, nothing is left to give back.
+      if (this.#members.get(node) !== member) return;
+      member.load--;
+      this.#totalLoad--;
+    };
+    return { node, done };
+  }
+
+  #hasRoom(node: string): boolean {
+    const { weight, load } = this.#members.get(node)!;
+    this.#totalWeight ??= this.#addUp();
+    return load < Math.ceil((1 + this.#epsilon) * (this.#totalLoad + 1) * (weight / this.#totalWeight));
+  }
+
+  /** In order of name, so that rounding cannot depend on the order of changes. */
+  #addUp(): number {
+    return sortedNames(this.#members.keys()).reduce((sum, node) => sum + this.#members.get(node)!.weight, 0);
+  }
+}

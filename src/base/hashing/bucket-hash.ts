@@ -1,0 +1,130 @@
+import { MalformedError } from '../core/errors.js';
+import { checkNumber } from '../core/options.js';
+import {
+  checkEqualWeight,
+  checkNode,
+  checkNodes,
+  sortedNames,
+  type ConsistentHash,
+  type Nodes,
+} from './consistent-hash.js';
+import { bitsOf, checkHash, type Key, type KeyHash } from './key.js';
+import { rehashed } from './mix.js';
+
+/** The state of an {@link AnchorHash} or a {@link MementoHash}, as plain data. */
+export interface BucketState {
+  /** Which algorithm it is of. */
+  readonly algorithm: 'anchor' | 'memento';
+  /** How many buckets there are, with and without nodes; the capacity of an AnchorHash. */
+  readonly buckets: number;
+  /** The nodes in order of their buckets. */
+  readonly nodes: readonly string[];
+  /** The buckets without a node, in the order of their removal. The next node gets the last one. */
+  readonly removed: readonly number[];
+}
+
+/**
+ * What was given, when it is a state of that algorithm: each bucket is either removed or has a node of its own. Looks at
+ * lists only as far as they are what they must be: those with holes may be longer than memory, and `every` skips holes.
+ */
+export function checkBucketState(state: unknown, algorithm: BucketState['algorithm']): BucketState {
+  const wrong = (what: string): MalformedError => new MalformedError(`state of ${algorithm} hashing: ${what}`);
+  if (typeof state !== 'object' || state === null) throw wrong('it is not an object');
+  const { algorithm: given, buckets, nodes, removed } = state as Record<keyof BucketState, unknown>;
+  if (given !== algorithm) throw wrong('it is of another algorithm');
+  if (!Array.isArray(nodes) || nodes.findIndex((node) => typeof node !== 'string' || node === '') >= 0)
+    throw wrong('nodes is not a list of names');
+  if (!Array.isArray(removed)) throw wrong('removed is not a list of buckets');
+  // Before anything of this size is made.
+  if (buckets !== nodes.length + removed.length) throw wrong('buckets is not the number of nodes and removed buckets');
+  if (removed.findIndex((bucket) => !Number.isInteger(bucket) || bucket < 0 || bucket >= buckets) >= 0)
+    throw wrong('a removed bucket does not exist');
+  if (new Set(removed).size < removed.length) throw wrong('a bucket is removed twice');
+  if (new Set(nodes).size < nodes.length) throw wrong('a node is listed twice');
+  if (algorithm === 'anchor' && buckets === 0) throw wrong('it has no buckets');
+  // While no other is removed, MementoHash has one bucket less instead: a node that comes and goes would change the state.
+  if (algorithm === 'memento' && removed[0] === buckets - 1) throw wrong('the last bucket is removed first');
+  return { algorithm, buckets, nodes: nodes as string[], removed: removed as number[] };
+}
+
+/**
+ * What algorithms have in common that place keys in numbered buckets of which any may be removed: who has which bucket.
+ * The buckets of the first nodes are in order of name, so that equal lists agree.
+ */
+export abstract class BucketHash implements ConsistentHash {
+  /** By bucket; undefined where there is no node. */
+  readonly #nodes: (string | undefined)[] = [];
+  readonly #buckets = new Map<string, number>();
+  readonly #hash: KeyHash;
+  readonly #name: string;
+
+  constructor(name: string, hash: KeyHash) {
+    this.#name = name;
+    this.#hash = checkHash(hash);
+  }
+
+  /** Puts a bucket to use: the one that was removed last, or else a new one. @internal */
+  protected abstract addBucket(): number;
+  /** Removes a bucket that is in use. @internal */
+  protected abstract removeBucket(bucket: number): void;
+  /** The bucket of a key, by its hash. Only called while some bucket is in use. @internal */
+  protected abstract bucketOf(hash: number): number;
+
+  get nodes(): readonly string[] {
+    return sortedNames(this.#buckets.keys());
+  }
+
+  add(node: string, weight = 1): void {
+    checkNode([node, weight]);
+    checkEqualWeight(node, weight, this.#name);
+    if (!this.#buckets.has(node)) this.name(this.addBucket(), node);
+  }
+
+  remove(node: string): boolean {
+    const bucket = this.#buckets.get(node);
+    if (bucket === undefined) return false;
+    this.removeBucket(bucket);
+    this.#buckets.delete(node);
+    this.#nodes[bucket] = undefined;
+    return true;
+  }
+
+  get(key: Key): string | undefined {
+    if (this.#buckets.size === 0) return undefined;
+    return this.#nodes[this.bucketOf(bitsOf(this.#hash(key)))];
+  }
+
+  getN(key: Key, count: number): string[] {
+    checkNumber('count', count, { min: 0 });
+    const { size } = this.#buckets;
+    const wanted = Math.min(count, size);
+    if (wanted === 0) return [];
+    const place = (hash: number): string => this.#nodes[this.bucketOf(hash)]!;
+    return [...rehashed(bitsOf(this.#hash(key)), wanted, size, place, () => this.nodes)];
+  }
+
+  /** The nodes that a constructor was given, checked, each once and in order of name. @internal */
+  protected checked(nodes: Nodes): string[] {
+    const checked = checkNodes(nodes);
+    for (const [node, weight] of checked) checkEqualWeight(node, weight, this.#name);
+    return sortedNames(new Set(checked.map(([node]) => node)));
+  }
+
+  /** Gives a bucket to a node. @internal */
+  protected name(bucket: number, node: string): void {
+    this.#nodes[bucket] = node;
+    this.#buckets.set(node, bucket);
+  }
+
+  /** Gives the buckets that are not removed to the nodes of a state, in order. @internal */
+  protected nameAll({ buckets, nodes, removed }: BucketState): void {
+    const without = new Set(removed);
+    for (let bucket = 0, next = 0; bucket < buckets; bucket++)
+      if (!without.has(bucket)) this.name(bucket, nodes[next++]!);
+  }
+
+  /** The nodes in order of their buckets. @internal */
+  protected nodesByBucket(): string[] {
+    return this.#nodes.filter((node) => node !== undefined);
+  }
+}

@@ -1,0 +1,59 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { checkList, checkNumber } from '../core/options.js';
+import type { Key } from './key.js';
+
+/**
+ * Places keys on nodes so that few keys move when nodes come and go. Every process with the same nodes and weights places a
+ * key on the same node.
+ */
+export interface ConsistentHash {
+  /** The nodes, sorted by name. */
+  readonly nodes: readonly string[];
+  /**
+   * Adds a node, or changes its weight.
+   *
+   * @param weight - its share of the keys relative to others. @defaultValue 1
+   * @throws InvalidOptionError for an empty name, or a weight that this algorithm does not support
+   */
+  add(node: string, weight?: number): void;
+  /** Removes a node. Returns whether it was there. */
+  remove(node: string): boolean;
+  /** The node of a key; undefined when there are no nodes. */
+  get(key: Key): string | undefined;
+  /**
+   * Different nodes for a key in order of preference, beginning with that of `get`. Fewer than `count` when there are
+   * fewer.
+   */
+  getN(key: Key, count: number): string[];
+}
+
+/** A node with its weight. */
+export type WeightedNode = readonly [node: string, weight: number];
+
+/** Names, or pairs of a name and a weight: `['a', ['b', 2]]`. */
+export type Nodes = Iterable<string | WeightedNode>;
+
+/** The name and the weight of what was given, checked. @throws InvalidOptionError */
+export function checkNode(node: string | WeightedNode): WeightedNode {
+  const [name, weight]: readonly unknown[] = Array.isArray(node) ? node : [node, 1];
+  if (typeof name !== 'string' || name === '')
+    throw new InvalidOptionError('node', name, 'a name of at least one character, or a pair of a name and a weight');
+  return [name, checkNumber(`weight of ${name}`, weight, { min: 0, integer: false })];
+}
+
+/** What constructors were given, each with its weight. @throws InvalidOptionError */
+export function checkNodes(nodes: Nodes): WeightedNode[] {
+  return Array.from(checkList('nodes', nodes, 'names, or of pairs of a name and a weight'), (node) => checkNode(node));
+}
+
+/** In the order of the units of UTF-16, which is the same everywhere, unlike that of a locale. */
+export function sortedNames(names: Iterable<string>): string[] {
+  return [...names].sort();
+}
+
+/** For algorithms without weights. @throws InvalidOptionError when the weight is not 1 */
+export function checkEqualWeight(node: string, weight: number, algorithm: string): void {
+  if (weight === 1) return;
+  const allowed = `1: ${algorithm} gives equal shares; RendezvousHash, Maglev and HashRing take weights`;
+  throw new InvalidOptionError(`weight of ${node}`, weight, allowed);
+}

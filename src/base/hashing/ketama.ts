@@ -1,0 +1,82 @@
+import { isBytes } from '../core/bytes.js';
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import type { Nodes } from './consistent-hash.js';
+import { bytesOf, type Key } from './key.js';
+import { wordAt } from './mix.js';
+import type { PointList } from './points.js';
+import { MAX_POINTS, Ring } from './ring.js';
+
+/** MD5: returns 16 bytes for any bytes. It must not keep or change the bytes that it gets. */
+export type Md5 = (bytes: Uint8Array) => Uint8Array;
+
+/** Options of {@link KetamaRing}. */
+export interface KetamaRingOptions {
+  /** MD5: that of Node.js is in `quorate/hashing/node`; browsers have none. */
+  readonly md5: Md5;
+}
+
+const DIGESTS_PER_NODE = 40;
+const MAX_NODES = Math.floor(MAX_POINTS / (4 * DIGESTS_PER_NODE));
+const EMPTY = 'd41d8cd98f00b204e9800998ecf8427e';
+
+/**
+ * The ring of libketama (Jones 2007): places each key where clients of memcached do that use it. Use the names that these
+ * hash, such as `10.0.0.1:11211`. If no other client must agree use `HashRing`, which is ten times as fast.
+ *
+ * libmemcached (PHP, Python) leaves out the port 11211, and places 2 % of the keys elsewhere with 25, 47, 50, 55, 71, 94,
+ * 100, 107, 109, 110 or 115 equal nodes.
+ *
+ * Weights are shares of the total, so with unequal ones keys also move between other nodes when one comes or goes.
+ *
+ * O(1) and one MD5 a lookup (about a microsecond), 10 bytes a point.
+ *
+ * @throws InvalidOptionError
+ */
+export class KetamaRing extends Ring {
+  readonly #md5: Md5;
+
+  constructor(nodes: Nodes, options: KetamaRingOptions) {
+    checkOptionKeys('KetamaRing', options, 'md5');
+    checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node');
+    const md5 = checkMd5(options.md5);
+    super(nodes, (key) => wordAt(md5(bytesOf(key)), 0) >>> 0);
+    this.#md5 = md5;
+  }
+
+  /** @internal */
+  protected override admit(node: string, weight: number): void {
+    checkNumber('number of nodes', this.takenWith(node, weight), { min: 0, max: MAX_NODES });
+  }
+
+  /** @internal */
+  protected override sizes(weights: readonly number[]): readonly number[] {
+    const total = Math.fround(weights.reduce((sum, weight) => sum + weight, 0));
+    return weights.map((weight) => {
+      // A float times doubles, made a float before the floor: every rounding counts.
+      const share = Math.fround(Math.fround(weight) / total);
+      return Math.floor(Math.fround(share * DIGESTS_PER_NODE * weights.length));
+    });
+  }
+
+  /** @internal */
+  protected addPoints(nodes: readonly string[], digests: readonly number[], points: PointList): void {
+    nodes.forEach((node, number) => {
+      for (let i = 0; i < digests[number]!; i++) this.#add(points, `${node}-${i}`, number);
+    });
+  }
+
+  #add(points: PointList, text: Key, node: number): void {
+    const digest = this.#md5(bytesOf(text));
+    for (let offset = 0; offset < 16; offset += 4) points.add(wordAt(digest, offset) >>> 0, node);
+  }
+}
+
+/** What gives text in hexadecimal, or another hash, would place every key and agree with nobody. */
+function checkMd5(md5: Md5): Md5 {
+  const digest: unknown = typeof md5 === 'function' ? md5(new Uint8Array(0)) : undefined;
+  const hex = isBytes(digest) ? Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')) : [];
+  if (hex.join('') === EMPTY) return md5;
+  const allowed = 'a function that returns the 16 bytes of MD5, such as md5 of quorate/hashing/node';
+  throw new InvalidOptionError('md5', md5, allowed);
+}

@@ -1,0 +1,198 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import type { Nodes } from './consistent-hash.js';
+import { hashKey32, type KeyHash } from './key.js';
+import { LaidOut, type Layout } from './laid-out.js';
+import { mix32 } from './mix.js';
+
+const MAX_TABLE_SIZE = 0x100_0000;
+/** Makes of the hash of a name the one that its skip comes from. */
+const SKIP = 0xbb67_ae85;
+const FREE = -1;
+
+/** The order in which a node takes slots: `offset` first, then `skip` further each time, around the table. */
+export interface MaglevPermutation {
+  /** From 0 to the table's size - 1. */
+  readonly offset: number;
+  /** From 1 to the table's size - 1. */
+  readonly skip: number;
+}
+
+/** Options of {@link Maglev}. */
+export interface MaglevOptions {
+  /**
+   * How many slots the table has: a prime up to 2^24, best a hundred times the number of nodes.
+   *
+   * @defaultValue 65537: shares differ by 1 % with up to 650 nodes
+   */
+  readonly tableSize?: number;
+  /** Hashes keys and names. @defaultValue `hashKey32` */
+  readonly hash?: KeyHash;
+  /**
+   * The permutation of a node, to agree with tables of other programs.
+   *
+   * @defaultValue from a hash of the name
+   */
+  readonly permutation?: (node: string, tableSize: number) => MaglevPermutation;
+}
+
+/**
+ * Maglev hashing (Eisenbud et al. 2016, section 3.4): the quickest lookups and very equal shares. Nodes fill a table in
+ * turns, the heavier ones more often, and a key belongs to the node in its slot.
+ *
+ * When a node comes or goes a few keys also move between others: 0.3 % of all keys with ten nodes, 0.6 % with a hundred. If
+ * none may move use `HashRing` or `RendezvousHash`.
+ *
+ * O(1) a lookup, 4 bytes a slot. The first lookup after a change takes about 10 ms. `getN` for all nodes of very unequal
+ * weights takes O(slots).
+ *
+ * @throws InvalidOptionError
+ */
+export class Maglev extends LaidOut {
+  /** How many slots the table has. */
+  readonly tableSize: number;
+  readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;
+
+  constructor(nodes: Nodes = [], options: MaglevOptions = {}) {
+    checkOptions('options', options);
+    const { tableSize = 65_537, hash = hashKey32, permutation = permutationBy(hash) } = options;
+    checkOptionKeys('Maglev', options, 'tableSize hash permutation');
+    super(hash);
+    this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);
+    this.#permutation = permutation;
+    this.addAll(nodes);
+  }
+
+  /** @internal */
+  protected override admit(node: string, weight: number): void {
+    const count = this.takenWith(node, weight);
+    if (count > this.tableSize) {
+      const allowed = `a prime of at least ${count}, the number of nodes, and better a hundred times that`;
+      throw new InvalidOptionError('tableSize', this.tableSize, allowed);
+    }
+    this.#permutationOf(node);
+  }
+
+  /** @internal */
+  protected layOut(names: readonly string[], weights: readonly number[]): Layout {
+    const permutations = names.map((node) => this.#permutationOf(node));
+    return new Slots(filled(this.tableSize, permutations, weights));
+  }
+
+  #permutationOf(node: string): MaglevPermutation {
+    const permutation = this.#permutation(node, this.tableSize);
+    checkNumber(`offset of ${node}`, permutation.offset, { min: 0, max: this.tableSize - 1 });
+    checkNumber(`skip of ${node}`, permutation.skip, { min: 1, max: this.tableSize - 1 });
+    return permutation;
+  }
+}
+
+function permutationBy(hash: KeyHash): (node: string, tableSize: number) => MaglevPermutation {
+  return (node, size) => {
+    const own = hash(node) >>> 0;
+    return { offset: own % size, skip: (mix32(own ^ SKIP) % (size - 1)) + 1 };
+  };
+}
+
+/** The number of the node in each slot. At most as many nodes as slots, so that each has one after the first turn. */
+function filled(size: number, permutations: readonly MaglevPermutation[], weights: readonly number[]): Int32Array {
+  const table = new Int32Array(size).fill(FREE);
+  const skips = Int32Array.from(permutations, ({ skip }) => skip);
+  const slots = Int32Array.from(permutations, ({ offset }) => offset);
+  const turns = new Turns(weights, size);
+  for (let turn = 1, free = size; ; turn++) {
+    for (const node of turns.nodesAt(turn)) {
+      // The size is prime, so the walk meets every slot, and one is free.
+      let slot = slots[node]!;
+      while (table[slot] !== FREE) slot = next(slot, skips[node]!, size);
+      table[slot] = node;
+      slots[node] = next(slot, skips[node]!, size);
+      if (--free === 0) return table;
+    }
+  }
+}
+
+function next(slot: number, skip: number, size: number): number {
+  return slot + skip < size ? slot + skip : slot + skip - size;
+}
+
+class Slots implements Layout {
+  readonly #table: Int32Array;
+
+  constructor(table: Int32Array) {
+    this.#table = table;
+  }
+
+  first(hash: number): number {
+    return this.#table[hash % this.#table.length]!;
+  }
+
+  preferred(hash: number, wanted: number): Iterable<number> {
+    const table = this.#table;
+    const found = new Set<number>();
+    for (let slot = hash % table.length; found.size < wanted; slot = next(slot, 1, table.length))
+      found.add(table[slot]!);
+    return found;
+  }
+}
+
+/** The option when it is a prime from 2 to `max`. @throws InvalidOptionError that names the next prime */
+function checkPrime(name: string, value: unknown, max: number): number {
+  const number = checkNumber(name, value, { min: 2, max });
+  if (isPrime(number)) return number;
+  let above = number + 1;
+  while (!isPrime(above)) above++;
+  throw new InvalidOptionError(name, value, `a prime; the next one is ${above}`);
+}
+
+/** By trial division, O(square root). */
+export function isPrime(number: number): boolean {
+  for (let divisor = 2; divisor * divisor <= number; divisor++) if (number % divisor === 0) return false;
+  return number >= 2;
+}
+
+/** Who takes a slot at which turn. Looks at a node only when it takes one, however seldom that is. */
+export class Turns {
+  readonly #weights: readonly number[];
+  readonly #highest: number;
+  /** There are no more turns than slots: the highest weight takes one each time. */
+  readonly #last: number;
+  /** What each has taken, in units of the highest weight: a node waits until its own weight, times the turns, is as much. */
+  readonly #taken: Float64Array;
+  /** By turn: who waits for it. */
+  readonly #waiting = new Map<number, number[]>();
+  /** While all weights are equal, everybody takes one at each turn. */
+  readonly #all: readonly number[];
+  readonly #areEqual: boolean;
+
+  constructor(weights: readonly number[], slots: number) {
+    this.#weights = weights;
+    this.#last = slots;
+    this.#highest = weights.reduce((a, b) => Math.max(a, b));
+    this.#taken = new Float64Array(weights.length);
+    this.#all = [...weights.keys()];
+    this.#areEqual = weights.every((weight) => weight === this.#highest);
+  }
+
+  /** In order of their numbers. To be called for turn 1, 2 ... */
+  nodesAt(turn: number): readonly number[] {
+    if (this.#areEqual) return this.#all;
+    const nodes = turn === 1 ? this.#all : this.#waiting.get(turn)!.sort((a, b) => a - b);
+    this.#waiting.delete(turn);
+    for (const node of nodes) this.#wait(node, turn);
+    return nodes;
+  }
+
+  #wait(node: number, turn: number): void {
+    const weight = this.#weights[node]!;
+    const due = (this.#taken[node] = this.#taken[node]! + this.#highest);
+    let at = Math.max(turn + 1, Math.ceil(due / weight));
+    if (at > this.#last) return;
+    // The quotient is rounded; what counts is the product.
+    while (at > turn + 1 && (at - 1) * weight >= due) at--;
+    while (at * weight < due) at++;
+    const waiting = this.#waiting.get(at);
+    if (waiting === undefined) this.#waiting.set(at, [node]);
+    else waiting.push(node);
+  }
+}

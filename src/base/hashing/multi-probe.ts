@@ -1,0 +1,98 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkEqualWeight, type Nodes } from './consistent-hash.js';
+import { hashKey32, type KeyHash } from './key.js';
+import { LaidOut, type Layout } from './laid-out.js';
+import { derive32 } from './mix.js';
+import { KeptPoints, type Points } from './points.js';
+
+/** Options of {@link MultiProbe}. */
+export interface MultiProbeOptions {
+  /**
+   * How often a key is looked up.
+   *
+   * @defaultValue 21, as in the paper: with many nodes the fullest has 1.05 times the average; of ten or a hundred about
+   * 1.2 times
+   */
+  readonly probes?: number;
+  /** Hashes keys and names. @defaultValue `hashKey32` */
+  readonly hash?: KeyHash;
+}
+
+/**
+ * Multi-probe consistent hashing (Appleton & O'Reilly 2015): a ring in little memory. Each node has one point, and a key is
+ * looked up at several places. Only the keys of a changed node move. All weights are 1.
+ *
+ * For many nodes where memory matters. With few nodes the emptiest may have next to nothing; `HashRing` is quicker and more
+ * even.
+ *
+ * O(probes) a lookup, 10 bytes a node.
+ *
+ * @throws InvalidOptionError
+ */
+export class MultiProbe extends LaidOut {
+  readonly #probes: number;
+  readonly #nodeHash: KeyHash;
+  readonly #kept = new KeptPoints();
+
+  constructor(nodes: Nodes = [], options: MultiProbeOptions = {}) {
+    const { probes = 21, hash = hashKey32 } = checkOptions('options', options);
+    checkOptionKeys('MultiProbe', options, 'probes hash');
+    super(hash);
+    this.#nodeHash = hash;
+    this.#probes = checkNumber('probes', probes, { min: 1, max: 1024 });
+    this.addAll(nodes);
+  }
+
+  /** @internal */
+  protected override admit(node: string, weight: number): void {
+    checkEqualWeight(node, weight, 'MultiProbe');
+  }
+
+  /** @internal */
+  protected layOut(names: readonly string[], weights: readonly number[]): Layout {
+    const points = this.#kept.update(names, weights, (nodes, _, list) =>
+      nodes.forEach((name, node) => list.add(this.#nodeHash(name), node)),
+    );
+    return new Probed(points, this.#probes);
+  }
+}
+
+class Probed implements Layout {
+  readonly #points: Points;
+  readonly #probes: number;
+
+  constructor(points: Points, probes: number) {
+    this.#points = points;
+    this.#probes = probes;
+  }
+
+  first(hash: number): number {
+    let best = 0;
+    let least = Infinity;
+    for (let probe = 0; probe < this.#probes; probe++) {
+      const at = derive32(hash, probe);
+      const point = this.#points.next(at);
+      const distance = this.#points.distance(at, point);
+      if (distance > least) continue;
+      const node = this.#points.node(point);
+      if (distance === least && node > best) continue;
+      best = node;
+      least = distance;
+    }
+    return best;
+  }
+
+  /** By the distance of each node from its nearest probe. The nearest of all is what `first` finds among successors. */
+  preferred(hash: number, wanted: number): Iterable<number> {
+    const nearest = new Float64Array(this.#points.length).fill(Infinity);
+    for (let probe = 0; probe < this.#probes; probe++) {
+      const at = derive32(hash, probe);
+      for (let point = 0; point < nearest.length; point++) {
+        const node = this.#points.node(point);
+        nearest[node] = Math.min(nearest[node]!, this.#points.distance(at, point));
+      }
+    }
+    const nodes = Array.from(nearest, (_, node) => node);
+    return nodes.sort((a, b) => nearest[a]! - nearest[b]! || a - b).slice(0, wanted);
+  }
+}

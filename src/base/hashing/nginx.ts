@@ -1,0 +1,70 @@
+import { crc32, crc32Word } from '../core/crc32.js';
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNumber } from '../core/options.js';
+import type { Nodes } from './consistent-hash.js';
+import { bytesOf } from './key.js';
+import type { PointList } from './points.js';
+import { Ring } from './ring.js';
+
+const POINTS_PER_WEIGHT = 160;
+const MAX_WEIGHT = 65_535;
+/** Makes 2^24 points. */
+const MAX_TOTAL_WEIGHT = 104_857;
+
+/**
+ * The ring of nginx (`hash ... consistent`): places each key where nginx sends it, with the same servers. Name them as its
+ * configuration does: `10.0.0.1:8080`, `backend.example`,
+ * `unix:/run/a.sock`. If nothing must agree with nginx use `HashRing`.
+ *
+ * Weights are whole numbers, 0 for a server that is `down`. Only the keys of a changed server move. Unlike here, nginx uses
+ * round robin for empty keys, and after 21 failed points.
+ *
+ * O(1) a lookup, 10 bytes a point. The fullest of ten servers has 10 to 20 % more keys than the average.
+ *
+ * @throws InvalidOptionError also for a weight that is not a whole number
+ */
+export class NginxRing extends Ring {
+  constructor(nodes: Nodes = []) {
+    super(nodes, (key) => crc32(bytesOf(key)));
+  }
+
+  /** nginx keeps one of equal points, which shows when it walks on from a server that failed. @internal */
+  protected override readonly isDistinct = true;
+
+  /** @internal */
+  protected override room(weight: number): number {
+    return weight;
+  }
+
+  /** @internal */
+  protected override admit(node: string, weight: number): void {
+    checkNumber(`weight of ${node}`, weight, { min: 0, max: MAX_WEIGHT });
+    const total = this.takenWith(node, weight);
+    if (total <= MAX_TOTAL_WEIGHT) return;
+    const allowed = `at most ${MAX_TOTAL_WEIGHT - total + weight}, with the weights of the others`;
+    const remedy = 'divide all weights by the same number, here and in nginx';
+    throw new InvalidOptionError(`weight of ${node}`, weight, `${allowed}; ${remedy}`);
+  }
+
+  /** @internal */
+  protected override sizes(weights: readonly number[]): readonly number[] {
+    return weights;
+  }
+
+  /** @internal */
+  protected addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void {
+    nodes.forEach((node, number) => {
+      const base = baseOf(node);
+      for (let i = 0, hash = 0; i < weights[number]! * POINTS_PER_WEIGHT; i++) {
+        hash = crc32Word(hash, base);
+        points.add(hash, number);
+      }
+    });
+  }
+}
+
+/** The CRC-32 of host, zero byte and port. A port is digits behind the last colon; a socket's path has none. */
+function baseOf(server: string): number {
+  const [, host, port] = /^unix:(.*)$/is.exec(server) ?? /^(.*):([0-9]*)$/s.exec(server) ?? [server, server];
+  return crc32(bytesOf(`${host}\0${port ?? ''}`));
+}

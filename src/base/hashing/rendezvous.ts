@@ -1,0 +1,147 @@
+import { checkOptionKeys, checkOptions } from '../core/options.js';
+import type { Nodes } from './consistent-hash.js';
+import { hashKey32, type KeyHash } from './key.js';
+import { LaidOut, type Layout } from './laid-out.js';
+import { mix32 } from './mix.js';
+
+/** Options of {@link RendezvousHash}. */
+export interface RendezvousHashOptions {
+  /** Hashes keys and, with the seeds 0 and 1, names. @defaultValue `hashKey32` */
+  readonly hash?: KeyHash;
+}
+
+/**
+ * Rendezvous hashing, or highest random weight (Thaler & Ravishankar 1998; weights by Schindelhauer & Schomaker 2005): each
+ * node has a score for each key, and the highest wins.
+ *
+ * For few nodes, with any weights and exact preferences: when a node goes, its keys go to their next node, and no others
+ * move. The fullest of ten equal nodes has 1 % more keys than the average, of a hundred 3 %. For more than some hundred
+ * nodes use `Maglev` or `HashRing`.
+ *
+ * O(nodes) a lookup, about 3 ns for each; 16 bytes a node.
+ *
+ * @throws InvalidOptionError
+ */
+export class RendezvousHash extends LaidOut {
+  readonly #nodeHash: KeyHash;
+
+  constructor(nodes: Nodes = [], options: RendezvousHashOptions = {}) {
+    const { hash = hashKey32 } = checkOptions('options', options);
+    checkOptionKeys('RendezvousHash', options, 'hash');
+    super(hash);
+    this.#nodeHash = hash;
+    this.addAll(nodes);
+  }
+
+  /** @internal */
+  protected layOut(names: readonly string[], weights: readonly number[]): Layout {
+    const hashes = Uint32Array.from(names, (name) => this.#nodeHash(name, 0));
+    // A second hash sets nodes apart whose first ones collide: one of them would have no keys at all.
+    const offsets = Uint32Array.from(names, (name) => this.#nodeHash(name, 1));
+    const equal = weights.every((weight) => weight === weights[0]);
+    return equal ? new EqualScores(hashes, offsets) : new Scores(hashes, offsets, Float64Array.from(weights));
+  }
+}
+
+/** Scores while all weights are equal: the higher the random bits, the higher the score. */
+class EqualScores implements Layout {
+  readonly #hashes: Uint32Array;
+  readonly #offsets: Uint32Array;
+
+  constructor(hashes: Uint32Array, offsets: Uint32Array) {
+    this.#hashes = hashes;
+    this.#offsets = offsets;
+  }
+
+  first(hash: number): number {
+    const hashes = this.#hashes;
+    const offsets = this.#offsets;
+    let best = 0;
+    let most = 0; // and not -1: all values are then unsigned integers, which are compared faster than doubles
+    for (let node = 0; node < hashes.length; node++) {
+      const bits = mix32((hash ^ hashes[node]!) + offsets[node]!);
+      if (bits <= most) continue;
+      best = node;
+      most = bits;
+    }
+    return best;
+  }
+
+  preferred(hash: number, wanted: number): Iterable<number> {
+    const costs = this.#hashes.map((own, node) => 2 ** 32 - 1 - mix32((hash ^ own) + this.#offsets[node]!));
+    return byCost(costs, wanted);
+  }
+}
+
+/** Scores by weight. The highest score -w / ln u is the lowest cost -ln u / w. */
+class Scores implements Layout {
+  readonly #hashes: Uint32Array;
+  readonly #offsets: Uint32Array;
+  readonly #weights: Float64Array;
+
+  constructor(hashes: Uint32Array, offsets: Uint32Array, weights: Float64Array) {
+    this.#hashes = hashes;
+    this.#offsets = offsets;
+    this.#weights = weights;
+  }
+
+  first(hash: number): number {
+    let best = 0;
+    let least = Infinity;
+    for (let node = 0; node < this.#hashes.length; node++) {
+      const bits = mix32((hash ^ this.#hashes[node]!) + this.#offsets[node]!);
+      const weight = this.#weights[node]!;
+      // 1 - u is a lower bound of -ln u, also as computed: of n nodes about ln n need the logarithm.
+      if ((1 - unitOf(bits)) / weight >= least) continue;
+      const cost = minusLog(bits) / weight;
+      if (cost >= least) continue;
+      best = node;
+      least = cost;
+    }
+    return best;
+  }
+
+  preferred(hash: number, wanted: number): Iterable<number> {
+    const costs = Float64Array.from(
+      this.#hashes,
+      (own, node) => minusLog(mix32((hash ^ own) + this.#offsets[node]!)) / this.#weights[node]!,
+    );
+    return byCost(costs, wanted);
+  }
+}
+
+/** The numbers of the lowest costs; of equal ones, which may be infinite, the lower number comes first. */
+function byCost(costs: Float64Array | Uint32Array, wanted: number): number[] {
+  const compare = (a: number, b: number): number => (costs[a]! < costs[b]! ? -1 : costs[a]! > costs[b]! ? 1 : a - b);
+  return Array.from(costs, (_, node) => node)
+    .sort(compare)
+    .slice(0, wanted);
+}
+
+/** The number strictly between 0 and 1 that 32 random bits stand for: the middle of their interval. Exact. */
+export function unitOf(bits: number): number {
+  return (bits + 0.5) / 2 ** 32;
+}
+
+/**
+ * -ln of {@link unitOf}, to 15 digits. `Math.log` may differ in its last bit from one engine to the next, and then two
+ * processes could place a key differently; here are only operations that IEEE 754 defines to the last bit.
+ *
+ * Strictly decreasing in `bits`: neighbours differ by more than 10^-10 of their value. Never below 1 - `unitOf(bits)`, by
+ * ln x <= x - 1: both hold with a margin far above the error, and tests hold them where it is least.
+ */
+export function minusLog(bits: number): number {
+  // u = fraction / 2^exponent, exactly: in [1/2, 1), then in [0.707, 1.414), so that nothing cancels near u = 1.
+  let exponent = Math.clz32(bits);
+  let fraction = bits === 0 ? 0.5 : (((bits << exponent) >>> 0) + ((1 << exponent) >>> 0) / 2) / 2 ** 32;
+  if (fraction < Math.SQRT1_2) {
+    fraction *= 2;
+    exponent++;
+  }
+  // ln f = 2 artanh s with |s| < 0.172: the first term left out is below 10^-16.
+  const s = (fraction - 1) / (fraction + 1);
+  const z = s * s;
+  const tail = z * (1 / 11 + z * (1 / 13 + z * (1 / 15 + z * (1 / 17 + z * (1 / 19)))));
+  const series = 1 + z * (1 / 3 + z * (1 / 5 + z * (1 / 7 + z * (1 / 9 + tail))));
+  return exponent * Math.LN2 - 2 * s * series;
+}

@@ -1,0 +1,163 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import type { Nodes } from './consistent-hash.js';
+import { hashKey32, type KeyHash } from './key.js';
+import { LaidOut, type Layout } from './laid-out.js';
+import { hashNumbered } from './numbered.js';
+import { KeptPoints, type PointList, type Points } from './points.js';
+
+/** What fits into memory, half a gigabyte and as much again while it is sorted. */
+export const MAX_POINTS = 2 ** 26;
+
+/**
+ * The base of rings: each node has points on a circle of hashes, and a key belongs to the node of the next point (Karger et
+ * al. 1997). The points are computed at the first lookup after a change.
+ */
+export abstract class Ring extends LaidOut {
+  /** Whether points with equal hashes count once, for the name that comes first. @internal */
+  protected readonly isDistinct: boolean = false;
+  readonly #kept = new KeptPoints();
+  #circle: Circle | null = null;
+
+  constructor(nodes: Nodes, hash: KeyHash) {
+    super(hash);
+    this.addAll(nodes);
+  }
+
+  /** Adds the points of all nodes that have a weight, each with the index of its node in `nodes`. */
+  protected abstract addPoints(nodes: readonly string[], weights: readonly number[], points: PointList): void;
+
+  /**
+   * For rings on which the points of a node follow from its name and one number: that number for each node. `addPoints` is
+   * then given these in place of weights, and only the nodes that came or whose number changed.
+   *
+   * @internal
+   */
+  protected sizes(_weights: readonly number[]): readonly number[] | null {
+    return null;
+  }
+
+  /** How many points there are. */
+  get points(): number {
+    return this.get('') === undefined ? 0 : this.#circle!.count(); // a lookup lays them out
+  }
+
+  /** @internal */
+  protected layOut(nodes: readonly string[], weights: readonly number[]): Layout {
+    const sizes = this.sizes(weights);
+    const kept = sizes === null ? new KeptPoints() : this.#kept;
+    const points = kept.update(nodes, sizes ?? weights, (...changed) => this.addPoints(...changed));
+    return (this.#circle = new Circle(points, this.isDistinct));
+  }
+}
+
+/** There may be no points although there are nodes: of weights too small for one. Then no node is found. */
+class Circle implements Layout {
+  readonly #points: Points;
+  readonly #isDistinct: boolean;
+
+  constructor(points: Points, isDistinct: boolean) {
+    this.#points = points;
+    this.#isDistinct = isDistinct;
+  }
+
+  first(hash: number): number {
+    const points = this.#points;
+    return points.length === 0 ? -1 : points.node(points.next(hash));
+  }
+
+  preferred(hash: number, wanted: number): Iterable<number> {
+    const points = this.#points;
+    const found = new Set<number>();
+    for (let step = 0, at = points.next(hash); step < points.length && found.size < wanted; step++) {
+      if (this.#counts(at)) found.add(points.node(at));
+      at = at + 1 === points.length ? 0 : at + 1;
+    }
+    return found;
+  }
+
+  count(): number {
+    let count = 0;
+    for (let at = 0; at < this.#points.length; at++) if (this.#counts(at)) count++;
+    return count;
+  }
+
+  #counts(at: number): boolean {
+    return !this.#isDistinct || !this.#points.isRepeated(at);
+  }
+}
+
+/** Options of {@link HashRing}. */
+export interface HashRingOptions {
+  /**
+   * How many points a node of weight 1 has.
+   *
+   * @defaultValue 160: the fullest of ten nodes then has about 12 % more keys than the average. Four times as many halve
+   * that
+   */
+  readonly pointsPerNode?: number;
+  /** Hashes keys and points. @defaultValue `hashKey32` */
+  readonly hash?: KeyHash;
+}
+
+/** Up to so many points weights are what they say. As many as the largest ring of Envoy has. */
+const MAX_WEIGHED_POINTS = 2 ** 23;
+/** From so many points of one node on it is worth hashing them together. */
+const MANY_POINTS = 1024;
+
+/**
+ * A hash ring (Karger et al. 1997). **Begin with this one.** When a node comes or goes, only its keys move.
+ *
+ * If shares must be more equal than a few percent use `Maglev` or `RendezvousHash`; to agree with clients of memcached,
+ * `KetamaRing`.
+ *
+ * A node has `pointsPerNode` points for each unit of weight. Above 8,388,608 points in all, weights count as shares
+ * instead: most keys move once, and then unequal weights move a few keys between other nodes when one comes or goes.
+ *
+ * O(1) a lookup, 10 bytes a point. The first lookup after a change takes O(points).
+ *
+ * @throws InvalidOptionError
+ */
+export class HashRing extends Ring {
+  readonly #pointsPerNode: number;
+  readonly #pointHash: KeyHash;
+
+  constructor(nodes: Nodes = [], options: HashRingOptions = {}) {
+    const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
+    checkOptionKeys('HashRing', options, 'pointsPerNode hash');
+    super([], hash);
+    this.#pointHash = hash;
+    this.#pointsPerNode = checkNumber('pointsPerNode', pointsPerNode, { min: 1, max: 65_536 });
+    this.addAll(nodes);
+  }
+
+  /** @internal */
+  protected override admit(node: string, weight: number): void {
+    const count = this.takenWith(node, weight);
+    const most = Math.floor(MAX_POINTS / count);
+    if (this.#pointsPerNode > most)
+      throw new InvalidOptionError('pointsPerNode', this.#pointsPerNode, `at most ${most} for ${count} nodes`);
+  }
+
+  /** @internal */
+  protected override sizes(weights: readonly number[]): readonly number[] {
+    const counts = weights.map((weight) => Math.round(weight * this.#pointsPerNode));
+    const equal = weights.length * this.#pointsPerNode;
+    if (sum(counts) <= Math.max(MAX_WEIGHED_POINTS, equal)) return counts;
+    const total = sum(weights);
+    return weights.map((weight) => Math.round((weight / total) * equal));
+  }
+
+  /** @internal */
+  protected addPoints(nodes: readonly string[], counts: readonly number[], points: PointList): void {
+    nodes.forEach((node, number) => {
+      const count = counts[number]!;
+      if (count >= MANY_POINTS && this.#pointHash === hashKey32) points.addAll(hashNumbered(`${node}#`, count), number);
+      else for (let i = 0; i < count; i++) points.add(this.#pointHash(`${node}#${i}`), number);
+    });
+  }
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}

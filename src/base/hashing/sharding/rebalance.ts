@@ -1,0 +1,343 @@
+import { InvalidOptionError } from '../../core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../core/options.js';
+import { checkNodes, type Nodes } from '../consistent-hash.js';
+import { grouped } from '../zones.js';
+import { FlowNetwork } from './flow.js';
+import { movesBetween, type Move } from './move.js';
+import { MAX_REPLICAS } from './shard-map-json.js';
+import { checkMap, type ShardMap } from './shard-map.js';
+
+/** How many pairs of a shard and a node are looked at: some 70 bytes of memory each while a plan is made. */
+const MAX_PLACES = 2 ** 22;
+
+/** Options of {@link rebalance}. */
+export interface RebalanceOptions {
+  /**
+   * How many replicas each shard has.
+   *
+   * @defaultValue as many as the shard with the most has now; 1 if there are none
+   */
+  readonly replicas?: number;
+  /**
+   * The zone of a node: what fails together. Each zone has one replica of a shard before any has two.
+   *
+   * @defaultValue no zones
+   */
+  readonly zoneOf?: (node: string) => string;
+}
+
+/**
+ * The moves from one map to another with the same shards. O(shards).
+ *
+ * @throws InvalidOptionError when the shards differ
+ */
+export function planMoves(from: ShardMap, to: ShardMap): Move[] {
+  checkMap('from', from);
+  checkMap('to', to);
+  if (!from.hasSameShards(to))
+    throw new InvalidOptionError('to', to, 'a map with the same shards; split or merge first');
+  return from.shards.flatMap(({ id, nodes }, i) => movesBetween(id, nodes, to.shards[i]!.nodes));
+}
+
+/**
+ * Plans the fewest moves after which each node has its fair share by weight, and the replicas of a shard are on different
+ * nodes and, if possible, zones. Use it to place a new map, to add, drain (weight 0) or remove nodes, and to change the
+ * number of replicas. Equal inputs give equal plans everywhere.
+ *
+ * It does not look at the size or load of shards, nor at which replica is the primary. 1,024 shards and 100 nodes take 40
+ * ms, 16,384 and 100 half a second. Above 4,194,304 pairs of shard and node a plan may copy a few replicas more than the
+ * fewest.
+ *
+ * @param nodes - names, or names with weights; at least as many with a weight as there are replicas
+ * @throws InvalidOptionError
+ */
+export function rebalance(map: ShardMap, nodes: Nodes, options: RebalanceOptions = {}): Move[] {
+  checkOptions('options', options);
+  checkOptionKeys('rebalance', options, 'replicas zoneOf');
+  const present = checkMap('map', map).shards.reduce((most, shard) => Math.max(most, shard.nodes.length), 1);
+  const replicas = checkNumber('replicas', options.replicas ?? present, { min: 1, max: MAX_REPLICAS });
+  const places = placesOf(nodes, options.zoneOf);
+  if (places.length < replicas)
+    throw new InvalidOptionError('replicas', replicas, `at most ${places.length}, the number of nodes with a weight`);
+  const targets = new Placement(map, replicas, places).targets();
+  return map.shards.flatMap(({ id, nodes: before }, i) => movesBetween(id, before, targets[i]!));
+}
+
+interface Place {
+  readonly node: string;
+  readonly weight: number;
+  readonly zone: string;
+}
+
+/** The nodes that are to hold something, in ascending order. Without zones all are in one. */
+function placesOf(nodes: Nodes, zoneOf: (node: string) => string = () => ''): Place[] {
+  const weights = new Map(checkNodes(nodes));
+  const names = [...weights.keys()].filter((name) => weights.get(name)! > 0).sort();
+  return names.map((node) => ({ node, weight: weights.get(node)!, zone: checkZone(node, zoneOf(node)) }));
+}
+
+function checkZone(node: string, zone: string): string {
+  if (typeof zone === 'string') return zone;
+  throw new InvalidOptionError(`zoneOf(${JSON.stringify(node)})`, zone, 'the name of a zone');
+}
+
+/** The nodes that a shard may go to, and their edges in the network. */
+interface Links {
+  readonly places: number[];
+  readonly edges: number[];
+}
+
+/** Which nodes hold which shards, as a flow: source, shards, shards in zones, nodes, sink. */
+class Placement {
+  readonly #map: ShardMap;
+  readonly #replicas: number;
+  readonly #places: readonly Place[];
+  readonly #zones: readonly Zone[];
+  readonly #shares: readonly number[];
+
+  constructor(map: ShardMap, replicas: number, places: readonly Place[]) {
+    this.#map = map;
+    this.#replicas = replicas;
+    this.#places = places;
+    this.#zones = zonesOf(places, replicas);
+    this.#shares = this.#fairShares();
+  }
+
+  /** The nodes of each shard. */
+  targets(): string[][] {
+    const { shards } = this.#map;
+    if (shards.length * this.#places.length <= MAX_PLACES) return this.#place(allChoices(shards.length, this.#zones))!;
+    this.#requireRoom(shards.length * Math.min(this.#replicas + 1, this.#places.length)); // each has more choices than it needs
+    const numbers = new Map(this.#places.map(({ node }, place) => [node, place]));
+    const holders = shards.map(({ nodes }) => nodes.map((node) => numbers.get(node)).filter((n) => n !== undefined));
+    const field = { holders, zones: this.#zones, shares: this.#shares, replicas: this.#replicas };
+    for (let breadth = 2; ; breadth *= 2) {
+      const targets = this.#place(someChoices(field, breadth));
+      if (targets !== null) return targets;
+    }
+  }
+
+  /** The nodes of each shard, among those that it may go to; null when these do not admit a fair plan. */
+  #place(choices: readonly Choices[]): string[][] | null {
+    const network = this.#networkFor(choices);
+    const { links, optional } = this.#connect(network, choices);
+    const total = choices.length * this.#replicas;
+    // There is a fractional flow, the fair shares, so there is one in whole numbers, if all nodes may be chosen.
+    const needed = sum(this.#shares.map(Math.floor)) + choices.length * sum(this.#zones.map(({ min }) => min));
+    if (network.run(0, 1) < total || sum(optional.map((edge) => network.flow(edge))) > 2 * total - needed) return null;
+    return links.map((ofShard, shard) => {
+      const chosen = ofShard.places.filter((_, i) => network.flow(ofShard.edges[i]!) > 0).sort((a, b) => a - b);
+      const nodes = chosen.map((place) => this.#places[place]!.node);
+      const first = shard % this.#replicas; // not always the same node before the others: the first is the primary
+      return [...nodes.slice(first), ...nodes.slice(0, first)];
+    });
+  }
+
+  #networkFor(choices: readonly Choices[]): FlowNetwork {
+    const [shards, places] = [choices.length, this.#places.length];
+    const pools = sum(choices.map(({ size }) => size));
+    const pairs = sum(choices.map((zones) => sum(Array.from(zones.values(), ({ length }) => length))));
+    this.#requireRoom(pairs);
+    return new FlowNetwork(2 + shards + pools + places, shards + 2 * pools + pairs + 2 * places);
+  }
+
+  /** @param pairs - of a shard and a node that it may go to */
+  #requireRoom(pairs: number): void {
+    if (pairs <= MAX_PLACES) return;
+    const allowed = `lower for ${this.#map.shards.length} shards on ${this.#places.length} nodes, or there must be fewer shards`;
+    throw new InvalidOptionError('replicas', this.#replicas, allowed);
+  }
+
+  /** Adds all edges. Returns, for each shard, those to its nodes; and those for what may be and need not. */
+  #connect(network: FlowNetwork, choices: readonly Choices[]): { links: Links[]; optional: number[] } {
+    const { shards } = this.#map;
+    /** More than all copies together: what must be is cheaper than what may be by this. */
+    const cost = shards.length * this.#replicas + 1;
+    const optional: number[] = [];
+    let pool = 2 + shards.length;
+    const firstPlace = pool + sum(choices.map(({ size }) => size));
+    this.#shares.forEach((share, place) => {
+      const least = Math.floor(share);
+      network.edge(firstPlace + place, 1, least, 0);
+      optional.push(network.edge(firstPlace + place, 1, Math.ceil(share) - least, cost));
+    });
+    const links = shards.map(({ nodes }, shard) => {
+      const ofShard: Links = { places: [], edges: [] };
+      network.edge(0, 2 + shard, this.#replicas, 0);
+      for (const [zone, places] of choices[shard]!) {
+        const { min, max } = this.#zones[zone]!;
+        if (min > 0) network.edge(2 + shard, pool, min, 0);
+        if (max > min) optional.push(network.edge(2 + shard, pool, max - min, cost));
+        for (const place of places) {
+          const copy = nodes.includes(this.#places[place]!.node) ? 0 : 1;
+          ofShard.places.push(place);
+          ofShard.edges.push(network.edge(pool, firstPlace + place, 1, copy));
+        }
+        pool++;
+      }
+      return ofShard;
+    });
+    return { links, optional };
+  }
+
+  /** How many replicas each node shall hold, as a fraction. */
+  #fairShares(): number[] {
+    const shards = this.#map.shards.length;
+    const weightOf = (places: readonly number[]): number => sum(places.map((place) => this.#places[place]!.weight));
+    const zoneShares = fairShares(
+      shards * this.#replicas,
+      this.#zones.map(({ places, min, max }) => ({ weight: weightOf(places), min: min * shards, max: max * shards })),
+    );
+    const shares: number[] = [];
+    this.#zones.forEach(({ places }, zone) => {
+      const claims = places.map((place) => ({ weight: this.#places[place]!.weight, min: 0, max: shards }));
+      fairShares(zoneShares[zone]!, claims).forEach((share, i) => (shares[places[i]!] = share));
+    });
+    return shares;
+  }
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}
+
+function zonesOf(places: readonly Place[], replicas: number): Zone[] {
+  const members = [...grouped(places.keys(), (place) => places[place]!.zone).values()];
+  const sizes = members.map((inZone) => inZone.length);
+  const limits = zoneLimits(replicas, sizes);
+  return members.map((inZone, i) => ({ places: inZone, ...limits[i]! }));
+}
+
+/** What one may get, and in relation to what others get. */
+export interface Claim {
+  readonly weight: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Nearer to a whole number than this, it is one: a share that is exact must not be split by a rounding error. */
+const TOLERANCE = 1e-6;
+
+/**
+ * Divides an amount by weights where everyone has limits: there is one level such that each gets weight times it, or the
+ * limit that is passed. What is more or less than limits allow is settled among the others, as free space is among
+ * flexible items of CSS. The limits must admit the amount. O(claims) for each of a few rounds.
+ */
+export function fairShares(amount: number, claims: readonly Claim[]): number[] {
+  const shares = claims.map(() => 0);
+  let open = claims.map((_, i) => i);
+  let left = amount;
+  while (open.length > 0) {
+    const level = left / open.reduce((sum, i) => sum + claims[i]!.weight, 0);
+    let tooMuch = 0;
+    for (const i of open) {
+      const { weight, min, max } = claims[i]!;
+      shares[i] = Math.min(max, Math.max(min, weight * level));
+      tooMuch += shares[i] - weight * level;
+    }
+    // Those at the limits of the side that prevails stay there at every later level.
+    open = open.filter((i) => {
+      const over = shares[i]! - claims[i]!.weight * level;
+      const settled = tooMuch > TOLERANCE ? over > 0 : tooMuch < -TOLERANCE ? over < 0 : true;
+      if (settled) left -= shares[i]!;
+      return !settled;
+    });
+  }
+  return shares.map(snap);
+}
+
+function snap(share: number): number {
+  const whole = Math.round(share);
+  return Math.abs(share - whole) < TOLERANCE ? whole : share;
+}
+
+/**
+ * How many of `replicas` a zone may have, and must, so that each zone with nodes left is used once before any twice, and
+ * so on.
+ *
+ * @param sizes - the nodes of each zone, at least `replicas` together
+ */
+export function zoneLimits(
+  replicas: number,
+  sizes: readonly number[],
+): { readonly min: number; readonly max: number }[] {
+  const upTo = (level: number): number => sizes.reduce((sum, size) => sum + Math.min(size, level), 0);
+  let level = 0;
+  while (level < replicas && upTo(level + 1) <= replicas) level++;
+  return sizes.map((size) => ({ min: Math.min(size, level), max: Math.min(size, level + 1) }));
+}
+
+/** The nodes that are a zone, by number, and how many replicas of a shard it has at least and at most. */
+export interface Zone {
+  readonly places: readonly number[];
+  readonly min: number;
+  readonly max: number;
+}
+
+/** Where a shard may go: by the number of a zone, its nodes in the order in which they are tried. */
+export type Choices = ReadonlyMap<number, readonly number[]>;
+
+/** All nodes, for each shard in another order. */
+function allChoices(shards: number, zones: readonly Zone[]): Choices[] {
+  const choicesOf = (shard: number): Choices => new Map(zones.map(({ places }, i) => [i, inTurn(places, shard)]));
+  return Array.from({ length: shards }, (_, shard) => choicesOf(shard));
+}
+
+/** What {@link someChoices} chooses from. */
+export interface Field {
+  /** By shard: who holds it now. */
+  readonly holders: readonly (readonly number[])[];
+  readonly zones: readonly Zone[];
+  /** How many replicas each node shall hold. */
+  readonly shares: readonly number[];
+  readonly replicas: number;
+}
+
+/** How many choices all shards together have that lack replicas. */
+const ROOM = 2 ** 20;
+
+/**
+ * Some nodes for each shard: those that hold it, a few of several zones, and for each node some more shards than it shall
+ * hold. Shards that lack replicas have many, all nodes if they are few: else others would have to make way for them. The number
+ * grows with the replicas and not with the product of shards and nodes.
+ *
+ * @param breadth - how many more than needed
+ */
+function someChoices({ holders, zones, shares, replicas }: Field, breadth: number): Choices[] {
+  const shards = holders.length;
+  const zoneOf = new Uint32Array(shares.length);
+  zones.forEach(({ places }, zone) => places.forEach((place) => (zoneOf[place] = zone)));
+  const numbers = [...zones.keys()];
+  const all = [...shares.keys()];
+  const room = Math.floor(ROOM / holders.filter((held) => held.length < replicas).length);
+  const lacking = Float64Array.from(shares);
+  const chosen = holders.map((held, shard) => {
+    for (const place of held) lacking[place]!--;
+    const missing = Math.max(0, replicas - held.length);
+    const few = inTurn(numbers, shard, replicas + breadth).flatMap((zone) =>
+      inTurn(zones[zone]!.places, shard, Math.min(missing, zones[zone]!.max) + breadth),
+    );
+    return new Set([...held, ...few, ...(missing > 0 ? inTurn(all, shard, room) : [])]);
+  });
+  lacking.forEach((share, place) => {
+    const count = Math.min(shards, Math.ceil((Math.max(0, share) * breadth) / 2) + breadth);
+    // Evenly spaced, and for each node beginning elsewhere.
+    for (let i = 0; i < count; i++) chosen[(place + Math.floor((i * shards) / count)) % shards]!.add(place);
+  });
+  return chosen.map((places) => grouped(places, (place) => zoneOf[place]!));
+}
+
+/**
+ * In another order for each shard: among plans of equal cost the first edges win, and with one order for all, nodes would
+ * have all their shards in common with the same few others, which then bear the load of one that fails.
+ */
+function inTurn(items: readonly number[], shard: number, wanted = items.length): number[] {
+  const count = items.length;
+  let step = 1 + (Math.floor(shard / count) % count);
+  while (commonDivisor(step, count) > 1) step = (step + 1) % count;
+  return Array.from({ length: Math.min(wanted, count) }, (_, i) => items[(shard + i * step) % count]!);
+}
+
+function commonDivisor(a: number, b: number): number {
+  return b === 0 ? a : commonDivisor(b, a % b);
+}

@@ -1,0 +1,195 @@
+import { InvalidOptionError } from '../../core/errors.js';
+import { checkList, checkNumber, checkOptionKeys } from '../../core/options.js';
+import type { Move } from './move.js';
+import { checkMap, type ShardMap } from './shard-map.js';
+
+/** Options of {@link Rebalancer}. */
+export interface RebalancerOptions {
+  /** How many moves run at a time. @defaultValue 8 */
+  readonly maxConcurrentMoves?: number;
+  /** How many of these a node takes part in. @defaultValue 2, as in Elasticsearch */
+  readonly maxMovesPerNode?: number;
+  /** How often a step is tried before its move is abandoned. @defaultValue 3 */
+  readonly maxAttempts?: number;
+}
+
+/** One half of a move, to be done now. Plain data. */
+export interface MoveStep {
+  /**
+   * `add`: copy the data of the shard to `node`, and keep it up to date from then on. `remove`: see to it that all clients
+   * know the map with the new replica; delete the data when the step is finished and its map published.
+   */
+  readonly type: 'add' | 'remove';
+  readonly shard: number;
+  readonly node: string;
+  readonly move: Move;
+}
+
+/** What {@link Rebalancer.status} tells. */
+export interface RebalancerStatus {
+  readonly waiting: number;
+  readonly running: readonly MoveStep[];
+  readonly finished: number;
+  /** Moves whose steps failed too often; they are not begun again. */
+  readonly abandoned: readonly Move[];
+}
+
+interface OpenMove {
+  readonly move: Move;
+  step: MoveStep;
+  attempts: number;
+}
+
+/**
+ * Carries out a plan step by step, with limits, and never loses a replica: the new one is in the map before the old one
+ * leaves it. Do the steps of `next()`, report each by `finished` or `failed`, and publish the map that `finished` returns.
+ * It has no clock and sends nothing.
+ *
+ * After a crash, or when the map changed otherwise, make a new one from the last published map and
+ * `planMoves` or `rebalance`.
+ *
+ * @throws InvalidOptionError for moves that do not fit the map, or name one node of a shard twice
+ */
+export class Rebalancer {
+  readonly #limits: Required<RebalancerOptions>;
+  readonly #running = new Map<string, OpenMove>();
+  readonly #abandoned: Move[] = [];
+  readonly #waiting: OpenMove[];
+  #finished = 0;
+  #map: ShardMap;
+
+  constructor(map: ShardMap, moves: readonly Move[], options: RebalancerOptions = {}) {
+    checkOptionKeys('Rebalancer', options, 'maxConcurrentMoves maxMovesPerNode maxAttempts');
+    const { maxConcurrentMoves = 8, maxMovesPerNode = 2, maxAttempts = 3 } = options;
+    checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });
+    checkNumber('maxMovesPerNode', maxMovesPerNode, { min: 1 });
+    checkNumber('maxAttempts', maxAttempts, { min: 1 });
+    this.#limits = { maxConcurrentMoves, maxMovesPerNode, maxAttempts };
+    checkMoves(checkMap('map', map), checkList('moves', moves, 'moves'));
+    this.#map = map;
+    this.#waiting = moves.flatMap((move) => {
+      const step = firstStep(move);
+      return step === null ? [] : [{ move, step, attempts: 0 }];
+    });
+  }
+
+  /** The map after all that has finished. */
+  get map(): ShardMap {
+    return this.#map;
+  }
+
+  /** Whether nothing runs and nothing waits. Some moves may have been abandoned. */
+  get done(): boolean {
+    return this.#running.size === 0 && this.#waiting.length === 0;
+  }
+
+  /** The steps to begin now. A step that failed comes again. Empty while limits are reached. */
+  next(): MoveStep[] {
+    const busy = this.#busyNodes();
+    const started: MoveStep[] = [];
+    for (let at = 0; at < this.#waiting.length && this.#running.size < this.#limits.maxConcurrentMoves;) {
+      const open = this.#waiting[at]!;
+      const nodes = nodesOf(open.move);
+      if (nodes.some((node) => (busy.get(node) ?? 0) >= this.#limits.maxMovesPerNode)) {
+        at++;
+        continue;
+      }
+      for (const node of nodes) busy.set(node, (busy.get(node) ?? 0) + 1);
+      this.#waiting.splice(at, 1);
+      open.attempts++;
+      this.#running.set(keyOf(open.step), open);
+      started.push(open.step);
+    }
+    return started;
+  }
+
+  /**
+   * The step is done. Returns the next map: publish it.
+   *
+   * @throws InvalidOptionError for a step that is not running
+   */
+  finished(step: MoveStep): ShardMap {
+    const open = this.#stop(step);
+    const { move } = open;
+    if (step.type === 'remove') {
+      this.#map = this.#map.move({ ...move, to: null });
+      this.#finished++;
+      return this.#map;
+    }
+    this.#map = withReplica(this.#map, move.shard, step.node, move.from);
+    if (move.from === null) this.#finished++;
+    // The other half comes first, so that no node holds more than it must for longer than it must.
+    else this.#waiting.unshift({ move, step: { ...step, type: 'remove', node: move.from }, attempts: 0 });
+    return this.#map;
+  }
+
+  /**
+   * The step has failed; the map stays as it is. The step is tried again later, unless this was the last attempt.
+   *
+   * @throws InvalidOptionError for a step that is not running
+   */
+  failed(step: MoveStep): void {
+    const open = this.#stop(step);
+    if (open.attempts < this.#limits.maxAttempts) this.#waiting.push(open);
+    else this.#abandoned.push(open.move);
+  }
+
+  /** The moves that wait, run, have finished and were abandoned. */
+  status(): RebalancerStatus {
+    return {
+      waiting: this.#waiting.length,
+      running: Array.from(this.#running.values(), ({ step }) => step),
+      finished: this.#finished,
+      abandoned: [...this.#abandoned],
+    };
+  }
+
+  #stop(step: MoveStep): OpenMove {
+    const key = keyOf(step);
+    const open = this.#running.get(key);
+    if (open === undefined) throw new InvalidOptionError('step', key, 'one that next() gave and that is under way');
+    this.#running.delete(key);
+    return open;
+  }
+
+  #busyNodes(): Map<string, number> {
+    const busy = new Map<string, number>();
+    for (const { move } of this.#running.values())
+      for (const node of nodesOf(move)) busy.set(node, (busy.get(node) ?? 0) + 1);
+    return busy;
+  }
+}
+
+/** Steps are compared by what they say, so that they may have been sent and come back. */
+function keyOf({ type, shard, node }: MoveStep): string {
+  return `${type} ${shard} ${node}`;
+}
+
+function nodesOf({ from, to }: Move): string[] {
+  return [from, to].filter((node) => node !== null);
+}
+
+function firstStep(move: Move): MoveStep | null {
+  const { shard, from, to } = move;
+  if (to !== null) return { type: 'add', shard, node: to, move };
+  return from === null ? null : { type: 'remove', shard, node: from, move };
+}
+
+/** The next map, with a replica before the one that it will follow, or at the end. */
+function withReplica(map: ShardMap, shard: number, node: string, successorOf: string | null): ShardMap {
+  const nodes = [...map.shard(shard)!.nodes];
+  nodes.splice(successorOf === null ? nodes.length : nodes.indexOf(successorOf) + 1, 0, node);
+  return map.assign(shard, nodes);
+}
+
+/** Moves are done in any order, so that each must fit whatever others were done before. */
+function checkMoves(map: ShardMap, moves: readonly Move[]): void {
+  map.move(moves);
+  const named = new Set<string>();
+  for (const move of moves)
+    for (const node of nodesOf(move)) {
+      const key = `${move.shard} ${node}`;
+      if (named.has(key)) throw new InvalidOptionError('moves', key, 'moves that name each node of a shard once');
+      named.add(key);
+    }
+}

@@ -1,0 +1,252 @@
+import { InvalidOptionError } from '../../core/errors.js';
+import { checkList, checkNumber, checkOptionKeys } from '../../core/options.js';
+import type { Key } from '../key.js';
+import { afterMove, type Move } from './move.js';
+import {
+  checkSplitKey,
+  compareKeys,
+  HashPartition,
+  MAX_SHARDS,
+  RangePartition,
+  type KeyRange,
+  type Partition,
+} from './partition.js';
+import {
+  formatShardMap,
+  isNodeName,
+  MAX_NODE_LENGTH,
+  MAX_REPLICAS,
+  parseShardMap,
+  type ShardMapJson,
+} from './shard-map-json.js';
+
+/** A part of the keys, and the nodes that hold it. */
+export interface Shard {
+  /** The id of the shard, which is never used again. */
+  readonly id: number;
+  /** The nodes of its replicas; the first is the primary, if there is one. */
+  readonly nodes: readonly string[];
+  /** Its keys in a map by range; null in a map by hash. */
+  readonly range: KeyRange | null;
+}
+
+/** Options of {@link ShardMap.byHash}. */
+export interface HashShardMapOptions {
+  /**
+   * The seed of `hashKey32`.
+   *
+   * @defaultValue 1, so that a `HashRing` within a shard, whose seed is 0, does not see a slice of its circle only
+   */
+  readonly seed?: number;
+}
+
+/**
+ * Says which shard a key is in, and which nodes hold it. Each change gives a new map with the next epoch. Keep the newest
+ * map where all agree on it, such as a replicated log, and send the epoch with every request; see {@link checkEpoch}.
+ *
+ * By hash: a fixed number of shards with equal shares of the keys. Take ten to a hundred for each node, since a shard moves
+ * as a whole. By range: neighbouring keys are together and can be scanned; shards split and merge; but keys that grow, such
+ * as timestamps, all go to one shard.
+ *
+ * {@link rebalance} plans which nodes hold what. If you cannot keep a map use a `HashRing`, which needs only the list of
+ * nodes.
+ */
+export class ShardMap {
+  /** The version: greater by 1 after each change. */
+  readonly epoch: number;
+  /** Whether keys are divided by their hashes or by their order. */
+  readonly by: 'hash' | 'range';
+  /** All shards: by id when by hash, in order of keys when by range. */
+  readonly shards: readonly Shard[];
+  readonly #partition: Partition;
+
+  private constructor(epoch: number, partition: Partition, shards: readonly Shard[]) {
+    this.epoch = epoch;
+    this.by = partition.by;
+    this.shards = shards;
+    this.#partition = partition;
+  }
+
+  /**
+   * A map of epoch 1 with this many shards by hash, without nodes. The number cannot change later.
+   *
+   * @param count - up to 65,536
+   * @throws InvalidOptionError
+   */
+  static byHash(count: number, options: HashShardMapOptions = {}): ShardMap {
+    const { seed = 1 } = checkOptionKeys('ShardMap.byHash', options, 'seed');
+    checkNumber('count', count, { min: 1, max: MAX_SHARDS });
+    checkNumber('seed', seed, { min: 0, max: 2 ** 32 - 1 });
+    const partition = new HashPartition(count, seed);
+    return new ShardMap(1, partition, shardsOf(partition, new Array<readonly string[]>(count).fill([])));
+  }
+
+  /**
+   * A map of epoch 1 with ranges of keys, ids from 0, on no nodes yet. Keys are in the order of their UTF-8, which is
+   * that of code points and not that of `<` for strings.
+   *
+   * @param splitKeys - the first keys of all ranges but the first, ascending. @defaultValue none: one range
+   * @throws InvalidOptionError
+   */
+  static byRange(splitKeys: Iterable<string> = []): ShardMap {
+    const starts = ['', ...checkList('splitKeys', splitKeys, 'keys')];
+    checkNumber('number of ranges', starts.length, { min: 1, max: MAX_SHARDS });
+    for (let i = 1; i < starts.length; i++)
+      if (compareKeys(starts[i - 1]!, checkSplitKey('split key', starts[i]!)) >= 0)
+        throw new InvalidOptionError('split key', starts[i], 'greater than the one before it, in the order of UTF-8');
+    const partition = new RangePartition([...starts], [...starts.keys()], starts.length);
+    return new ShardMap(1, partition, shardsOf(partition, new Array<readonly string[]>(starts.length).fill([])));
+  }
+
+  /**
+   * The map that `toJSON` made. Checks JSON from outside. O(shards).
+   *
+   * @throws MalformedError
+   */
+  static from(value: unknown): ShardMap {
+    if (value instanceof ShardMap) return value;
+    const { epoch, partition, replicas } = parseShardMap(value);
+    return new ShardMap(epoch, partition, shardsOf(partition, replicas));
+  }
+
+  /** The nodes of all shards, in ascending order. O(shards). */
+  get nodes(): string[] {
+    return [...new Set(this.shards.flatMap(({ nodes }) => nodes))].sort();
+  }
+
+  /** The shard of a key. By hash O(key length), by range O(log shards). */
+  locate(key: Key): Shard {
+    return this.shards[this.#partition.indexOfKey(key)]!;
+  }
+
+  /** A shard by its id; undefined when it does not exist. O(1). */
+  shard(id: number): Shard | undefined {
+    const index = this.#partition.indexOfId(id);
+    return index === undefined ? undefined : this.shards[index];
+  }
+
+  /** Whether the other map has the same shards, on whatever nodes. */
+  hasSameShards(other: ShardMap): boolean {
+    return this.#partition.equals(other.#partition);
+  }
+
+  /** The next map, in which these nodes hold the shard. O(shards). @throws InvalidOptionError */
+  assign(id: number, nodes: readonly string[]): ShardMap {
+    return this.#withNodes(new Map([[this.#indexOf('id', id), nodes]]));
+  }
+
+  /** The next map, with nodes chosen for every shard: `map.assignEach(({ id }) => ring.getN(String(id), 3))`. */
+  assignEach(nodesOf: (shard: Shard) => readonly string[]): ShardMap {
+    return this.#withNodes(new Map(this.shards.map((shard, index) => [index, nodesOf(shard)])));
+  }
+
+  /**
+   * The next map, after these moves: `map.move(rebalance(map, nodes))`. O(shards and moves).
+   *
+   * @throws InvalidOptionError for a move that does not fit
+   */
+  move(...moves: readonly (Move | readonly Move[])[]): ShardMap {
+    const changed = new Map<number, readonly string[]>();
+    for (const move of moves.flat()) {
+      const index = this.#indexOf('shard', move.shard);
+      changed.set(index, afterMove(changed.get(index) ?? this.shards[index]!.nodes, move));
+    }
+    return this.#withNodes(changed);
+  }
+
+  /**
+   * The next map, in which a range is split: the shard keeps the keys before `at`, and a new shard on the same nodes has
+   * the rest. Moves no data. O(shards).
+   *
+   * @param at - the first key of the new shard
+   * @throws InvalidOptionError
+   */
+  split(id: number, at: string): ShardMap {
+    const index = this.#indexOf('id', id);
+    const ranges = this.#ranges();
+    checkNumber('number of ranges', ranges.count + 1, { min: 1, max: MAX_SHARDS });
+    const shard = this.shards[index]!;
+    const range = shard.range!;
+    const inside = compareKeys(range.start, checkSplitKey('at', at)) < 0;
+    if (!inside || (range.end !== null && compareKeys(at, range.end) >= 0))
+      throw new InvalidOptionError('at', at, `a key within shard ${id}, after its first one`);
+    const left = freezeShard({ ...shard, range: { start: range.start, end: at } });
+    const right = freezeShard({ ...shard, id: ranges.nextId, range: { start: at, end: range.end } });
+    return this.#next(this.shards.toSpliced(index, 1, left, right), ranges.split(index, at));
+  }
+
+  /**
+   * The next map, in which a range and the next one are merged. Both must be on the same nodes. O(shards).
+   *
+   * @param id - the shard that stays
+   * @throws InvalidOptionError
+   */
+  merge(id: number): ShardMap {
+    const index = this.#indexOf('id', id);
+    const ranges = this.#ranges();
+    const [left, right] = [this.shards[index]!, this.shards[index + 1]];
+    if (right === undefined) throw new InvalidOptionError('id', id, 'a shard that has another one after it');
+    const together = left.nodes.length === right.nodes.length && left.nodes.every((node) => right.nodes.includes(node));
+    if (!together)
+      throw new InvalidOptionError('id', id, `a shard on the same nodes as shard ${right.id}; move the replicas first`);
+    const merged = freezeShard({ ...left, range: { start: left.range!.start, end: right.range!.end } });
+    return this.#next(this.shards.toSpliced(index, 2, merged), ranges.merge(index));
+  }
+
+  /** Plain data for `ShardMap.from`, with each name once; what `JSON.stringify` calls. O(shards). */
+  toJSON(): ShardMapJson {
+    const replicas = this.shards.map(({ nodes }) => nodes);
+    return formatShardMap({ epoch: this.epoch, partition: this.#partition, replicas });
+  }
+
+  #indexOf(name: string, id: number): number {
+    const index = this.#partition.indexOfId(id);
+    if (index === undefined) throw new InvalidOptionError(name, id, 'the id of a shard of this map');
+    return index;
+  }
+
+  #ranges(): RangePartition {
+    if (this.#partition.by === 'range') return this.#partition;
+    throw new InvalidOptionError('by', 'hash', 'range: shards by hash cannot be split or merged');
+  }
+
+  #withNodes(changed: ReadonlyMap<number, readonly string[]>): ShardMap {
+    const shards = [...this.shards];
+    for (const [index, nodes] of changed)
+      shards[index] = freezeShard({ ...shards[index]!, nodes: checkReplicas(nodes) });
+    return this.#next(shards);
+  }
+
+  #next(shards: Shard[], partition = this.#partition): ShardMap {
+    return new ShardMap(this.epoch + 1, partition, Object.freeze(shards));
+  }
+}
+
+function shardsOf(partition: Partition, replicas: readonly (readonly string[])[]): readonly Shard[] {
+  const shard = (nodes: readonly string[], index: number): Shard =>
+    freezeShard({ id: partition.idAt(index), nodes, range: partition.rangeAt(index) });
+  return Object.freeze(replicas.map(shard));
+}
+
+/** A map is shared by all who look at it, so that a change in place would reach them without a new epoch. */
+function freezeShard({ id, nodes, range }: Shard): Shard {
+  return Object.freeze({ id, nodes: Object.freeze([...nodes]), range: range === null ? null : Object.freeze(range) });
+}
+
+function checkReplicas(nodes: readonly string[]): readonly string[] {
+  const isArray: boolean = Array.isArray(nodes);
+  if (!isArray) throw new InvalidOptionError('nodes of a shard', nodes, 'an array of names');
+  checkNumber('number of replicas', nodes.length, { min: 0, max: MAX_REPLICAS });
+  for (const [i, node] of nodes.entries()) {
+    if (!isNodeName(node)) throw new InvalidOptionError('node', node, `a name of 1 to ${MAX_NODE_LENGTH} characters`);
+    if (nodes.indexOf(node) < i)
+      throw new InvalidOptionError('node', node, 'named once: replicas must be on different nodes');
+  }
+  return nodes;
+}
+
+/** Returns what is a map. The JSON of one looks like it, up to the first key that is located. @throws InvalidOptionError */
+export function checkMap(option: string, map: ShardMap): ShardMap {
+  if (typeof (map as Partial<ShardMap> | null | undefined)?.locate === 'function') return map;
+  throw new InvalidOptionError(option, map, 'a ShardMap; ShardMap.from(json) makes one of its JSON');
+}

@@ -1,0 +1,61 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNumber } from '../core/options.js';
+import type { ConsistentHash } from './consistent-hash.js';
+import type { Key } from './key.js';
+
+/**
+ * The zone of a node, or its zones from the widest to the narrowest, such as region, zone and rack. Must be the same in
+ * every process.
+ */
+export type ZoneOf = (node: string) => string | readonly string[];
+
+/**
+ * The nodes of a key in order of preference, but each zone once before any twice: for replicas and quorums that do not fail
+ * together. The first is that of `hash.get`. With nested zones this holds at each level, as for Cassandra's
+ * NetworkTopologyStrategy.
+ *
+ * For millions of keys use a `ShardMap` of `quorate/hashing/sharding` instead: this takes O(nodes log nodes) a key.
+ *
+ * @param count - how many nodes
+ * @throws InvalidOptionError
+ */
+export function spreadOverZones(hash: ConsistentHash, key: Key, count: number, zoneOf: ZoneOf): string[] {
+  checkNumber('count', count, { min: 0 });
+  const nodes = hash.getN(key, hash.nodes.length).map((name, position) => {
+    const zone = zoneOf(name);
+    if (typeof zone === 'string') return { name, position, path: [zone] };
+    if (Array.isArray(zone)) return { name, position, path: zone as readonly string[] };
+    throw new InvalidOptionError(`zoneOf(${JSON.stringify(name)})`, zone, 'the name of a zone, or an array of names');
+  });
+  return spread(nodes, 0)
+    .slice(0, count)
+    .map(({ name }) => name);
+}
+
+interface PlacedNode {
+  readonly name: string;
+  /** In the order of preference. */
+  readonly position: number;
+  readonly path: readonly string[];
+}
+
+/** The first of each zone at this depth in order of preference, then the second of each, and so on. */
+function spread(nodes: readonly PlacedNode[], depth: number): PlacedNode[] {
+  const zones = grouped(nodes, ({ path }) => path[depth]);
+  if (zones.size === 1 && nodes.every(({ path }) => path.length <= depth)) return [...nodes];
+  const ranked = Array.from(zones.values(), (inZone) => spread(inZone, depth + 1)).flatMap((inZone) =>
+    inZone.map((node, rank) => ({ node, rank })),
+  );
+  return ranked.sort((a, b) => a.rank - b.rank || a.node.position - b.node.position).map(({ node }) => node);
+}
+
+/** `Map.groupBy`, which Node.js 20 lacks. */
+export function grouped<Item, Group>(items: Iterable<Item>, groupOf: (item: Item) => Group): Map<Group, Item[]> {
+  const groups = new Map<Group, Item[]>();
+  for (const item of items) {
+    const group = groupOf(item);
+    if (!groups.has(group)) groups.set(group, []);
+    groups.get(group)!.push(item);
+  }
+  return groups;
+}

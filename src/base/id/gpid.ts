@@ -1,0 +1,120 @@
+import { InvalidOptionError, MalformedError } from '../core/errors.js';
+import { checkNumber, checkOptions } from '../core/options.js';
+import { canonicalIp } from './ip.js';
+
+/**
+ * A global process id: names one run of one process. Plain data. Two runs never share one as long as the clock of a
+ * machine is not set back across a restart that gets the same pid again; `nonce` covers that too. From Chen Shuo,
+ * "Multithreaded server programming in Linux with C++", section 9.4.
+ *
+ * Not a member's name: that stays the same across restarts (see `NodeId`), and this must not.
+ */
+export interface Gpid {
+  /** The address at which others know the machine, in the form {@link canonicalIp} returns. */
+  readonly ip: string;
+  /** The port that the process listens on, 0 to 65535; 0 when it listens on none. */
+  readonly port: number;
+  /** When the process started: microseconds since the Unix epoch, a safe integer (until the year 2255). */
+  readonly startTimeUs: number;
+  /** The operating system's process id, 1 to 2^32 - 1. */
+  readonly pid: number;
+  /**
+   * Tells runs apart where pid and clock do not suffice: containers, in which pids are small and the same at each start, and worker
+   * threads, which share a pid. 0 to 2^32 - 1. @defaultValue none, because elsewhere the other four suffice
+   */
+  readonly nonce?: number;
+}
+
+const MAX_UINT32 = 0xffff_ffff;
+/** The longest text: a full IPv6 address (39), a port (5), a safe integer (16), two 32-bit numbers (10), separators. */
+const MAX_LENGTH = 39 + 5 + 16 + 10 + 10 + 4;
+const ZERO = '0'.charCodeAt(0);
+const COLON = ':'.charCodeAt(0);
+
+/**
+ * The text of a gpid: `ip:port:start_time:pid`, or `ip:port:start_time:pid-nonce`, all numbers decimal. Canonical: equal
+ * gpids give equal texts, however their address was spelled, so texts can be compared and used as keys.
+ *
+ * @throws InvalidOptionError naming the field that is wrong
+ */
+export function formatGpid(gpid: Gpid): string {
+  const ip = canonicalIp(checkOptions('gpid', gpid, 'a Gpid').ip);
+  if (ip === null) throw new InvalidOptionError('ip', gpid.ip, 'an IPv4 or IPv6 address without a zone');
+  const port = checkNumber('port', gpid.port, { min: 0, max: 65535 });
+  const start = checkNumber('startTimeUs', gpid.startTimeUs, { min: 0 });
+  const pid = checkNumber('pid', gpid.pid, { min: 1, max: MAX_UINT32 });
+  const text = `${ip}:${port}:${start}:${pid}`;
+  return gpid.nonce === undefined ? text : `${text}-${checkNumber('nonce', gpid.nonce, { min: 0, max: MAX_UINT32 })}`;
+}
+
+/**
+ * The gpid of a text from outside. Strict: only what {@link formatGpid} writes is accepted, so that whoever compares
+ * texts without parsing them is never fooled by another spelling. Read from the right, because IPv6 contains colons.
+ *
+ * @throws MalformedError naming the field that is wrong
+ */
+export function parseGpid(text: string): Gpid {
+  if (typeof text !== 'string' || text.length > MAX_LENGTH)
+    throw new MalformedError(`a gpid is a text of at most ${MAX_LENGTH} characters`);
+  const pidAt = fieldBefore(text, text.length + 1);
+  const startAt = fieldBefore(text, pidAt);
+  const portAt = fieldBefore(text, startAt);
+  if (portAt === 0) throw malformed(text, 'it is not ip:port:start_time:pid');
+  const ip = text.slice(0, portAt - 1);
+  if (canonicalIp(ip) !== ip) throw malformed(text, 'its address is not an IP address in canonical form');
+  const dash = text.indexOf('-', pidAt);
+  if (dash !== -1 && text.includes('-', dash + 1)) throw malformed(text, 'it has more than one nonce');
+  const port = checkField(text, 'port', decimalAt(text, portAt, startAt - 1), 0, 65535);
+  const startTimeUs = checkField(text, 'start time', decimalAt(text, startAt, pidAt - 1), 0, Number.MAX_SAFE_INTEGER);
+  const pid = checkField(text, 'pid', decimalAt(text, pidAt, dash === -1 ? text.length : dash), 1, MAX_UINT32);
+  if (dash === -1) return { ip, port, startTimeUs, pid };
+  const nonce = checkField(text, 'nonce', decimalAt(text, dash + 1, text.length), 0, MAX_UINT32);
+  return { ip, port, startTimeUs, pid, nonce };
+}
+
+/**
+ * A total order of canonical gpids, as {@link parseGpid} returns them: by address (as text), port, start time, pid,
+ * nonce (none first). 0 exactly when their texts are equal. Runs at one address sort from old to new; beyond that the
+ * order only breaks ties and says nothing about time.
+ */
+export function compareGpids(a: Gpid, b: Gpid): number {
+  if (a.ip !== b.ip) return a.ip < b.ip ? -1 : 1;
+  return a.port - b.port || a.startTimeUs - b.startTimeUs || a.pid - b.pid || (a.nonce ?? -1) - (b.nonce ?? -1) || 0;
+}
+
+/**
+ * Whether `newer` is a later run at the address of `older`: same ip and port, later start. It has then taken the place
+ * of `older`, which is gone with all that it held in memory; it is no further member. `false` for the same run, for
+ * another address, and for runs with the same start, of which none can be called later.
+ */
+export function isRestartOf(newer: Gpid, older: Gpid): boolean {
+  return newer.ip === older.ip && newer.port === older.port && newer.startTimeUs > older.startTimeUs;
+}
+
+/** Where the field begins that stands before the one at `next`; 0 when no colon is before it. */
+function fieldBefore(text: string, next: number): number {
+  let at = Math.max(0, next - 1);
+  while (at > 0 && text.charCodeAt(at - 1) !== COLON) at--;
+  return at;
+}
+
+/** The number in a part of a text; `NaN` unless that is digits without a leading zero. */
+function decimalAt(text: string, start: number, end: number): number {
+  if (start === end || (text.charCodeAt(start) === ZERO && end > start + 1)) return NaN;
+  let value = 0;
+  for (let i = start; i < end; i++) {
+    const digit = text.charCodeAt(i) - ZERO;
+    if (digit < 0 || digit > 9) return NaN;
+    value = 10 * value + digit;
+  }
+  return value;
+}
+
+function checkField(text: string, field: string, value: number, min: number, max: number): number {
+  if (value >= min && value <= max) return value;
+  throw malformed(text, `its ${field} is not a decimal number from ${min} to ${max}`);
+}
+
+function malformed(text: string, reason: string): MalformedError {
+  return new MalformedError(`${JSON.stringify(text)} is not a gpid: ${reason}`);
+}

@@ -1,0 +1,139 @@
+import { QuorateError } from '../../core/errors.js';
+import type { NodeId } from '../../core/node-id.js';
+import { Remainders, type Remainder } from '../remainder.js';
+import { isSystem, type Part, type QuorumSystem } from '../system.js';
+import { namesOnce } from './failures.js';
+
+/** How many partial assignments may differ in what they leave to be decided. */
+const MAX_STATES = 50_000;
+/** How many numbers may be copied for them, and how many a step costs besides: it is given up after some seconds. */
+const MAX_COPIED = 300_000_000;
+const STEP = 50;
+/** How many sums of weights may be looked at where each member is named once, and how many may be in memory. */
+const MAX_SUMS = 50_000_000;
+const MAX_SUMS_AT_ONCE = 1_000_000;
+
+/**
+ * A number for each set of members, made of one for each member, such that sets which are decided alike can be taken together.
+ * `either` of a member that is up and of the same one that is not must be `empty`: then who is left open does not matter.
+ */
+export interface Measure {
+  /** Of one member that is up, or not. */
+  of(member: NodeId, up: boolean): number;
+  /** Of all sets that are put together of one of these and one of those, which have no members in common. */
+  both(one: number, other: number): number;
+  /** Of all sets of two kinds. */
+  either(one: number, other: number): number;
+  /** Of the set without members: `both` with it changes nothing. */
+  readonly empty: number;
+  /** Of no set at all: `either` with it changes nothing. */
+  readonly none: number;
+}
+
+/** The measure of all sets of members that contain a quorum, and of all that contain none. */
+export interface Measured {
+  readonly quorum: number;
+  readonly none: number;
+}
+
+/**
+ * Measures all sets of members. Where each member is named once, part by part: O(parts * sums of weights). Else by dynamic
+ * programming over the members: assignments that leave the same to be decided become one, so that grids and walls of a
+ * hundred members need some hundred thousand steps and not 2^n.
+ *
+ * @throws QuorateError with code `quorums-too-complex` when that takes too many steps
+ */
+export function measureSets(system: QuorumSystem, measure: Measure): Measured {
+  return namesOnce(system) ? measureParts(system, measure, { left: MAX_SUMS }) : measureAssignments(system, measure);
+}
+
+/** How many steps may still be taken. */
+interface Budget {
+  left: number;
+}
+
+function measureParts(part: Part, measure: Measure, budget: Budget): Measured {
+  if (!isSystem(part)) return { quorum: measure.of(part, true), none: measure.of(part, false) };
+  const { threshold, parts, weights } = part;
+  let open = weights.reduce((sum, weight) => sum + weight, 0);
+  let [quorum, none] = [measure.none, measure.none];
+  // By the weight that is satisfied so far, ascending, while that decides nothing.
+  let states: Sums = { sums: [], values: [] };
+  const add = (into: Sums, sum: number, value: number): void => {
+    if (sum >= threshold) quorum = measure.either(quorum, value);
+    else if (sum + open < threshold) none = measure.either(none, value);
+    else if (into.sums.at(-1) === sum) into.values.push(measure.either(into.values.pop()!, value));
+    else {
+      into.sums.push(sum);
+      into.values.push(value);
+    }
+  };
+  add(states, 0, measure.empty);
+  for (const [i, inner] of parts.entries()) {
+    if (states.sums.length === 0) break;
+    const own = measureParts(inner, measure, budget);
+    open -= weights[i]!;
+    const next: Sums = { sums: [], values: [] };
+    eachSum(states, weights[i]!, (sum, value, isSatisfied) =>
+      add(next, sum, measure.both(value, isSatisfied ? own.quorum : own.none)),
+    );
+    states = next;
+    budget.left -= states.sums.length;
+    if (budget.left < 0 || states.sums.length > MAX_SUMS_AT_ONCE) throw tooComplex();
+  }
+  return { quorum, none };
+}
+
+interface Sums {
+  readonly sums: number[];
+  readonly values: number[];
+}
+
+/** All sums without and with one weight more, ascending. */
+function eachSum(
+  { sums, values }: Sums,
+  weight: number,
+  take: (sum: number, value: number, isSatisfied: boolean) => void,
+): void {
+  for (let without = 0, having = 0; having < sums.length;) {
+    if (without < sums.length && sums[without]! <= sums[having]! + weight) {
+      take(sums[without]!, values[without]!, false);
+      without++;
+    } else {
+      take(sums[having]! + weight, values[having]!, true);
+      having++;
+    }
+  }
+}
+
+function measureAssignments(system: QuorumSystem, measure: Measure): Measured {
+  const remainders = new Remainders(system);
+  const decided = new Map([
+    ['+', measure.none],
+    ['-', measure.none],
+  ]);
+  let states = new Map<string, { readonly remainder: Remainder; readonly value: number }>();
+  let copied = 0;
+  const add = (into: typeof states, remainder: Remainder, value: number): void => {
+    const { key } = remainder;
+    const same = decided.get(key) ?? into.get(key)?.value ?? measure.none;
+    const all = measure.either(same, value);
+    if (decided.has(key)) decided.set(key, all);
+    else into.set(key, { remainder, value: all });
+    if (into.size > MAX_STATES || (copied += STEP + remainder.weights.length) > MAX_COPIED) throw tooComplex();
+  };
+  add(states, remainders.start, measure.empty);
+  for (const member of system.members) {
+    const next: typeof states = new Map();
+    for (const { remainder, value } of states.values())
+      for (const up of [true, false])
+        add(next, remainders.with(remainder, member, up), measure.both(value, measure.of(member, up)));
+    states = next;
+  }
+  return { quorum: decided.get('+')!, none: decided.get('-')! };
+}
+
+function tooComplex(): QuorateError {
+  const remedy = 'use fewer members, or nested parts that name each member once';
+  return new QuorateError('quorums-too-complex', `There are too many kinds of sets of members to look at; ${remedy}`);
+}

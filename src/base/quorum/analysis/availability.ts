@@ -1,0 +1,69 @@
+import type { NodeId } from '../../core/node-id.js';
+import { checkNumber, checkRecord } from '../../core/options.js';
+import { isPair, type ReadWriteSystem } from '../pairs.js';
+import { joint } from '../systems.js';
+import { isSystem, type QuorumSystem } from '../system.js';
+import { measureSets } from './assignments.js';
+import { fatalFailures, namesOnce } from './failures.js';
+
+/**
+ * How many members may fail, whichever they are, so that a quorum is left. Of a pair the lower number of both. `Infinity`
+ * where everything is a quorum; -1 where not even all members are one.
+ *
+ * For chances instead of the worst case use `failureProbability`.
+ *
+ * @throws QuorateError with code `quorums-too-complex` when it would take too long
+ */
+export function resilience(system: QuorumSystem | ReadWriteSystem): number {
+  if (isPair(system)) return Math.min(resilience(system.read), resilience(system.write));
+  const { threshold, parts, weights } = system;
+  if (weights.reduce((sum, weight) => sum + weight, 0) < threshold) return -1;
+  // Where every part is needed the weakest counts, also when parts have members in common.
+  if (threshold === parts.length && weights.every((weight) => weight === 1))
+    return Math.min(...parts.map((part) => (isSystem(part) ? resilience(part) : 0)));
+  if (namesOnce(system)) {
+    const { length } = system.members;
+    const failures = fatalFailures(system, new Array<number>(length).fill(1), length);
+    return failures > length ? Infinity : failures - 1;
+  }
+  const { none } = measureSets(system, {
+    of: (_member, up) => (up ? 0 : 1),
+    both: (one, other) => one + other,
+    either: Math.min,
+    empty: 0,
+    none: Infinity,
+  });
+  return none - 1;
+}
+
+/**
+ * The probability that no quorum is left when each member is down with its own probability, independently of the others;
+ * exact. Of a pair the probability that reads or writes have none. If members fail together, as those of one site, make the
+ * site a member.
+ *
+ * Takes a second for hundreds of members that are each named once, or a grid with ten in each row.
+ *
+ * @param probability - from 0 to 1, of all members or by member
+ * @throws InvalidOptionError; QuorateError with code `quorums-too-complex` when it would take much longer
+ */
+export function failureProbability(
+  system: QuorumSystem | ReadWriteSystem,
+  probability: number | Readonly<Record<NodeId, number>>,
+): number {
+  if (isPair(system)) return failureProbability(joint(system.read, system.write), probability);
+  if (typeof probability !== 'number') checkRecord('probability', probability, 'a number, or numbers by member');
+  const range = { min: 0, max: 1, integer: false };
+  const of = new Map<NodeId, number>();
+  for (const member of system.members) {
+    const own = typeof probability === 'number' ? probability : probability[member];
+    of.set(member, checkNumber(`probability of ${member}`, own, range));
+  }
+  const { none } = measureSets(system, {
+    of: (member, up) => (up ? 1 - of.get(member)! : of.get(member)!),
+    both: (one, other) => one * other,
+    either: (one, other) => one + other,
+    empty: 1,
+    none: 0,
+  });
+  return none;
+}

@@ -1,0 +1,190 @@
+import type { NodeId } from '../../core/node-id.js';
+import { checkNumber, checkOptionKeys } from '../../core/options.js';
+import { minimize } from '../intersection.js';
+import { hasReached } from '../reached.js';
+import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.js';
+import { fatalFailures, namesOnce } from './failures.js';
+import { compareSets, DEFAULT_LIMIT, named, tooMany, Work, type Positions } from './sets.js';
+
+/** What to list, for {@link minimalQuorums}. */
+export interface MinimalQuorumsOptions {
+  /**
+   * How many members of a quorum may fail such that the others are still one.
+   *
+   * @defaultValue 0
+   */
+  readonly resilience?: number;
+  /** How many to list at most. @defaultValue 100,000, which takes seconds */
+  readonly limit?: number;
+}
+
+/**
+ * All quorums of which no member can be left out, in the order of `system.members`. Their number grows exponentially: a
+ * majority of 19 has 92,378.
+ *
+ * @throws InvalidOptionError; QuorateError with code `quorums-too-many` above the limit
+ */
+export function minimalQuorums(system: QuorumSystem, options: MinimalQuorumsOptions = {}): NodeId[][] {
+  checkSystem('system', system);
+  checkOptionKeys('minimalQuorums', options, 'resilience limit');
+  const { members } = system;
+  const range = { min: 0, max: Math.max(1, members.length) };
+  const failures = checkNumber('resilience', options.resilience ?? 0, range);
+  const limit = checkNumber('limit', options.limit ?? DEFAULT_LIMIT, { min: 1 });
+  const sets = failures === 0 ? minimalSets(system, limit) : resilientSets(system, failures, limit);
+  return sets.map((set) => named(members, set));
+}
+
+/** The minimal quorums as positions in `members`. */
+export function minimalSets(system: QuorumSystem, limit: number): Positions[] {
+  const positions = new Map(system.members.map((member, i) => [member, i]));
+  const work = new Work(limit);
+  const candidates = candidatesOf(system, positions, limit, work);
+  const unique = new Map(candidates.map((set) => [set.join(), set]));
+  const values = new Float64Array(system.members.length);
+  const isMinimal = (set: Positions): boolean => {
+    work.add(2 * set.length * system.program.length);
+    values.fill(0);
+    for (const i of set) values[i] = 1;
+    return set.every((i) => {
+      values[i] = 0;
+      const critical = !hasReached(system, values, 1);
+      values[i] = 1;
+      return critical;
+    });
+  };
+  return [...unique.values()].filter(isMinimal).sort(compareSets);
+}
+
+/** What it takes to put one member into a set, in order, and into the name of the set. */
+const STEPS_A_MEMBER = 50;
+
+/** Members who satisfy some of the parts, and the weight of these. */
+interface Combination {
+  readonly set: Positions;
+  readonly weight: number;
+}
+
+/**
+ * Quorums among which are all minimal ones: those of minimal sets of parts, each part by each of its own. Others are there
+ * only where a member is named more than once, or a part needs nobody. One part after the other, so that members who are
+ * put together in several ways are there once; then each one that is not finished leads to another quorum, where no
+ * member is named twice.
+ */
+function candidatesOf(part: Part, positions: ReadonlyMap<NodeId, number>, limit: number, work: Work): Positions[] {
+  if (!isSystem(part)) return [[positions.get(part)!]];
+  const { threshold, parts, weights } = part;
+  // Heaviest first: then the part that reaches the threshold is the lightest, and without it or any other it is not reached.
+  const order = weights.map((_, i) => i).sort((a, b) => weights[b]! - weights[a]!);
+  const choices = order.map((i) => candidatesOf(parts[i]!, positions, limit, work));
+  const left = new Array<number>(order.length + 1).fill(0);
+  for (let at = order.length - 1; at >= 0; at--) left[at] = left[at + 1]! + weights[order[at]!]!;
+  const found = new Map<string, Positions>();
+  let partial = new Map<string, Combination>([['', { set: [], weight: 0 }]]);
+  for (const [at, i] of order.entries()) {
+    const next = new Map<string, Combination>();
+    const add = (set: Positions, weight: number): void => {
+      if (weight + left[at + 1]! < threshold) return;
+      work.add(STEPS_A_MEMBER * set.length);
+      const key = set.join();
+      if (weight >= threshold) found.set(key, set);
+      else if (weight >= (next.get(key)?.weight ?? 0)) next.set(key, { set, weight });
+      if (next.size > limit || found.size > limit) throw tooMany(limit);
+    };
+    for (const { set, weight } of partial.values()) {
+      for (const choice of choices[at]!) add(union(set, choice), weight + weights[i]!);
+      add(set, weight);
+    }
+    partial = next;
+  }
+  return threshold === 0 ? [[]] : [...found.values()];
+}
+
+function union(one: Positions, other: Positions): Positions {
+  return [...new Set([...one, ...other])].sort((a, b) => a - b);
+}
+
+/**
+ * The minimal sets that are quorums whichever `failures` of their members fail, as positions in `members`.
+ *
+ * @throws QuorateError with code `quorums-too-many`
+ */
+export function resilientSets(system: QuorumSystem, failures: number, limit: number): Positions[] {
+  const survives = survivalOf(system, failures, new Work(limit));
+  return setsThat(system, survives, limit);
+}
+
+/**
+ * The resilient sets that a strategy may want when latency matters: for each latency, those minimal among the sets that
+ * answer within it. A set may need a member more than is minimal, one that is fast, to answer in time.
+ */
+export function fastResilientSets(
+  system: QuorumSystem,
+  { failures, latenciesMs, limit }: { failures: number; latenciesMs: readonly number[]; limit: number },
+): Positions[] {
+  const survives = survivalOf(system, failures, new Work(limit));
+  const found = new Map<string, Positions>();
+  for (const withinMs of new Set(latenciesMs)) {
+    const answersInTime = (values: Float64Array): boolean => {
+      const fast = values.map((value, i) => (latenciesMs[i]! <= withinMs ? value : 0));
+      return hasReached(system, fast, 1) && survives(values);
+    };
+    for (const set of setsThat(system, answersInTime, limit)) found.set(set.join(), set);
+    if (found.size > limit) throw tooMany(limit);
+  }
+  return [...found.values()].sort(compareSets);
+}
+
+/** Tells whether the members of value 1 are a quorum when any `failures` of them fail. Leaves the values as they were. */
+function survivalOf(system: QuorumSystem, failures: number, work: Work): (values: Float64Array) => boolean {
+  const { members, program } = system;
+  const isQuorum = (values: Float64Array): boolean => {
+    work.add(2 * program.length);
+    return hasReached(system, values, 1);
+  };
+  const survives = (values: Float64Array, left: number): boolean => {
+    if (!isQuorum(values)) return false;
+    if (left === 0) return true;
+    // Failures that leave no quorum hit each quorum, so also this one: at least one of them is in it.
+    work.add(2 * members.length * program.length);
+    const present = members.filter((_, i) => values[i] === 1);
+    return minimize(system, present).every((member) => {
+      const i = members.indexOf(member);
+      values[i] = 0;
+      const rest = survives(values, left - 1);
+      values[i] = 1;
+      return rest;
+    });
+  };
+  if (failures === 0 || !namesOnce(system)) return (values) => survives(values, failures);
+  return (values) => {
+    work.add(5 * program.length * (failures + 1));
+    return fatalFailures(system, values, failures) > failures;
+  };
+}
+
+/** The minimal sets of members for which something holds that holds for all larger sets too. */
+function setsThat(system: QuorumSystem, holds: (values: Float64Array) => boolean, limit: number): Positions[] {
+  const { length } = system.members;
+  const found: Positions[] = [];
+  const values = new Float64Array(length).fill(1);
+  // `values` has the chosen members before `from`, and all from there on.
+  const visit = (from: number, chosen: Positions): void => {
+    if (!holds(values)) return;
+    if (!holdsOnly(chosen)) {
+      visit(from + 1, [...chosen, from]);
+      values[from] = 0;
+      visit(from + 1, chosen);
+      values[from] = 1;
+    } else if (chosen.every((left) => !holdsOnly(chosen.filter((i) => i !== left))) && found.push(chosen) > limit) {
+      throw tooMany(limit);
+    }
+  };
+  const holdsOnly = (set: Positions): boolean => {
+    const only = new Float64Array(length);
+    for (const i of set) only[i] = 1;
+    return holds(only);
+  };
+  visit(0, []);
+  return found;
+}

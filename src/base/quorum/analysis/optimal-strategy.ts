@@ -1,0 +1,257 @@
+import { InvalidOptionError } from '../../core/errors.js';
+import type { NodeId } from '../../core/node-id.js';
+import { checkNumber, checkOptionKeys, checkRecord } from '../../core/options.js';
+import { isPair, type ReadWriteSystem } from '../pairs.js';
+import type { QuorumSystem } from '../system.js';
+import { minimizeCost, type Column, type Row } from './linear-program.js';
+import { checkCapacity, checkLatencyMs, quorumLatencyMs, type Capacity, type MembersFigures } from './members.js';
+import { fastResilientSets, minimalSets, resilientSets } from './minimal-quorums.js';
+import { NoStrategyError, requireResilience, type Measure } from './no-strategy.js';
+import { named } from './sets.js';
+import {
+  checkReadFraction,
+  meanFraction,
+  Strategy,
+  type ReadFraction,
+  type WeightedQuorums,
+  type Workload,
+} from './strategy.js';
+
+/** What a strategy may have at most. */
+export interface StrategyLimits {
+  /** See `Strategy.load`. For a capacity of at least c it is 1 / c. */
+  readonly load?: number;
+  /** How many members a request is sent to, on average. */
+  readonly network?: number;
+  /** How long a request takes, on average. */
+  readonly latencyMs?: number;
+}
+
+/** What {@link optimalStrategy} needs to know. */
+export interface OptimalStrategyOptions {
+  /** One system for all requests, or one to read and one to write with. */
+  readonly system: QuorumSystem | ReadWriteSystem;
+  /**
+   * How much of the work is reading. Needed for a pair.
+   *
+   * @defaultValue a half
+   */
+  readonly readFraction?: ReadFraction;
+  /** What to make as small as possible. @defaultValue `'load'` */
+  readonly optimize?: Measure;
+  /** Limits on the other measures. @defaultValue none */
+  readonly limits?: StrategyLimits;
+  /** How many members of each quorum may fail. @defaultValue 0 */
+  readonly resilience?: number;
+  /** What the members can do. @defaultValue a capacity of 1 for each, and no latency */
+  readonly members?: MembersFigures;
+  /** How many quorums of each kind to weigh up. @defaultValue 10,000, which takes seconds */
+  readonly maxQuorums?: number;
+}
+
+/**
+ * How often to pick which quorum, so that load, network load or latency is as small as possible within limits on the others
+ * (Naor and Wool 1998, section 3; Whittaker et al. 2021). It is proved to be the best, to within 2e-7.
+ *
+ * Needs the package `yalps`. A thousand quorums take tens of milliseconds, ten thousand seconds.
+ *
+ * @throws InvalidOptionError; {@link NoStrategyError} when no strategy keeps the limits or no quorum is that resilient;
+ * QuorateError with code `missing-package` without yalps, `quorums-too-many` above `maxQuorums`, `quorums-too-complex` when
+ * no result can be proved
+ */
+export async function optimalStrategy(options: OptimalStrategyOptions): Promise<Strategy> {
+  checkOptionKeys('optimalStrategy', options, 'system readFraction optimize limits resilience members maxQuorums');
+  const problem = checkProblem(options);
+  const { optimize = 'load' } = options;
+  const strategy = await findStrategy(problem, optimize, problem.limits);
+  return strategy ?? explain(problem);
+}
+
+/**
+ * The load of a system: the part of all requests that the busiest member gets with the best strategy. Takes the options of
+ * {@link optimalStrategy}.
+ */
+export async function load(options: OptimalStrategyOptions): Promise<number> {
+  return (await optimalStrategy(options)).load(options.readFraction);
+}
+
+/**
+ * The capacity of a system: how many requests it can serve in a unit of time with the best strategy. Takes the options of
+ * {@link optimalStrategy}.
+ */
+export async function capacity(options: OptimalStrategyOptions): Promise<number> {
+  return (await optimalStrategy(options)).capacity(options.readFraction);
+}
+
+const MEASURES: readonly Measure[] = ['load', 'network', 'latencyMs'];
+
+function checkProblem(options: OptimalStrategyOptions): Problem {
+  const { system, optimize = 'load', limits = {}, members = {}, readFraction = isPair(system) ? NaN : 0.5 } = options;
+  checkOptionKeys('limits', limits, 'load network latencyMs');
+  checkRecord('members', members, 'figures by member');
+  if (!MEASURES.includes(optimize)) throw new InvalidOptionError('optimize', optimize, `one of ${MEASURES.join(', ')}`);
+  for (const measure of MEASURES) {
+    if (limits[measure] !== undefined) checkNumber(`limits.${measure}`, limits[measure], { min: 0, integer: false });
+  }
+  const ids: readonly NodeId[] = isPair(system)
+    ? [...new Set([...system.read.members, ...system.write.members])]
+    : system.members;
+  const needsLatency = optimize === 'latencyMs' || limits.latencyMs !== undefined;
+  return {
+    system,
+    workloads: checkReadFraction(readFraction),
+    limits,
+    failures: requireResilience(system, options.resilience ?? 0),
+    maxQuorums: checkNumber('maxQuorums', options.maxQuorums ?? 10_000, { min: 1 }),
+    members,
+    ids,
+    capacities: new Map(ids.map((member) => [member, checkCapacity(members, member)])),
+    latenciesMs: needsLatency ? new Map(ids.map((member) => [member, checkLatencyMs(members, member)])) : null,
+  };
+}
+
+/** @throws NoStrategyError naming the limit that cannot be kept even alone, and what could be */
+async function explain(problem: Problem): Promise<never> {
+  const { limits, workloads } = problem;
+  const readFraction = workloads.map(({ fraction, probability }) => [fraction, probability] as const);
+  const asked = MEASURES.filter((measure) => limits[measure] !== undefined);
+  for (const measure of asked) {
+    const strategy = (await findStrategy(problem, measure, {}))!;
+    const least = {
+      load: () => strategy.load(readFraction),
+      network: () => strategy.networkLoad(readFraction),
+      latencyMs: () => strategy.latencyMs(readFraction),
+    }[measure]();
+    if (least <= limits[measure]! * (1 + 1e-9)) continue;
+    throw new NoStrategyError(measure, `limits.${measure} is ${limits[measure]}; it must be at least ${least}`);
+  }
+  const together = asked.map((measure) => `limits.${measure} ${limits[measure]}`).join(' and ');
+  throw new NoStrategyError(null, `No strategy keeps ${together} together; raise one of them`);
+}
+
+/** What a strategy is wanted for, all checked. */
+interface Problem {
+  readonly system: QuorumSystem | ReadWriteSystem;
+  readonly workloads: readonly Workload[];
+  readonly limits: Readonly<Partial<Record<Measure, number>>>;
+  readonly failures: number;
+  readonly maxQuorums: number;
+  readonly members: MembersFigures;
+  /** All members of the system. */
+  readonly ids: readonly NodeId[];
+  readonly capacities: ReadonlyMap<NodeId, Capacity>;
+  /** Null when nobody asks for latencies. */
+  readonly latenciesMs: ReadonlyMap<NodeId, number> | null;
+}
+
+/** The quorums of one kind of request: a strategy has probabilities that add up to 1 for each kind. */
+interface Kind {
+  readonly system: QuorumSystem;
+  readonly quorums: readonly (readonly NodeId[])[];
+  /** How much of the work it is. */
+  readonly share: number;
+  /** What one picked quorum adds to the load of its member, at a read fraction. */
+  readonly loadAt: (capacity: Capacity, fraction: number) => number;
+}
+
+/** A column and what it adds to each measure. */
+interface MeasuredColumn extends Pick<Column, 'coefficients'> {
+  readonly measures: Readonly<Record<Measure, number>>;
+}
+
+/** The strategy with the least of one measure, or null when none keeps the limits. */
+async function findStrategy(problem: Problem, optimize: Measure, limits: Problem['limits']): Promise<Strategy | null> {
+  const kinds = kindsOf(problem);
+  const { columns, rows } = programOf(problem, kinds, optimize === 'load' || limits.load !== undefined);
+  const unit = unitsOf(problem);
+  const limited = Object.entries(limits).map(([measure, max], i) => ({
+    measure: measure as Measure,
+    row: rows.length + i,
+    max: max / unit[measure as Measure],
+  }));
+  const values = await minimizeCost(
+    columns.map(({ coefficients, measures }) => ({
+      cost: measures[optimize],
+      atMost: measures.load > 0 ? (limits.load ?? 0) / unit.load / measures.load : 1,
+      coefficients: [...coefficients, ...limited.map(({ measure, row }) => [row, measures[measure]] as const)],
+    })),
+    [...rows, ...limited.map(({ max }) => ({ max }))],
+  );
+  if (values === null) return null;
+  let at = 0;
+  const [reads, writes] = kinds.map(({ quorums }): WeightedQuorums => quorums.map((quorum) => [quorum, values[at++]!]));
+  const { system, members } = problem;
+  return new Strategy({ system, members, reads: reads!, ...(writes === undefined ? {} : { writes }) });
+}
+
+function kindsOf({ system, workloads, ...problem }: Problem): Kind[] {
+  const reads = meanFraction(workloads);
+  const kind = (of: QuorumSystem, share: number, loadAt: Kind['loadAt']): Kind => {
+    return { system: of, quorums: quorumsOf(of, problem), share, loadAt };
+  };
+  if (isPair(system)) {
+    return [
+      kind(system.read, reads, (capacity, fraction) => fraction / capacity.read),
+      kind(system.write, 1 - reads, (capacity, fraction) => (1 - fraction) / capacity.write),
+    ];
+  }
+  return [kind(system, 1, (capacity, fraction) => fraction / capacity.read + (1 - fraction) / capacity.write)];
+}
+
+/** Those that an optimal strategy may need: others have one of these in them that is no worse. */
+function quorumsOf(
+  system: QuorumSystem,
+  { failures, maxQuorums: limit, latenciesMs: latencies }: Pick<Problem, 'failures' | 'maxQuorums' | 'latenciesMs'>,
+): NodeId[][] {
+  const { members } = system;
+  if (failures === 0) return minimalSets(system, limit).map((set) => named(members, set));
+  if (latencies === null) return resilientSets(system, failures, limit).map((set) => named(members, set));
+  const latenciesMs = members.map((member) => latencies.get(member)!);
+  return fastResilientSets(system, { failures, latenciesMs, limit }).map((set) => named(members, set));
+}
+
+/** What 1 in the linear program stands for, so that its coefficients are near 1. */
+function unitsOf({ capacities, latenciesMs }: Problem): Record<Measure, number> {
+  const highest = Math.max(...Array.from(capacities.values(), ({ read, write }) => Math.max(read, write)), 0);
+  const slowest = Math.max(...(latenciesMs?.values() ?? []), 0);
+  return { load: 1 / (highest || 1), network: 1, latencyMs: slowest || 1 };
+}
+
+/**
+ * Columns: the probability of each quorum of each kind, then for each read fraction the load at it. Rows: the sum of the
+ * probabilities of each kind is 1; the load of each member at each read fraction is at most the load at it. Without loads
+ * where they do not matter.
+ */
+function programOf(
+  problem: Problem,
+  kinds: readonly Kind[],
+  hasLoads: boolean,
+): { columns: MeasuredColumn[]; rows: Row[] } {
+  const { ids, capacities, latenciesMs } = problem;
+  const workloads = hasLoads ? problem.workloads : [];
+  const unit = unitsOf(problem);
+  const latencies = Object.fromEntries(latenciesMs ?? []);
+  const positions = new Map(ids.map((member, i) => [member, i]));
+  const loadRow = (k: number, member: NodeId): number => kinds.length + k * ids.length + positions.get(member)!;
+  const quorumColumns = kinds.flatMap(({ system, quorums, share, loadAt }, kind) =>
+    quorums.map((quorum): MeasuredColumn => {
+      const latencyMs = latenciesMs === null ? 0 : quorumLatencyMs(system, quorum, latencies);
+      const loads = workloads.flatMap(({ fraction }, k) =>
+        quorum.map((member) => [loadRow(k, member), loadAt(capacities.get(member)!, fraction) / unit.load] as const),
+      );
+      return {
+        coefficients: [[kind, 1], ...loads],
+        measures: { load: 0, network: share * quorum.length, latencyMs: (share * latencyMs) / unit.latencyMs },
+      };
+    }),
+  );
+  const loadColumns = workloads.map(({ probability }, k): MeasuredColumn => ({
+    coefficients: ids.map((member) => [loadRow(k, member), -1] as const),
+    measures: { load: probability, network: 0, latencyMs: 0 },
+  }));
+  const rows: Row[] = [
+    ...kinds.map(() => ({ equal: 1 as const })),
+    ...workloads.flatMap(() => ids.map(() => ({ max: 0 }))),
+  ];
+  return { columns: [...quorumColumns, ...loadColumns], rows };
+}

@@ -1,0 +1,30 @@
+import { checkOptionKeys, pickOptions } from '../../core/options.js';
+import { isPair, type ReadWriteSystem } from '../pairs.js';
+import type { QuorumSystem } from '../system.js';
+import type { MembersFigures } from './members.js';
+import { minimalQuorums, type MinimalQuorumsOptions } from './minimal-quorums.js';
+import { requireResilience } from './no-strategy.js';
+import { Strategy, type WeightedQuorums } from './strategy.js';
+
+/** What {@link uniformStrategy} needs to know. */
+export interface UniformStrategyOptions extends MinimalQuorumsOptions {
+  readonly system: QuorumSystem | ReadWriteSystem;
+  /** What the members can do. @defaultValue a capacity of 1 for each, and no latency */
+  readonly members?: MembersFigures;
+}
+
+/**
+ * The strategy that picks each minimal quorum equally often: the best one where all members are alike, as in a majority or
+ * a grid. For others see `optimalStrategy`.
+ *
+ * @throws InvalidOptionError; {@link NoStrategyError} when no quorum is that resilient; QuorateError with code
+ * `quorums-too-many`
+ */
+export function uniformStrategy(options: UniformStrategyOptions): Strategy {
+  const { system, members = {} } = checkOptionKeys('uniformStrategy', options, 'system members resilience limit');
+  const search = pickOptions(options, 'resilience limit');
+  requireResilience(system, options.resilience ?? 0);
+  const all = (of: QuorumSystem): WeightedQuorums => minimalQuorums(of, search).map((quorum) => [quorum, 1]);
+  if (isPair(system)) return new Strategy({ system, reads: all(system.read), writes: all(system.write), members });
+  return new Strategy({ system, reads: all(system), members });
+}

@@ -1,0 +1,52 @@
+import { InvalidOptionError } from '../core/errors.js';
+import type { NodeId } from '../core/node-id.js';
+import { checkList, checkRecord } from '../core/options.js';
+import { hasReached, reached } from './reached.js';
+import { checkSystem, type QuorumSystem } from './system.js';
+
+/** The result of a vote: a quorum said yes; no quorum is possible any more; or it is still open. */
+export type VoteResult = 'won' | 'lost' | 'pending';
+
+const values: number[] = [];
+
+/**
+ * The result of a vote, as early as it can be known. Votes of others than members do not count. O(parts), and allocates
+ * nothing.
+ *
+ * @param votes - true for yes, false for no, by member; members without a vote are left out
+ * @throws InvalidOptionError for anything but an object with true and false, such as a Map
+ */
+export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boolean>>): VoteResult {
+  const { members } = checkSystem('system', system);
+  let voted = 0;
+  for (let i = 0; i < members.length; i++) {
+    const vote = votes[members[i]!] as boolean | null | undefined;
+    values[i] = vote === true ? 1 : vote === false ? -1 : 0;
+    if (values[i] !== 0) voted++;
+    else if (vote !== undefined && vote !== null)
+      throw new InvalidOptionError(`the vote of ${members[i]}`, vote, 'true or false');
+  }
+  if (voted === 0) checkRecord('votes', votes, 'true or false by member'); // a Map seems to have none
+  if (hasReached(system, values, 1)) return 'won';
+  return hasReached(system, values, 0) ? 'pending' : 'lost';
+}
+
+/** Whether a set of members contains a quorum. @throws InvalidOptionError */
+export function isQuorum(system: QuorumSystem, set: Iterable<NodeId>): boolean {
+  const votes: Record<NodeId, boolean> = {};
+  for (const member of checkList('set', set, 'members')) votes[member] = true;
+  return tally(system, votes) === 'won';
+}
+
+/**
+ * The highest index that a quorum has reached: what is committed. `Infinity` for a system without members. Allocates
+ * nothing.
+ *
+ * @param indexes - one for each of `system.members`, in that order; 0 for a member that reported none
+ * @throws RangeError when there are fewer indexes than members
+ */
+export function committedIndex(system: QuorumSystem, indexes: ArrayLike<number>): number {
+  const { length } = system.members;
+  if (!(indexes.length >= length)) throw new RangeError(`${indexes.length} indexes are too few for ${length} members`);
+  return reached(system, indexes);
+}

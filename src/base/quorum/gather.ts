@@ -1,0 +1,303 @@
+import type { Cancel, Clock } from '../core/clock.js';
+import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.js';
+import type { NodeId } from '../core/node-id.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { reasonOf } from '../core/reason.js';
+import { checkClock } from '../core/system.js';
+import { checkSignal, deferred, holdProcess, onAbort, onDeadline, type Deferred } from '../waiting/index.js';
+import { hasReached } from './reached.js';
+import { checkSystem, formatSystem, type QuorumSystem } from './system.js';
+
+/** Asks one member. It should stop when the signal aborts. */
+export type MemberRequest<Answer> = (member: NodeId, signal: AbortSignal) => PromiseLike<Answer>;
+
+/** Options of all requests to a quorum. */
+export interface QuorumOptions {
+  /** Times the requests. @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /**
+   * How long to wait, in milliseconds, for the decision and the answers after it.
+   *
+   * @defaultValue 5000
+   */
+  readonly timeoutMs?: number;
+  /** Gives up when it aborts, and rejects with the reason. The request may have happened all the same. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Asks one more member each time that this long passes without a decision, in milliseconds (Dean and Barroso 2013).
+   * Choose what 95 % of the answers do not take.
+   *
+   * @defaultValue never
+   */
+  readonly hedgeAfterMs?: number;
+}
+
+export const QUORUM_KEYS = 'clock timeoutMs signal hedgeAfterMs';
+
+/** The same with a clock, for functions of your own that read it. */
+export interface QuorumRequestOptions extends QuorumOptions {
+  readonly clock: Clock;
+}
+
+/** Options of {@link gather}. */
+export interface GatherOptions<Answer> extends QuorumOptions {
+  /** Whether an answer is a yes. If it throws, that is the error of the member. @defaultValue every answer is */
+  readonly accepts?: (answer: Answer, member: NodeId) => boolean;
+  /**
+   * Whom to ask at once; more are asked if these cannot be a quorum. `[]` asks as few as possible. @defaultValue all
+   * members
+   */
+  readonly first?: readonly NodeId[];
+  /**
+   * Whether a member may be asked: return false for one that is known to be down. If it throws `gather` rejects.
+   * @defaultValue always true
+   */
+  readonly mayAsk?: (member: NodeId) => boolean;
+  /**
+   * Whether to abort open requests after the decision. Right for reads.
+   *
+   * @defaultValue `false`: a write that is cut off leaves a replica behind
+   */
+  readonly stopRest?: boolean;
+}
+
+/** The answers of members so far. */
+export interface Gathered<Answer> {
+  /** Members whose answer was accepted. */
+  readonly yes: ReadonlyMap<NodeId, Answer>;
+  /** Members that refused: the answer that was not accepted, or an error after which nothing has happened. */
+  readonly no: ReadonlyMap<NodeId, unknown>;
+  /** Members of which nobody knows whether the request has happened: the error. */
+  readonly unknown: ReadonlyMap<NodeId, unknown>;
+  /** Members that have not answered yet. */
+  readonly pending: readonly NodeId[];
+  /** All answers, when everybody has answered, the time is up, or the caller gave up. Never rejects. */
+  readonly settled: Promise<Gathered<Answer>>;
+}
+
+/**
+ * Asks members, resolves as soon as a quorum said yes, and rejects as soon as no quorum is possible.
+ *
+ * Each member says yes; no, when its answer was not accepted or its error has the outcome
+ * `failed`; or its result is unknown, after any other error or without an answer. When members fail others are asked at once. Nobody is asked twice. Answers after the decision are in `settled`.
+ *
+ * For reads that must not go back in time use {@link readRepair}.
+ *
+ * @param request - asks a member, most often by `request` of `quorate/host`
+ * @throws QuorumNotReachedError (outcome `failed` or `unknown`); its `cause` is a TimeoutError when the time was up
+ * @throws the reason of the signal
+ * @throws InvalidOptionError
+ */
+export async function gather<Answer>(
+  request: MemberRequest<Answer>,
+  system: QuorumSystem,
+  options: GatherOptions<Answer> = {},
+): Promise<Gathered<Answer>> {
+  checkOptionKeys('gather', options, `${QUORUM_KEYS} accepts first mayAsk stopRest`);
+  const decision = deferred<Gathered<Answer>>();
+  new Gathering(request, system, options, decision);
+  return await decision.promise;
+}
+
+/** How long to wait unless the caller says otherwise, in milliseconds. */
+export const DEFAULT_TIMEOUT_MS = 5000;
+/** What clocks can wait. */
+const WAITS = { min: 1, max: 0x7fff_ffff, integer: false };
+
+// What is known of a member, such that what a quorum has reached says how it stands: won at YES, possible with those who
+// were asked at PENDING, only with others at NOT_ASKED, and not at all when it has not even reached that.
+const YES = 1;
+const PENDING = 0;
+const NOT_ASKED = -1;
+const NOT_YES = -2;
+
+/** One call of `gather`: whom it has asked, and what they have said. */
+class Gathering<Answer> {
+  readonly #request: MemberRequest<Answer>;
+  readonly #system: QuorumSystem;
+  readonly #options: GatherOptions<Answer>;
+  readonly #caller: Deferred<Gathered<Answer>>;
+  readonly #yes = new Map<NodeId, Answer>();
+  readonly #no = new Map<NodeId, unknown>();
+  readonly #unknown = new Map<NodeId, unknown>();
+  readonly #pending = new Set<NodeId>();
+  /** Of each member, by its place in the system. */
+  readonly #states: number[];
+  readonly #stopping = new AbortController();
+  readonly #settled = deferred<Gathered<Answer>>();
+  readonly #releaseProcess: Cancel;
+  readonly #cancelTimeout: Cancel;
+  #cancelHedge: Cancel | undefined;
+  readonly #unwatch: Cancel | undefined;
+  #isDecided = false;
+
+  /** Asks the first members. Throws what `gather` rejects with when its arguments are wrong. */
+  constructor(
+    request: MemberRequest<Answer>,
+    system: QuorumSystem,
+    options: GatherOptions<Answer>,
+    caller: Deferred<Gathered<Answer>>,
+  ) {
+    const { members } = checkSystem('system', system);
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
+    const clock = checkClock(options.clock);
+    const { hedgeAfterMs, first } = options;
+    checkNumber('timeoutMs', timeoutMs, WAITS);
+    if (hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', hedgeAfterMs, WAITS);
+    const positions = new Map(members.map((member, place) => [member, place]));
+    const places = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
+    if (places.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
+    checkSignal(signal);
+    this.#request = request;
+    this.#system = system;
+    this.#options = options;
+    this.#caller = caller;
+    this.#states = members.map(() => NOT_ASKED);
+    this.#releaseProcess = holdProcess(clock);
+    const timeOut = (error: TimeoutError): void => this.#giveUp(error, () => this.#notReached(error));
+    const askOneMore = (): boolean => members.some((_, place) => this.#ask(place));
+    this.#cancelTimeout = onDeadline(clock, timeoutMs, () => timeOut(new TimeoutError('a quorum', timeoutMs)));
+    const hedge = (ms: number): void => {
+      this.#cancelHedge = onDeadline(clock, ms, () => askOneMore() && hedge(ms));
+    };
+    if (hedgeAfterMs !== undefined) hedge(hedgeAfterMs);
+    this.#unwatch = signal && onAbort(signal, () => this.#giveUp(signal.reason));
+    for (const place of places) this.#ask(place);
+    this.#advance();
+  }
+
+  /** Asks a member if it may, and says whether it did. No answer is taken before this has returned. */
+  #ask(place: number): boolean {
+    const states = this.#states;
+    const member = this.#system.members[place]!;
+    if (this.#isDecided || states[place] !== NOT_ASKED) return false;
+    states[place] = this.#mayAsk(member) ? PENDING : NOT_YES;
+    if (states[place] !== PENDING) return false;
+    this.#pending.add(member);
+    const take = (result: Map<NodeId, unknown>, answer: unknown): void => {
+      if (!this.#pending.delete(member)) return; // too late
+      result.set(member, answer);
+      states[place] = result === this.#yes ? YES : NOT_YES;
+      this.#advance();
+    };
+    const request = this.#request;
+    new Promise<Answer>((answer) => answer(request(member, this.#stopping.signal)))
+      .then((answer) => take(this.#options.accepts?.(answer, member) === false ? this.#no : this.#yes, answer))
+      .catch((error: unknown) => take(isRefusal(error) ? this.#no : this.#unknown, error));
+    return !this.#isDecided;
+  }
+
+  #mayAsk(member: NodeId): boolean {
+    const { mayAsk } = this.#options;
+    try {
+      return mayAsk?.(member) !== false;
+    } catch (error) {
+      this.#giveUp(error); // nobody would catch it in the callback of a timer
+      return false;
+    }
+  }
+
+  /** Asks more members if a quorum needs them. Decides as soon as it can. Ends when no answer is pending. */
+  #advance(): void {
+    const canReach = (state: number): boolean => hasReached(this.#system, this.#states, state);
+    while (!this.#isDecided && !canReach(PENDING) && canReach(NOT_ASKED))
+      for (const place of needed(this.#system, this.#states)) this.#ask(place);
+    if (!this.#isDecided && (canReach(YES) || !canReach(PENDING))) {
+      this.#isDecided = true;
+      if (canReach(YES)) this.#caller.resolve(this.#gathered());
+      else this.#caller.reject(this.#notReached());
+      if (this.#options.stopRest) this.#stopping.abort();
+    }
+    if (this.#isDecided) this.#releaseProcess();
+    if (this.#pending.size > 0) return;
+    this.#cancelTimeout();
+    this.#cancelHedge?.();
+    this.#unwatch?.();
+    this.#settled.resolve(this.#gathered());
+  }
+
+  /** @param toError - what the caller is told, once those who have not answered count as unknown */
+  #giveUp(reason: unknown, toError = (): unknown => reason): void {
+    this.#isDecided = true;
+    for (const member of this.#pending) this.#unknown.set(member, reason);
+    this.#pending.clear();
+    this.#advance();
+    this.#caller.reject(toError());
+    this.#stopping.abort(reason);
+  }
+
+  #gathered(): Gathered<Answer> {
+    return {
+      yes: new Map(this.#yes),
+      no: new Map(this.#no),
+      unknown: new Map(this.#unknown),
+      pending: [...this.#pending],
+      settled: this.#settled.promise,
+    };
+  }
+
+  #notReached(cause?: unknown): QuorumNotReachedError {
+    return new QuorumNotReachedError(this.#system, this.#gathered(), cause);
+  }
+}
+
+/** Whether an error says that nothing has happened. */
+function isRefusal(error: unknown): boolean {
+  return isQuorateError(error) && error.outcome === 'failed';
+}
+
+/**
+ * Those who must be asked for a quorum to be possible: the first who suffice, without whoever can be left out. Tries to
+ * leave out many at a time, so that finding one who is needed takes O(log members) looks at the system.
+ */
+function needed(system: QuorumSystem, states: readonly number[]): number[] {
+  const asked = states.slice();
+  const open = [...states.keys()].filter((place) => states[place] === NOT_ASKED);
+  const leaveOut = (from: number, to: number): void => {
+    for (let i = from; i < to; i++) asked[open[i]!] = NOT_YES;
+    if (from === to || hasReached(system, asked, NOT_ASKED)) return;
+    for (let i = from; i < to; i++) asked[open[i]!] = NOT_ASKED;
+    if (to - from === 1) return;
+    const middle = (from + to) >> 1;
+    leaveOut(middle, to);
+    leaveOut(from, middle);
+  };
+  leaveOut(0, open.length);
+  return open.filter((place) => asked[place] === NOT_ASKED);
+}
+
+/** How many errors of members the message has. */
+const MOST_REASONS = 3;
+
+/**
+ * No quorum said yes. Code `quorum-not-reached`. Has the answers so far. The outcome is `failed` only if all members
+ * refused; otherwise the request has happened at some of them, or may still happen.
+ */
+export class QuorumNotReachedError extends QuorateError implements Gathered<unknown> {
+  static override get name(): string {
+    return 'QuorumNotReachedError';
+  }
+
+  declare readonly yes: ReadonlyMap<NodeId, unknown>;
+  declare readonly no: ReadonlyMap<NodeId, unknown>;
+  declare readonly unknown: ReadonlyMap<NodeId, unknown>;
+  declare readonly pending: readonly NodeId[];
+  declare readonly settled: Promise<Gathered<unknown>>;
+
+  /** @param cause - the TimeoutError, when the time was up */
+  constructor(system: QuorumSystem, gathered: Gathered<unknown>, cause?: unknown) {
+    const { yes, no, unknown, pending } = gathered;
+    const said = `${yes.size} did, ${no.size} refused or could not be reached, ${unknown.size} may have, ${pending.length} still open`;
+    const reasons = Array.from(unknown, ([id, error]) => `; ${id}: ${reasonOf(error)}`).slice(0, MOST_REASONS);
+    const outcome = yes.size + unknown.size + pending.length > 0 ? 'unknown' : 'failed';
+    super('quorum-not-reached', `${formatNeed(system)} must agree: ${said}${reasons.join('')}`, { cause, outcome });
+    Object.assign(this, gathered);
+  }
+}
+
+/** Who must agree: `2 of 3 members (a, b, c)`, or the expression of a system that does not only count. */
+function formatNeed(system: QuorumSystem): string {
+  const { members, threshold, parts, weights } = system;
+  const counts = parts.every((part, i) => typeof part === 'string' && weights[i] === 1);
+  return counts ? `${threshold} of ${members.length} members (${members.join(', ')})` : formatSystem(system);
+}

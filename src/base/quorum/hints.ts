@@ -1,0 +1,139 @@
+import { OverloadedError } from '../core/errors.js';
+import type { NodeId } from '../core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { checkSignal } from '../waiting/index.js';
+
+/** A value that is kept for a home, as plain data. */
+export type Hint<Value> = readonly [home: NodeId, value: Value];
+
+/** Options of {@link Hints}. */
+export interface HintsOptions<Value> {
+  /**
+   * How many hints to keep in all.
+   *
+   * @defaultValue 10,000
+   */
+  readonly maxHints?: number;
+  /**
+   * How many hints to keep for one home.
+   *
+   * @defaultValue half of `maxHints`: one home that stays away leaves room for others
+   */
+  readonly maxHintsPerMember?: number;
+  /** The `entries()` of before a restart. @defaultValue none */
+  readonly entries?: Iterable<Hint<Value>>;
+}
+
+/** What {@link Hints} keeps, as of now. */
+export interface HintsStatus {
+  /** How many in all. */
+  readonly hints: number;
+  /** How many for each home that has any. */
+  readonly perMember: ReadonlyMap<NodeId, number>;
+}
+
+/**
+ * Keeps the writes that a fallback took for other members, until these are back (hinted handoff; Dynamo 2007, section 4.6).
+ * In memory only: to keep them over a restart store `entries()`, before you acknowledge the write. A home that was away for
+ * long, or had too many hints, must be compared with the others.
+ */
+export class Hints<Value> {
+  readonly #maxHints: number;
+  readonly #maxPerMember: number;
+  readonly #values = new Map<NodeId, Fifo<Value>>();
+  readonly #handingOff = new Set<NodeId>();
+  #count = 0;
+
+  /** @throws InvalidOptionError; OverloadedError when there are more entries than the limits allow */
+  constructor(options: HintsOptions<Value> = {}) {
+    this.#maxHints = checkNumber('maxHints', checkOptions('options', options).maxHints ?? 10_000, { min: 1 });
+    checkOptionKeys('Hints', options, 'maxHints maxHintsPerMember entries');
+    const { maxHintsPerMember = Math.ceil(this.#maxHints / 2) } = options;
+    this.#maxPerMember = checkNumber('maxHintsPerMember', maxHintsPerMember, { min: 1 });
+    for (const [home, value] of options.entries ?? []) this.add(home, value);
+  }
+
+  /** Keeps a value for a home. @throws OverloadedError at a limit; nothing is kept then */
+  add(home: NodeId, value: Value): void {
+    const values = this.#values.get(home) ?? new Fifo<Value>();
+    if (this.#count >= this.#maxHints) throw new OverloadedError('the hints', this.#maxHints);
+    if (values.length >= this.#maxPerMember) throw new OverloadedError(`the hints for ${home}`, this.#maxPerMember);
+    this.#values.set(home, values);
+    values.push(value);
+    this.#count++;
+  }
+
+  /**
+   * Delivers what is kept for a home, in order. A value is removed when its delivery has resolved, so one may be delivered
+   * twice after a crash. Stops at the first delivery that rejects, and keeps the rest.
+   *
+   * @returns how many were delivered
+   * @throws what `deliver` rejects with
+   * @throws OverloadedError when another hand-off to this home is running
+   * @throws the reason of the signal
+   */
+  async handOff(
+    home: NodeId,
+    deliver: (value: Value, signal: AbortSignal | undefined) => PromiseLike<unknown>,
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<number> {
+    const { signal } = checkOptionKeys('handOff', options, 'signal');
+    if (this.#handingOff.has(home)) throw new OverloadedError(`hand-offs to ${home}`, 1);
+    const values = this.#values.get(home) ?? new Fifo<Value>();
+    this.#handingOff.add(home);
+    try {
+      let delivered = 0;
+      for (; values.length > 0; delivered++) {
+        checkSignal(signal);
+        await deliver(values.first, signal);
+        values.removeFirst();
+        this.#count--;
+      }
+      this.#values.delete(home);
+      return delivered;
+    } finally {
+      this.#handingOff.delete(home);
+    }
+  }
+
+  /** All hints as plain data, for the option `entries`. */
+  entries(): Hint<Value>[] {
+    return [...this.#values].flatMap(([home, values]) => values.toArray().map((value): Hint<Value> => [home, value]));
+  }
+
+  /** How many hints there are. */
+  status(): HintsStatus {
+    const perMember = new Map([...this.#values].map(([home, values]) => [home, values.length]));
+    return { hints: this.#count, perMember };
+  }
+}
+
+/** Values in order, of which the first is removed in O(1) on average. `shift` of an array with many moves all others. */
+export class Fifo<Value> {
+  readonly #values: (Value | undefined)[] = [];
+  #start = 0;
+
+  get length(): number {
+    return this.#values.length - this.#start;
+  }
+
+  /** Only to be asked for while there is one. */
+  get first(): Value {
+    return this.#values[this.#start]!;
+  }
+
+  push(value: Value): void {
+    this.#values.push(value);
+  }
+
+  removeFirst(): void {
+    this.#values[this.#start++] = undefined; // it need not stay in memory
+    if (2 * this.#start < this.#values.length) return;
+    this.#values.splice(0, this.#start);
+    this.#start = 0;
+  }
+
+  toArray(): Value[] {
+    return this.#values.slice(this.#start) as Value[];
+  }
+}

@@ -1,0 +1,96 @@
+import { QuorateError } from '../core/errors.js';
+import type { NodeId } from '../core/node-id.js';
+import { hasReached } from './reached.js';
+import { Remainders, type Remainder } from './remainder.js';
+import { checkSystem, type QuorumSystem } from './system.js';
+
+/** How many partial assignments {@link disjointQuorums} remembers before it gives up. */
+const MAX_REMEMBERED = 50_000;
+
+/** Two quorums that must share a member do not. Code `quorums-disjoint`. */
+export class DisjointQuorumsError extends QuorateError {
+  static override get name(): string {
+    return 'DisjointQuorumsError';
+  }
+
+  /** A quorum of the first system. */
+  readonly first: readonly NodeId[];
+  /** A quorum of the second one that shares no member with it. */
+  readonly second: readonly NodeId[];
+
+  /** @param remedy - what to do about it, for people */
+  constructor(
+    names: readonly [string, string],
+    quorums: readonly [readonly NodeId[], readonly NodeId[]],
+    remedy = 'make one of them larger',
+  ) {
+    const [first, second] = quorums;
+    const sets = `${names[0]} {${first.join(', ')}} and ${names[1]} {${second.join(', ')}}`;
+    super('quorums-disjoint', `${sets} are quorums without a common member; ${remedy}`);
+    this.first = first;
+    this.second = second;
+  }
+}
+
+/**
+ * Two minimal quorums, one of each system, that share no member; null when all quorums meet. Exact for every system. Takes
+ * milliseconds for thresholds, grids and trees of dozens of members; the problem is hard in general.
+ *
+ * @throws QuorateError with code `quorums-too-complex` when it would take too long
+ */
+export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [NodeId[], NodeId[]] | null {
+  checkSystem('first', first);
+  checkSystem('second', second);
+  const members = [...new Set([...first.members, ...second.members])];
+  const [ofFirst, ofSecond] = [new Remainders(first), new Remainders(second)];
+  /** Whom the first side has, as true, and the second, as false. */
+  const sides = new Map<NodeId, boolean>();
+  const failed = new Set<string>();
+  /** Gives members to one side or the other, until each side has a quorum. */
+  const assign = (from: number, one: Remainder, other: Remainder): boolean => {
+    if (one.key === '-' || other.key === '-') return false;
+    if (one.key === '+' && other.key === '+') return true;
+    const key = `${from} ${one.key} ${other.key}`;
+    if (failed.has(key)) return false;
+    const member = members[from]!;
+    for (const isFirst of [true, false]) {
+      sides.set(member, isFirst);
+      if (assign(from + 1, ofFirst.with(one, member, isFirst), ofSecond.with(other, member, !isFirst))) return true;
+    }
+    sides.delete(member);
+    failed.add(key);
+    if (failed.size <= MAX_REMEMBERED) return false;
+    const problem = 'it takes too long to check that all quorums have a common member';
+    const remedy = 'use fewer members, or nested parts that name each member once';
+    throw new QuorateError('quorums-too-complex', `${problem}; ${remedy}`);
+  };
+  if (!assign(0, ofFirst.start, ofSecond.start)) return null;
+  const side = (isFirst: boolean): NodeId[] => members.filter((member) => sides.get(member) === isFirst);
+  return [minimize(first, side(true)), minimize(second, side(false))];
+}
+
+/**
+ * Checks that all quorums of the two systems meet. @param names - of the systems, for the message @throws
+ * DisjointQuorumsError
+ */
+export function requireIntersection(
+  first: QuorumSystem,
+  second: QuorumSystem,
+  names: readonly [string, string],
+  remedy?: string,
+): void {
+  const quorums = disjointQuorums(first, second);
+  if (quorums !== null) throw new DisjointQuorumsError(names, quorums, remedy);
+}
+
+/** Leaves out members as long as the rest is a quorum. */
+export function minimize(system: QuorumSystem, quorum: readonly NodeId[]): NodeId[] {
+  const present = new Set(quorum);
+  const values = system.members.map((member): number => (present.has(member) ? 1 : 0));
+  for (let i = 0; i < values.length; i++) {
+    if (values[i] === 0) continue;
+    values[i] = 0;
+    if (!hasReached(system, values, 1)) values[i] = 1;
+  }
+  return system.members.filter((_, i) => values[i] === 1);
+}

@@ -1,0 +1,28 @@
+import { InvalidOptionError } from '../core/errors.js';
+import type { NodeId } from '../core/node-id.js';
+import { checkList } from '../core/options.js';
+import { makeSystem, type QuorumSystem } from './system.js';
+
+/** How many members are a majority: more than half. 0 of none. */
+export function majoritySize(size: number): number {
+  return size && (size >> 1) + 1;
+}
+
+/**
+ * More than half of the members. **Begin with this one**: no system of equal members survives more failures. Choose another
+ * one if members differ in weight or place, or if it is too much that each takes part in more than half of the requests.
+ * Without members everything is a quorum.
+ *
+ * @throws InvalidOptionError for invalid ids, or a member that is named twice
+ */
+export function majority(members: readonly NodeId[]): QuorumSystem {
+  const list = checkMembers('members', members);
+  return makeSystem(majoritySize(list.length), list);
+}
+
+/** Returns a list of members. @throws InvalidOptionError when a member is named twice */
+export function checkMembers(option: string, members: Iterable<NodeId>): readonly NodeId[] {
+  const list = checkList(option, members, 'members');
+  if (new Set(list).size === list.length) return list;
+  throw new InvalidOptionError(option, list.join(), 'each member once');
+}

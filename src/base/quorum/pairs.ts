@@ -1,0 +1,135 @@
+import type { NodeId } from '../core/node-id.js';
+import { checkNumber } from '../core/options.js';
+import { requireIntersection } from './intersection.js';
+import { checkMembers, majoritySize } from './majority.js';
+import { checkGrid } from './systems.js';
+import { and, checkSystem, dual, makeSystem, or, type QuorumSystem } from './system.js';
+
+/** The quorums for reads and for writes: each read quorum meets each write quorum. */
+export interface ReadWriteSystem {
+  readonly read: QuorumSystem;
+  readonly write: QuorumSystem;
+}
+
+/** Whether it is a pair of systems, and not one. @throws InvalidOptionError for what is neither */
+export function isPair(system: QuorumSystem | ReadWriteSystem): system is ReadWriteSystem {
+  const value: unknown = system;
+  if (typeof value === 'object' && value !== null && 'read' in value) return true;
+  checkSystem('system', system as QuorumSystem);
+  return false;
+}
+
+/**
+ * A pair of systems to read and write with, so that a read meets the last write.
+ *
+ * @param systems - one or both. The missing one is computed: the largest that meets the other
+ * @throws DisjointQuorumsError naming two quorums without a common member
+ */
+export function readWrite(
+  systems:
+    | { readonly read: QuorumSystem; readonly write?: QuorumSystem }
+    | { readonly write: QuorumSystem; readonly read?: undefined },
+): ReadWriteSystem {
+  const [read, write] = meeting(systems.read, systems.write, ['read', 'write']);
+  return { read, write };
+}
+
+/** Two systems whose quorums meet; the dual of the one takes the place of the other, which then needs no proof. */
+function meeting(
+  first: QuorumSystem | undefined,
+  second: QuorumSystem | undefined,
+  names: readonly [string, string],
+): [QuorumSystem, QuorumSystem] {
+  if (first === undefined) return [dual(checkSystem(names[1], second!)), second!];
+  checkSystem(names[0], first);
+  if (second === undefined) return [first, dual(first)];
+  checkSystem(names[1], second);
+  requireIntersection(first, second, names);
+  return [first, second];
+}
+
+/**
+ * Reads from some members and writes to some, together more than there are (Gifford 1979). A small
+ * `read` makes reads cheap, a small `write` writes.
+ *
+ * @throws InvalidOptionError; DisjointQuorumsError when read + write is too small
+ */
+export function readWriteCounts(
+  members: readonly NodeId[],
+  counts: { readonly read: number; readonly write: number },
+): ReadWriteSystem {
+  const list = checkMembers('members', members);
+  const range = { min: 1, max: list.length };
+  const read = makeSystem(checkNumber('read', counts.read, range), list);
+  const write = makeSystem(checkNumber('write', counts.write, range), list);
+  const { length } = list;
+  const remedy = `read + write must be more than ${length}: use read: ${length + 1 - counts.write} or write: ${length + 1 - counts.read}`;
+  requireIntersection(read, write, ['read', 'write'], remedy);
+  return { read, write };
+}
+
+/**
+ * Reads from one full row of a grid, and writes to one member of each row (Cheung, Ammar and Ahamad 1992). In a square of n
+ * members each asks sqrt(n).
+ *
+ * @param rows - of equal length
+ * @throws InvalidOptionError
+ */
+export function readWriteGrid(rows: readonly (readonly NodeId[])[]): ReadWriteSystem {
+  const read = or(...checkGrid(rows).map((row) => and(...row)));
+  return { read, write: dual(read) };
+}
+
+/** The quorums of the two phases of Paxos. */
+export interface FlexibleSystem {
+  /** Who must promise: to become leader, to prepare a ballot. */
+  readonly phase1: QuorumSystem;
+  /** Who must accept: to have a value chosen. */
+  readonly phase2: QuorumSystem;
+}
+
+/**
+ * Quorums of Flexible Paxos (Howard, Malkhi and Spiegelman 2016): only those of different phases must meet. A small phase 2
+ * makes decisions cheap and elections expensive.
+ *
+ * @param systems - one or both. The missing one is computed
+ * @throws DisjointQuorumsError naming a quorum of each phase without a common member
+ */
+export function flexible(
+  systems:
+    | { readonly phase1: QuorumSystem; readonly phase2?: QuorumSystem }
+    | { readonly phase2: QuorumSystem; readonly phase1?: undefined },
+): FlexibleSystem {
+  const [phase1, phase2] = meeting(systems.phase1, systems.phase2, ['phase 1', 'phase 2']);
+  return { phase1, phase2 };
+}
+
+/** How many members the quorums of Fast Paxos have. */
+export interface FastPaxosSizes {
+  readonly classic: number;
+  readonly fast: number;
+}
+
+/**
+ * The smallest quorums of Fast Paxos (Lamport 2006): two classic ones meet, and a classic one meets any two fast ones in a
+ * common member.
+ *
+ * @param size - how many members there are
+ * @param classic - @defaultValue a majority
+ * @throws InvalidOptionError
+ */
+export function fastPaxosSizes(size: number, classic?: number): FastPaxosSizes {
+  checkNumber('size', size, { min: 1 });
+  const chosen = checkNumber('classic', classic ?? majoritySize(size), { min: majoritySize(size), max: size });
+  return { classic: chosen, fast: Math.floor((2 * size - chosen) / 2) + 1 };
+}
+
+/** The quorums of Fast Paxos of {@link fastPaxosSizes}, for these members. @throws InvalidOptionError */
+export function fastPaxos(
+  members: readonly NodeId[],
+  classic?: number,
+): { readonly classic: QuorumSystem; readonly fast: QuorumSystem } {
+  const list = checkMembers('members', members);
+  const sizes = fastPaxosSizes(list.length, classic);
+  return { classic: makeSystem(sizes.classic, list), fast: makeSystem(sizes.fast, list) };
+}

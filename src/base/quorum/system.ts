@@ -1,0 +1,138 @@
+import { InvalidOptionError } from '../core/errors.js';
+import { checkNodeId, type NodeId } from '../core/node-id.js';
+import { checkNumber } from '../core/options.js';
+
+/** A part of a {@link QuorumSystem}: a member, or another system. */
+export type Part = NodeId | QuorumSystem;
+
+/**
+ * Says which sets of members are quorums: those of whose parts enough are satisfied, by weight. A member is satisfied when
+ * it is in the set, a system when the set contains a quorum of it. Plain data, made by `majority`, `choose`, `and` and
+ * others.
+ */
+export interface QuorumSystem {
+  /** All members, each once. */
+  readonly members: readonly NodeId[];
+  /** What the weights of the satisfied parts must add up to. 0 without parts: everything is a quorum. */
+  readonly threshold: number;
+  readonly parts: readonly Part[];
+  /** The weight of each part. */
+  readonly weights: readonly number[];
+  /**
+   * For {@link reached}: systems in postfix order, each as threshold, count of parts, count of those that are systems,
+   * count of weights or 0 when all are 1; then for each part, systems first, its position in `members`, which means
+   * nothing for a system; then the weights.
+   */
+  readonly program: readonly number[];
+}
+
+/** How many parts a system may have in all, those of inner ones included: evaluation works in memory of this size. */
+export const MAX_QUORUM_PARTS = 1024;
+
+/**
+ * The system of these parts, of which `threshold` must be a weight that they can reach.
+ *
+ * @internal
+ * @throws InvalidOptionError
+ */
+export function makeSystem(
+  threshold: number,
+  parts: readonly Part[],
+  weights: readonly number[] = parts.map(() => 1),
+): QuorumSystem {
+  const positions = new Map<NodeId, number>();
+  const program: number[] = [];
+  checkCount(append({ threshold, parts, weights }, positions, program));
+  return { members: [...positions.keys()], threshold, parts: [...parts], weights, program };
+}
+
+function checkCount(parts: number): number {
+  if (parts <= MAX_QUORUM_PARTS) return parts;
+  throw new InvalidOptionError('parts', parts, `at most ${MAX_QUORUM_PARTS}`);
+}
+
+/** Appends a system to the program, and to `positions` who is named for the first time; returns its count of parts. */
+function append(
+  { threshold, parts, weights }: Pick<QuorumSystem, 'threshold' | 'parts' | 'weights'>,
+  positions: Map<NodeId, number>,
+  program: number[],
+): number {
+  const inner: number[] = [];
+  const outer: number[] = [];
+  const places: number[] = [];
+  let count = checkCount(parts.length); // before they are arguments of a call
+  parts.forEach((part, i) => {
+    if (isSystem(part)) {
+      count += append(part, positions, program);
+      inner.push(weights[i]!);
+    } else {
+      if (!positions.has(checkNodeId('member', part))) positions.set(part, positions.size);
+      outer.push(weights[i]!);
+      places.push(positions.get(part)!);
+    }
+  });
+  const weighed = weights.some((weight) => weight !== 1) ? [...inner, ...outer] : [];
+  program.push(threshold, parts.length, inner.length, weighed.length, ...inner, ...places, ...weighed);
+  return count;
+}
+
+/** Whether a part is a system of its own. */
+export function isSystem(part: unknown): part is QuorumSystem {
+  return typeof part === 'object' && part !== null && 'program' in part;
+}
+
+/** Returns what is a quorum system. @throws InvalidOptionError */
+export function checkSystem(name: string, system: QuorumSystem): QuorumSystem {
+  if (isSystem(system)) return system;
+  throw new InvalidOptionError(name, system, "a quorum system, such as majority(['a', 'b', 'c'])");
+}
+
+/**
+ * A quorum satisfies at least `threshold` of the parts.
+ *
+ * @throws InvalidOptionError when the threshold is below 1 or above the number of parts
+ */
+export function choose(threshold: number, ...parts: readonly Part[]): QuorumSystem {
+  if (parts.some((part) => Array.isArray(part)))
+    throw new InvalidOptionError('parts', parts, 'members and systems as separate arguments, as in or(...members)');
+  checkNumber('threshold', threshold, { min: Math.min(1, parts.length), max: parts.length });
+  return makeSystem(threshold, parts);
+}
+
+/** A quorum satisfies all parts. Without parts everything is a quorum. */
+export function and(...parts: readonly Part[]): QuorumSystem {
+  return choose(parts.length, ...parts);
+}
+
+/** A quorum satisfies at least one part. @throws InvalidOptionError without parts */
+export function or(...parts: readonly Part[]): QuorumSystem {
+  if (parts.length === 0) throw new InvalidOptionError('parts', parts, 'at least one member or system');
+  return choose(1, ...parts);
+}
+
+/**
+ * The system whose quorums are the sets that meet each quorum of `system`: the largest one to write with when `system` is
+ * read with. O(parts).
+ *
+ * @throws InvalidOptionError for a system without members
+ */
+export function dual(system: QuorumSystem): QuorumSystem {
+  const { threshold, parts, weights } = checkSystem('system', system);
+  if (threshold === 0)
+    throw new InvalidOptionError('system', 'and()', 'a system with members: the dual of an empty one has no quorum');
+  const total = weights.reduce((sum, weight) => sum + weight, 0);
+  const duals = parts.map((part) => (isSystem(part) ? dual(part) : part));
+  return makeSystem(total - threshold + 1, duals, weights);
+}
+
+/** A system as text: `and(a, choose(2, b, c, d))`. */
+export function formatSystem(system: QuorumSystem): string {
+  const { threshold, parts, weights } = checkSystem('system', system);
+  const texts = parts.map((part) => (isSystem(part) ? formatSystem(part) : part));
+  if (weights.some((weight) => weight !== 1)) {
+    return `weighted(${threshold}, ${texts.map((text, i) => `${text}: ${weights[i]}`).join(', ')})`;
+  }
+  const list = texts.join(', ');
+  if (threshold === parts.length) return `and(${list})`;
+  return threshold === 1 ? `or(${list})` : `choose(${threshold}, ${list})`;
+}

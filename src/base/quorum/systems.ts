@@ -1,0 +1,174 @@
+import { InvalidOptionError } from '../core/errors.js';
+import type { NodeId } from '../core/node-id.js';
+import { checkList, checkNumber, checkRecord } from '../core/options.js';
+import { checkMembers, majoritySize } from './majority.js';
+import { and, choose, formatSystem, isSystem, makeSystem, or, type Part, type QuorumSystem } from './system.js';
+
+/** The largest sum of weights. */
+const MAX_TOTAL_WEIGHT = 0x7fff_ffff;
+
+/**
+ * A quorum has more than half of the weight, or `threshold` (Gifford 1979). For members of unequal strength or trust.
+ *
+ * @param weights - by member, or pairs `[part, weight]`: whole numbers from 0
+ * @param threshold - @defaultValue more than half of all weights
+ * @throws InvalidOptionError
+ */
+export function weighted(
+  weights: Readonly<Record<NodeId, number>> | readonly (readonly [Part, number])[],
+  threshold?: number,
+): QuorumSystem {
+  const pairs: readonly (readonly [Part, number])[] = isPairs(weights)
+    ? weights
+    : checkRecord('weights', weights, 'weights by member, or a list of pairs');
+  let total = 0;
+  for (const [part, weight] of pairs) {
+    const name = isSystem(part) ? formatSystem(part) : part;
+    total += checkNumber(`weight of ${name}`, weight, { min: 0, max: MAX_TOTAL_WEIGHT });
+  }
+  checkNumber('the sum of the weights', total, { min: 1, max: MAX_TOTAL_WEIGHT });
+  const needed = checkNumber('threshold', threshold ?? Math.floor(total / 2) + 1, { min: 1, max: total });
+  return makeSystem(
+    needed,
+    pairs.map(([part]) => part),
+    pairs.map(([, weight]) => weight),
+  );
+}
+
+function isPairs(weights: object): weights is readonly (readonly [Part, number])[] {
+  return Array.isArray(weights);
+}
+
+/**
+ * A quorum is a full row and a full column (Maekawa 1985; Cheung, Ammar and Ahamad 1992). For many members and small
+ * quorums: of n in a square 2 sqrt(n) - 1 are asked. As few failures as there are rows or columns can stop it.
+ *
+ * @param rows - of equal length
+ * @throws InvalidOptionError
+ */
+export function grid(rows: readonly (readonly NodeId[])[]): QuorumSystem {
+  const checked = checkGrid(rows);
+  const columns = checked[0]!.map((_, i) => checked.map((row) => row[i]!));
+  return and(or(...checked.map((row) => and(...row))), or(...columns.map((column) => and(...column))));
+}
+
+/** Returns the rows. @throws InvalidOptionError when they are not a grid */
+export function checkGrid(rows: readonly (readonly NodeId[])[]): Rows {
+  const checked = checkRows(rows);
+  const uneven = checked.find((row) => row.length !== checked[0]!.length);
+  if (uneven === undefined) return checked;
+  throw new InvalidOptionError('rows', `[${uneven.join()}]`, 'rows of equal length');
+}
+
+type Rows = readonly (readonly NodeId[])[];
+
+function checkRows(rows: Rows): Rows {
+  const checked = checkList('rows', rows, 'rows').map((row) => checkList('row', row, 'members'));
+  if (checked.length === 0 || checked.some((row) => row.length === 0)) {
+    throw new InvalidOptionError('rows', `${checked.length} rows`, 'at least one row, and at least one member in each');
+  }
+  checkMembers('rows', checked.flat());
+  return checked;
+}
+
+/**
+ * A quorum is a path from the root of a tree to a leaf; a member that failed is replaced by paths from each of its children
+ * (Agrawal and El Abbadi 1991). Quorums are very small while all members are up, but the root takes part in every request.
+ *
+ * @param members - the root, its children, then theirs
+ * @param degree - how many children each has. @defaultValue 2
+ * @throws InvalidOptionError
+ */
+export function tree(members: readonly NodeId[], degree = 2): QuorumSystem {
+  const list = checkMembers('members', members);
+  if (list.length === 0) throw new InvalidOptionError('members', members, 'at least one member');
+  checkNumber('degree', degree, { min: 2 });
+  const subtree = (root: number): Part => {
+    const first = root * degree + 1;
+    const children = list.slice(first, first + degree).map((_, i) => subtree(first + i));
+    if (children.length === 0) return list[root]!;
+    // The root and one child, or all children. One child alone would leave nothing for the root to stand for.
+    const rootWeight = Math.max(1, children.length - 1);
+    const parts: [Part, number][] = [[list[root]!, rootWeight], ...children.map((child): [Part, number] => [child, 1])];
+    return weighted(parts, rootWeight + 1);
+  };
+  const whole = subtree(0);
+  return isSystem(whole) ? whole : and(whole);
+}
+
+/**
+ * A quorum is a full row and one member of each row below it (a crumbling wall; Peleg and Wool 1995). For small quorums
+ * that are likely alive: begin with a row of one, and let rows grow slowly.
+ *
+ * @param rows - from top to bottom
+ * @throws InvalidOptionError
+ */
+export function wall(rows: readonly (readonly NodeId[])[]): QuorumSystem {
+  const checked = checkRows(rows);
+  return or(...checked.map((row, i) => and(...row, ...checked.slice(i + 1).map((below) => or(...below)))));
+}
+
+/**
+ * Groups of weighted members, as ZooKeeper defines it: a quorum has more than half of the weight of a group, in more than
+ * half of the groups whose weight is not 0. For several sites: with three sites of three, four of nine members decide, and
+ * the loss of one site does no harm.
+ *
+ * @param groups - of each group the members, or the weight of each member
+ * @throws InvalidOptionError
+ */
+export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Record<NodeId, number>>)[]): QuorumSystem {
+  const pairs = checkList('groups', groups, 'groups').map((group) =>
+    isList(group) ? group.map((id) => [id, 1] as const) : checkRecord('group', group, 'a list or weights by member'),
+  );
+  const members = pairs.flatMap((group) => group.map(([id]) => id));
+  checkMembers('groups', members);
+  const voting = pairs.filter((group) => group.some(([, weight]) => weight > 0));
+  if (voting.length === 0) throw new InvalidOptionError('groups', `${pairs.length} groups`, 'at least one with weight');
+  return choose(majoritySize(voting.length), ...voting.map((group) => weighted(group)));
+}
+
+function isList(group: readonly NodeId[] | Readonly<Record<NodeId, number>>): group is readonly NodeId[] {
+  return Array.isArray(group);
+}
+
+/**
+ * A quorum of each system: for decisions while one group of members takes over from another (Raft, section 6). Systems
+ * without members do not matter.
+ */
+export function joint(...systems: readonly QuorumSystem[]): QuorumSystem {
+  return and(...systems);
+}
+
+/**
+ * A Byzantine dissemination system (Malkhi and Reiter 1998): any two quorums share at least one member that is honest,
+ * which is enough for signed data. Needs more than three times as many members as may lie.
+ *
+ * @param faults - how many may lie, called b
+ * @throws InvalidOptionError
+ */
+export function dissemination(members: readonly NodeId[], faults: number): QuorumSystem {
+  return byzantine(members, faults, 3);
+}
+
+/**
+ * A Byzantine masking system (Malkhi and Reiter 1998): any two quorums share more honest members than may lie, so that
+ * also data without signatures can be believed. Needs more than four times as many members as may lie.
+ *
+ * @param faults - how many may lie, called b
+ * @throws InvalidOptionError
+ */
+export function masking(members: readonly NodeId[], faults: number): QuorumSystem {
+  return byzantine(members, faults, 4);
+}
+
+/** Two quorums share `times - 2` times the faults and one more. */
+function byzantine(members: readonly NodeId[], faults: number, times: number): QuorumSystem {
+  const list = checkMembers('members', members);
+  checkNumber('faults', faults, { min: 0 });
+  const needed = times * faults + 1;
+  if (list.length < needed) {
+    const remedy = `at least ${needed} for ${faults} that may lie`;
+    throw new InvalidOptionError('members', `a list of ${list.length}`, remedy);
+  }
+  return makeSystem(Math.ceil((list.length + (times - 2) * faults + 1) / 2), list);
+}

@@ -1,0 +1,104 @@
+import { constants } from 'node:os';
+import type { Cancel } from '../core/clock.js';
+import { isQuorateError, TimeoutError } from '../core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.js';
+import { reporter, type Report, type ReportOptions } from '../core/report.js';
+import { systemClock } from '../core/system.js';
+import { waitAtMost } from './limit.js';
+
+/** Options of {@link stopOnSignals}. */
+export interface StopOnSignalsOptions extends ReportOptions {
+  /**
+   * How long the next parts wait for this one, in milliseconds. Then it is reported and they are stopped; the process still waits for it.
+   *
+   * @defaultValue 10000
+   */
+  readonly timeoutMs?: number;
+}
+
+interface Part {
+  readonly stop: () => unknown;
+  readonly timeoutMs: number;
+  readonly report: Report;
+}
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+
+/** In the order in which they were added. */
+const parts: Part[] = [];
+let isStopping = false;
+
+/**
+ * Stops a part of the program on SIGINT and SIGTERM. Call it for any number of parts: they stop one after the other, the last one first.
+ * Then the process ends, also as process 1 of a container. A second signal ends it at once.
+ *
+ * If the program has a handler of its own for the signal, that handler runs once, and ending the process is left to it.
+ *
+ * @returns a function that removes this part
+ * @throws InvalidOptionError
+ */
+export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {
+  checkOptionKeys('stopOnSignals', checkOptions('options', options), 'timeoutMs onError log');
+  const part = {
+    stop: checkFunction('stop', stop),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, max: Infinity, integer: false }),
+    report: reporter(options, 'a part of the program did not stop'),
+  };
+  // Before other handlers, since those of `once` cannot be counted after they ran.
+  if (parts.push(part) === 1 && !isStopping) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  return () => {
+    if (parts.includes(part)) parts.splice(parts.indexOf(part), 1);
+    if (parts.length === 0 && !isStopping) stopListening();
+  };
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  const isOurs = process.listenerCount(signal) - passiveHandlers() <= 1;
+  if (isStopping) return isOurs ? exit(signal) : undefined;
+  isStopping = true;
+  process.on('uncaughtException', ignoreClosed);
+  void stopParts().then(() => isOurs && setImmediate(exit, signal)); // after warnings were printed
+}
+
+async function stopParts(): Promise<void> {
+  const stopping: Promise<true>[] = [];
+  for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
+    const { timeoutMs, report } = part;
+    stopping.push(stopPart(part));
+    const hasStopped = await waitAtMost({ clock: systemClock, timeoutMs }, stopping.at(-1)!);
+    if (hasStopped === undefined) report(new TimeoutError('its stop function', timeoutMs));
+  }
+  await Promise.all(stopping);
+}
+
+async function stopPart({ stop, report }: Part): Promise<true> {
+  try {
+    await stop();
+  } catch (error) {
+    report(error);
+  }
+  return true;
+}
+
+/** Calls reject when their part stops. Uncaught, such an error would end the process before the other parts have stopped. */
+function ignoreClosed(error: unknown): void {
+  if (!isQuorateError(error, 'closed') && process.listenerCount('uncaughtException') === 1) throw error;
+}
+
+/** The package `signal-exit`, which many others load, listens too. It acts only when it is the only listener. */
+function passiveHandlers(): number {
+  type Counted = Readonly<Record<PropertyKey, { readonly count?: number } | undefined>>;
+  const version3 = (process as unknown as Counted)['__signal_exit_emitter__'];
+  const version4 = (globalThis as unknown as Counted)[Symbol.for('signal-exit emitter')];
+  return (version3?.count ?? 0) + (version4?.count ?? 0);
+}
+
+function stopListening(): void {
+  for (const signal of SIGNALS) process.off(signal, onSignal);
+}
+
+function exit(signal: NodeJS.Signals): void {
+  stopListening();
+  process.kill(process.pid, signal); // so that the parent sees the signal
+  process.exit(128 + constants.signals[signal]); // process 1 ignores signals for which it has no handler
+}

@@ -1,9 +1,0 @@
-/**
- * Run the embedded store of `quorate/coordination` on Node.js: a member with `openStore`, a client with `connectStore`. `stopOnSignals`
- * closes a store of any engine when the process is asked to end.
- *
- * @module coordination/node
- */
-export { connectStore, openStore } from './node/member.js';
-export type { ConnectStoreOptions, OpenStoreOptions } from './node/member.js';
-export { stopOnSignals } from '../waiting/shutdown.js';

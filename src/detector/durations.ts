@@ -1,9 +1,0 @@
-import { checkNumber } from '../core/index.js';
-
-/** A length of time in milliseconds, at least a microsecond. @throws InvalidOptionError */
-export function checkDuration(name: string, ms: number): number {
-  return checkNumber(name, ms, { min: 0.001, integer: false });
-}
-
-/** Options into which a program may spread the result of `configureNfdS` or `configureNfdE`. */
-export type Configured<Options> = Options & { readonly quality?: unknown };

@@ -1,0 +1,19 @@
+/**
+ * Values in the memory of this process, within limits of number, size and age, loaded once for all who ask for them.
+ *
+ * @module cache
+ */
+export { BloomFilter, type BloomFilterOptions, type BloomFilterStatus } from '../traffic/cache/bloom-filter.js';
+export { Cache } from '../traffic/cache/cache.js';
+export type {
+  CacheOptions,
+  CacheStatus,
+  FetchOptions,
+  LoadContext,
+  Loader,
+  SetOptions,
+} from '../traffic/cache/options.js';
+export type { Entry, EvictionPolicy, EvictionPolicyClass } from '../traffic/cache/entry.js';
+export { Lru } from '../traffic/cache/lru.js';
+export { Sieve } from '../traffic/cache/sieve.js';
+export { WTinyLfu } from '../traffic/cache/w-tiny-lfu.js';

@@ -1,0 +1,8 @@
+/**
+ * Settings of files, of the environment and of the command line. Needs Node.js; `quorate/config` runs anywhere.
+ *
+ * @module config/node
+ */
+export { environment, type EnvironmentOptions, type VariablesOptions } from '../../base/config/node/variables.js';
+export { file, type ConfigFormat, type FileOptions } from '../../base/config/node/file.js';
+export { flags } from '../../base/config/node/flags.js';

@@ -1,0 +1,18 @@
+/**
+ * The replicated store of `quorate/coordination` on transports and journals of yours, for browsers and simulations; and what it can do beyond
+ * other engines. Runs anywhere.
+ *
+ * @module coordination/embedded
+ */
+export { storeStatus } from '../../services/coordination/embedded/access.js';
+export { openStoreClient, type StoreClientOptions } from '../../services/coordination/embedded/client.js';
+export { openStoreReplica, openStoreReplicaOn } from '../../services/coordination/embedded/replica.js';
+export type { StoreMember, StoreReplicaOptions } from '../../services/coordination/embedded/replica.js';
+export type { MemberStatus, StoreContents, StoreStatus } from '../../services/coordination/embedded/service.js';
+export { listAt, transact } from '../../services/coordination/embedded/transact.js';
+export type {
+  StoreCondition,
+  StoreStep,
+  StoreTransaction,
+  TransactionOutcome,
+} from '../../services/coordination/embedded/transact.js';

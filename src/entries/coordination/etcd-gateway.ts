@@ -1,0 +1,6 @@
+/**
+ * Answers etcd's JSON gateway from an embedded store, so that programs in other languages use it. Runs anywhere.
+ *
+ * @module coordination/etcd-gateway
+ */
+export { etcdGateway, type GatewayHandler } from '../../services/coordination/etcd-gateway/gateway.js';

@@ -1,0 +1,9 @@
+/**
+ * Run the embedded store of `quorate/coordination` on Node.js: a member with `openStore`, a client with `connectStore`. `stopOnSignals`
+ * closes a store of any engine when the process is asked to end.
+ *
+ * @module coordination/node
+ */
+export { connectStore, openStore } from '../../services/coordination/node/member.js';
+export type { ConnectStoreOptions, OpenStoreOptions } from '../../services/coordination/node/member.js';
+export { stopOnSignals } from '../../base/waiting/shutdown.js';

@@ -1,0 +1,7 @@
+/**
+ * Coordination on PostgreSQL. Needs the package `postgres`, or a pool of your own.
+ *
+ * @module coordination/postgres
+ */
+export { connectPostgres, type PostgresOptions } from '../../services/coordination/postgres/connect.js';
+export type { PostgresQuery, PostgresRow, PostgresValue } from '../../services/coordination/postgres/engine.js';

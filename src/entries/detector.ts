@@ -1,0 +1,36 @@
+/**
+ * Failure detectors: whether a process is still there, judged by when its heartbeats arrive, with an injected clock.
+ *
+ * @module detector
+ */
+export { Bertier, type BertierOptions } from '../traffic/detector/bertier.js';
+export { ChenNfdE, type ChenNfdEOptions } from '../traffic/detector/chen-nfd-e.js';
+export { ChenNfdS, type ChenNfdSOptions } from '../traffic/detector/chen-nfd-s.js';
+export { configureNfdE, configureNfdS, UnattainableQualityError } from '../traffic/detector/configure.js';
+export type {
+  MistakeRequirements,
+  NfdEConfiguration,
+  NfdERequirements,
+  NfdSConfiguration,
+  NfdSRequirements,
+  QualityRequirement,
+} from '../traffic/detector/configure.js';
+export { empiricalDelay, exponentialDelay } from '../traffic/detector/link.js';
+export type { DelayDistribution, DelayMoments, LinkBehaviour, UnsynchronisedLink } from '../traffic/detector/link.js';
+export { LogisticPhi, NormalPhi, type DeviationPhiOptions } from '../traffic/detector/deviation-phi.js';
+export type { ExpectedArrivalOptions } from '../traffic/detector/expected-arrival.js';
+export { ExponentialPhi, type ExponentialPhiOptions } from '../traffic/detector/exponential-phi.js';
+export type { FailureDetector } from '../traffic/detector/failure-detector.js';
+export { FixedTimeout, type FixedTimeoutOptions } from '../traffic/detector/fixed-timeout.js';
+export { LinkStatistics, type LinkEstimate, type LinkStatisticsOptions } from '../traffic/detector/link-statistics.js';
+export { MissedChecks, type MissedChecksOptions } from '../traffic/detector/missed-checks.js';
+export type { PhiAccrualOptions } from '../traffic/detector/phi-accrual.js';
+export { qualityOfNfdE, qualityOfNfdS } from '../traffic/detector/quality-of-service.js';
+export type {
+  MistakeQuality,
+  NfdEQuality,
+  NfdEQualityOptions,
+  NfdSQuality,
+  NfdSQualityOptions,
+} from '../traffic/detector/quality-of-service.js';
+export { TwoWindow, type TwoWindowOptions } from '../traffic/detector/two-window.js';

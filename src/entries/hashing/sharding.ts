@@ -1,0 +1,14 @@
+/**
+ * Which keys are in which shard, and which nodes hold it: maps with versions, plans that move the least, and what walks
+ * them without losing a replica. Plain objects and plain data; runs anywhere.
+ *
+ * @module hashing/sharding
+ */
+export { ShardMap, type HashShardMapOptions, type Shard } from '../../base/hashing/sharding/shard-map.js';
+export type { KeyRange } from '../../base/hashing/sharding/partition.js';
+export type { HashShardMapJson, RangeShardMapJson, ShardMapJson } from '../../base/hashing/sharding/shard-map-json.js';
+export { checkEpoch, EpochMismatchError, newerMap } from '../../base/hashing/sharding/epoch.js';
+export type { Move } from '../../base/hashing/sharding/move.js';
+export { planMoves, rebalance, type RebalanceOptions } from '../../base/hashing/sharding/rebalance.js';
+export { Rebalancer } from '../../base/hashing/sharding/rebalancer.js';
+export type { MoveStep, RebalancerOptions, RebalancerStatus } from '../../base/hashing/sharding/rebalancer.js';

@@ -1,0 +1,32 @@
+/**
+ * Which servers are healthy, by checks, requests or heartbeats; and rolling restarts. Runs anywhere; checks by TCP and HTTP, and
+ * servers from DNS, are in `quorate/health/node`.
+ *
+ * @module health
+ */
+export type { Endpoint } from '../traffic/health/endpoint.js';
+export { allOf, heartbeatHealth, type HealthSource } from '../traffic/health/health-source.js';
+export { HealthChecks, countResult } from '../traffic/health/health-checks.js';
+export type {
+  HealthCheck,
+  HealthChecksOptions,
+  HealthCheckStatus,
+  Thresholds,
+  ThresholdState,
+} from '../traffic/health/health-checks.js';
+export { OutlierDetector } from '../traffic/health/outlier-detector.js';
+export type {
+  EjectionReason,
+  FailurePercentageOptions,
+  OutlierCounts,
+  OutlierDetectorOptions,
+  OutlierStatus,
+  SuccessRateOptions,
+} from '../traffic/health/outlier-detector.js';
+export { rollingRestart, RollingRestartError } from '../traffic/health/rolling-restart.js';
+export type {
+  RestartActions,
+  RestartProgress,
+  RestartStep,
+  RollingRestartOptions,
+} from '../traffic/health/rolling-restart.js';

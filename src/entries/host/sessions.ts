@@ -1,0 +1,21 @@
+/**
+ * Client sessions on a replicated log: each command is applied exactly once, however often it is proposed. On every member
+ * `withSessions` wraps the state machine; the client opens a session with `openSession`.
+ *
+ * @module host/sessions
+ */
+export { resultOf, SessionExpiredError } from '../../replication/sessions/answer.js';
+export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/answer.js';
+export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/attempts.js';
+export { inBatches, LeaderRoute, serveClients } from '../../replication/sessions/leader-route.js';
+export type { InBatchesOptions, LeaderRouteOptions } from '../../replication/sessions/leader-route.js';
+export type { SessionLimits } from '../../replication/sessions/limits.js';
+export { openSession, type Session, type SessionStatus } from '../../replication/sessions/session.js';
+export { plainCommand, sessionLimits, sessionRules } from '../../replication/sessions/session-command.js';
+export type { SessionOptions } from '../../replication/sessions/session-options.js';
+export { withSessions } from '../../replication/sessions/with-sessions.js';
+export type {
+  SessionMachine,
+  SessionMachineStatus,
+  WithSessionsOptions,
+} from '../../replication/sessions/with-sessions.js';

@@ -1,0 +1,25 @@
+/**
+ * Shows whether a cluster is well, to people as a page and to programs as JSON; answers the probes of orchestrators; and lets operators
+ * steer it.
+ *
+ * @module inspect
+ */
+export { inspect, type Inspection } from '../tools/inspect/inspect.js';
+export type { InspectOptions, MetricsSource } from '../tools/inspect/options.js';
+export type { Token } from '../tools/inspect/tokens.js';
+export type { Parts } from '../tools/inspect/parts.js';
+export type {
+  CommandArguments,
+  Part,
+  PartArgument,
+  PartChecks,
+  PartCommand,
+  PartEvent,
+  Verdict,
+} from '../tools/inspect/part.js';
+export type { CommandRecord } from '../tools/inspect/commands.js';
+export { balancerPart } from '../tools/inspect/kinds/balancer.js';
+export { coordinationPart } from '../tools/inspect/kinds/coordination.js';
+export type { ClusterView, MemberView } from '../tools/inspect/cluster.js';
+export type { InspectedEvent, MemberEvent } from '../tools/inspect/events.js';
+export type { Json } from '../tools/inspect/to-json.js';

@@ -1,0 +1,8 @@
+/**
+ * A member of a large group in one call, over UDP and TCP. Needs Node.js.
+ *
+ * @module membership/node
+ */
+export { openMembership, type OpenMembershipOptions } from '../../replication/membership/node/open.js';
+export type { GroupMember, ReadyOptions } from '../../replication/membership/node/group-member.js';
+export type { KeyRotation } from '../../replication/membership/node/rotate-key.js';

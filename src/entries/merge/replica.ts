@@ -1,0 +1,8 @@
+/**
+ * Merged values that keep themselves equal on several processes, over any transport.
+ *
+ * @module merge/replica
+ */
+export { MergeReplica, openMergeReplica } from '../../replication/merge/replica/replica.js';
+export type { MergeReplicaEvents, MergeReplicaStatus } from '../../replication/merge/replica/replica.js';
+export type { MergePeers, MergeReplicaOptions } from '../../replication/merge/replica/options.js';

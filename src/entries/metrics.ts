@@ -1,0 +1,29 @@
+/**
+ * Metrics of all parts of this library for Prometheus and OpenTelemetry.
+ *
+ * @module metrics
+ */
+export type { Log, Logger, LogLevel } from '../base/core/log.js';
+export { consoleLog, countLines, logEvents, logMetrics, pinoLog, winstonLog } from '../tools/metrics/logs.js';
+export type { CountedLog } from '../tools/metrics/logs.js';
+export { rpcMetrics, serverMetrics } from '../tools/metrics/collectors/calls.js';
+export { membershipMetrics, type GroupReading } from '../tools/metrics/collectors/membership.js';
+export {
+  breakerMetrics,
+  cacheMetrics,
+  commitMetrics,
+  limitMetrics,
+  transactionMetrics,
+} from '../tools/metrics/collectors/policies.js';
+export type { LimitStatus } from '../tools/metrics/collectors/policies.js';
+export { raftMetrics, sessionMetrics, storeMetrics } from '../tools/metrics/collectors/raft.js';
+export type { MemberReading, ObservedMember, ObservedNode } from '../tools/metrics/collectors/raft.js';
+export { transportMetrics } from '../tools/metrics/collectors/transport.js';
+export type { Labels, MetricFamily, MetricSample } from '../tools/metrics/family.js';
+export { counter, gauge, histogram, type Metric, type MetricRow, type MetricValue } from '../tools/metrics/metric.js';
+export { collector, Metrics, type Collector, type MetricsOptions } from '../tools/metrics/metrics.js';
+export type { OpenTelemetryApi, OpenTelemetryOptions } from '../tools/metrics/opentelemetry/api.js';
+export { channelSpans } from '../tools/metrics/opentelemetry/channels.js';
+export { exportMetrics } from '../tools/metrics/opentelemetry/metrics.js';
+export { callSpans, type CallSpansOptions } from '../tools/metrics/opentelemetry/spans.js';
+export { renderMetrics, type RenderedMetrics } from '../tools/metrics/render.js';

@@ -1,0 +1,30 @@
+/**
+ * The Paxos family: a value on which several nodes agree, registers without a leader, and a replicated log.
+ *
+ * @module paxos
+ */
+export * from './paxos/core.js';
+export { NotLeaderError } from '../replication/log/log-errors.js';
+export type { LastSnapshot, SnapshotFailure } from '../replication/log/snapshot-taking.js';
+export { multiPaxosCodec } from '../replication/paxos/multi-paxos/message-codec.js';
+export { MultiPaxosNode, type MultiPaxosNodeEvents } from '../replication/paxos/multi-paxos/node.js';
+export type { MultiPaxosNodeOptions } from '../replication/paxos/multi-paxos/node-options.js';
+export type {
+  MultiPaxosNodeStatus,
+  MultiPaxosPeerStatus,
+  MultiPaxosQueues,
+} from '../replication/paxos/multi-paxos/node-status.js';
+export { PaxosNode } from '../replication/paxos/single-decree/node.js';
+export type { PaxosNodeEvents, PaxosNodeOptions, PaxosNodeStatus } from '../replication/paxos/single-decree/node.js';
+export type { Once } from '../replication/paxos/register/commands.js';
+export { ChangeRejectedError } from '../replication/paxos/register/errors.js';
+export { RegisterNode } from '../replication/paxos/register/node.js';
+export type {
+  ChangeArguments,
+  ChangeOptions,
+  RegisterNodeEvents,
+  RegisterNodeOptions,
+  RegisterNodeStatus,
+  RegisterValue,
+} from '../replication/paxos/register/node.js';
+export type { ChangeFunction, ChangeFunctions } from '../replication/paxos/register/options.js';

@@ -1,0 +1,15 @@
+/**
+ * Raft: a replicated log with one leader at a time. The protocol as a machine, and a node that runs it.
+ *
+ * @module raft
+ */
+export * from './raft/core.js';
+export { isEntry } from '../replication/raft/entry.js';
+export { NotLeaderError } from '../replication/log/log-errors.js';
+export { raftCodec } from '../replication/raft/message-codec.js';
+export { checkSeed, seedNewCluster } from '../replication/raft/new-cluster.js';
+export type { NewClusterOptions, SeededGroup } from '../replication/raft/new-cluster.js';
+export { RaftNode, type RaftNodeEvents } from '../replication/raft/node.js';
+export type { LastSnapshot, SnapshotFailure } from '../replication/log/snapshot-taking.js';
+export type { RaftNodeStatus, RaftPeerStatus, RaftQueues } from '../replication/raft/node-status.js';
+export type { RaftNodeOptions } from '../replication/raft/node-options.js';

@@ -1,0 +1,10 @@
+/**
+ * Calls of `quorate/rpc` over HTTP, so that any client can make them, `curl` among them.
+ *
+ * @module rpc/http
+ */
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
+export { RequestError } from '../../io/requests/request.js';
+export { httpClient, type HttpClient, type HttpClientOptions } from '../../traffic/rpc/http/client.js';
+export { groupByContent, type ContentRule } from '../../traffic/rpc/http/group-by-content.js';
+export { httpHandler, type HttpHandlerOptions } from '../../traffic/rpc/http/handler.js';

@@ -1,0 +1,38 @@
+/**
+ * A state that all members of a cluster have, made of collections and functions: typed calls on every member and on clients, without
+ * encoding, snapshots or sessions of your own. With Node.js `quorate/state/node` opens a member or a client in one call.
+ *
+ * @module state
+ */
+export type { CallResult, Refusal } from '../replication/state/call-result.js';
+export type { CallSettings, TracedCall } from '../replication/state/caller.js';
+export { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../replication/state/client.js';
+export type { CollectionKind } from '../replication/state/collections/collection.js';
+export { counter, type CounterReader, type ReplicatedCounter } from '../replication/state/collections/counter.js';
+export { map, type MapReader, type ReplicatedMap } from '../replication/state/collections/map.js';
+export { orderedMap, type OrderedMap, type OrderedMapReader } from '../replication/state/collections/ordered-map.js';
+export { queue, type QueueReader, type ReplicatedQueue } from '../replication/state/collections/queue.js';
+export type { Range } from '../replication/state/collections/sorted-pages.js';
+export type { CommandContext, QueryContext } from '../replication/state/context.js';
+export { defineState } from '../replication/state/define.js';
+export type {
+  AnyState,
+  Calls,
+  Collections,
+  CommandState,
+  Functions,
+  LocalQueries,
+  NotAsync,
+  QueryState,
+  StateDefinition,
+} from '../replication/state/define.js';
+export type { Key } from '../base/core/key.js';
+export { openReplica, openReplicaOn } from '../replication/state/replica.js';
+export type {
+  LogReplicaOptions,
+  NodeParts,
+  Replica,
+  ReplicaNode,
+  ReplicaOptions,
+} from '../replication/state/replica.js';
+export type { OnRequest } from '../replication/state/service.js';

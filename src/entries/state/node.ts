@@ -1,0 +1,9 @@
+/**
+ * A member or a client of a replicated state in one call, over TCP and with a journal in files. Needs Node.js.
+ *
+ * @module state/node
+ */
+export { connect, type ConnectOptions } from '../../replication/state/node/connect.js';
+export { openMember, openMemberOn } from '../../replication/state/node/member.js';
+export type { Member, MemberOn, MemberOptions } from '../../replication/state/node/member.js';
+export { stopOnSignals } from '../../base/waiting/shutdown.js';

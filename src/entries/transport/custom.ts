@@ -1,0 +1,8 @@
+/**
+ * A transport over anything that carries bytes, such as HTTP or a broker: you write how packets travel. Runs anywhere.
+ *
+ * @module transport/custom
+ */
+export type { CustomTransportOptions, Destination } from '../../io/transport/custom/options.js';
+export type { CustomTransport } from '../../io/transport/custom/transport.js';
+export { createTransport } from '../../io/transport/custom.js';

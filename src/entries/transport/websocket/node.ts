@@ -1,0 +1,18 @@
+/**
+ * A transport over WebSockets for Node, which listens and dials, by the package `ws`: where only HTTP gets through, or
+ * nodes talk with browsers. Between nodes TCP is faster. Install `ws` beside this package: it is an optional peer.
+ *
+ * @module transport/websocket/node
+ */
+export type { StreamTransport } from '../../../io/transport/stream/node.js';
+export type { StreamTransportOptions } from '../../../io/transport/stream/options.js';
+export type { Secret } from '../../../io/transport/stream/prover.js';
+export { ConnectionRefusedError, type RefusalReason } from '../../../io/transport/stream/refusal.js';
+export type { HostPort } from '../../../base/core/address.js';
+export type { SecureTransport } from '../../../io/transport/tcp/secure-node.js';
+export type { Pem, TlsOptions } from '../../../io/transport/tcp/tls-options.js';
+export type { WebSocketTransportOptions } from '../../../io/transport/websocket.js';
+export type { WebSocketListen, WebSocketNodeTransportOptions } from '../../../io/transport/websocket/node/options.js';
+export type { WebSocketTransport } from '../../../io/transport/websocket/node/transport.js';
+export type { PlatformWebSocket, WebSocketConstructor } from '../../../io/transport/websocket/platform-stream.js';
+export { openWebSocketTransport } from '../../../io/transport/websocket/node.js';

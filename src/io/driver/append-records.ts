@@ -1,0 +1,32 @@
+import type { Journal, JournalRecord } from '../../base/core/journal.js';
+
+/** What one call brings to a journal at most, a single larger record excepted: what a slow disk writes in a part of a second. */
+const MAX_CALL_BYTES = 1024 * 1024;
+
+/**
+ * Appends the records of one turn; resolves when all are durable. Many proposals of one turn may be more than a slow disk
+ * writes in an election timeout: they go in pieces, so that it is seen to work meanwhile.
+ *
+ * @param stored - told how many are durable, while others are not
+ */
+export function appendRecords(
+  journal: Journal,
+  records: readonly JournalRecord[],
+  stored: (count: number) => void,
+): Promise<void> {
+  const appends: Promise<void>[] = [];
+  let first = 0;
+  let bytes = 0;
+  for (let i = 0; i < records.length; i++) {
+    const { data } = records[i]!;
+    if (i > first && bytes + data.length > MAX_CALL_BYTES) {
+      appends.push(journal.append(records.slice(first, i)).then(() => stored(i)));
+      first = i;
+      bytes = 0;
+    }
+    bytes += data.length;
+  }
+  if (first === 0) return journal.append(records);
+  appends.push(journal.append(records.slice(first)));
+  return Promise.all(appends).then(() => undefined);
+}

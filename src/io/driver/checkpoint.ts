@@ -1,0 +1,54 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/core/journal.js';
+
+/** By journal and group: resolves when all that nodes have begun there has ended. */
+const underWay = new WeakMap<Journal, Map<string, Promise<void>>>();
+
+/** `Journal.checkpoint`, noted for {@link checkpointUnderWay}. */
+export function checkpoint(
+  journal: Journal,
+  group: string,
+  chunks: AsyncIterable<Uint8Array>,
+  options: CheckpointOptions,
+): Promise<void> {
+  const groups = underWay.get(journal) ?? new Map<string, Promise<void>>();
+  underWay.set(journal, groups);
+  const stored = journal.checkpoint(group, chunks, options);
+  const ended = Promise.allSettled([groups.get(group), stored]).then(() => {
+    if (groups.get(group) === ended) groups.delete(group);
+  });
+  groups.set(group, ended);
+  return stored;
+}
+
+/**
+ * Resolves when no checkpoint of the group is under way; `undefined` when none is. A journal takes one at a time, and one that
+ * was given up takes a moment to end. That of a closed node may yet cut the log, which the next node must not have read by then.
+ */
+export function checkpointUnderWay(journal: Journal, group: string): Promise<void> | undefined {
+  return underWay.get(journal)?.get(group);
+}
+
+/** How much of a checkpoint is read from the journal at a time, in bytes, and worked on in one turn of the event loop. */
+const READ_BYTES = 64 * 1024;
+
+/** The bytes of a group's current checkpoint; ends early, with an error, when a newer one takes its place. */
+export function checkpointChunks(journal: Journal, group: string): AsyncGenerator<Uint8Array> {
+  return chunksOf((offset) => journal.readCheckpoint(group, offset, READ_BYTES));
+}
+
+/** As {@link checkpointChunks}, of a checkpoint of which `read` gets a piece. */
+export async function* chunksOf(read: (offset: number) => Promise<CheckpointPiece | null>): AsyncGenerator<Uint8Array> {
+  let offset = 0;
+  let sequence: number | undefined;
+  for (;;) {
+    const piece = await read(offset);
+    if (piece === null || (sequence !== undefined && piece.sequence !== sequence)) {
+      throw new QuorateError('checkpoint-replaced', 'the checkpoint was replaced while it was being read');
+    }
+    sequence = piece.sequence;
+    offset += piece.data.length;
+    if (piece.data.length > 0) yield piece.data;
+    if (offset >= piece.size) return;
+  }
+}

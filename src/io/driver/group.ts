@@ -1,0 +1,78 @@
+import { crc32 } from '../../base/core/crc32.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { systemSeed } from '../../base/core/system.js';
+import type { Channel } from '../../base/core/transport.js';
+
+const GROUP_NAME = /^[\x21-\x7e]{1,64}$/;
+
+/**
+ * Checks the name of what nodes have together: of their channel, and of their group in the journal.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkGroup(group: unknown): string {
+  if (typeof group === 'string' && GROUP_NAME.test(group)) return group;
+  throw new InvalidOptionError('group', group, '1 to 64 printable ASCII characters without spaces');
+}
+
+/**
+ * Names a journal: 96 random bits, which no other one will have.
+ *
+ * @param member - whose it is; its checksum is at the end then
+ */
+export function newIdentity(member?: NodeId): string {
+  const random = Array.from({ length: 3 }, () => hex(systemSeed())).join('');
+  return member === undefined ? random : random + checksumOf(member);
+}
+
+/**
+ * Refuses the journal of another member: two that have one journal between them vote twice.
+ *
+ * @throws QuorateError with code `journal-mismatch`
+ */
+export function requireOwn(identity: string | null, member: NodeId): void {
+  const owner = identity?.slice(24) ?? '';
+  if (owner !== '' && owner !== checksumOf(member)) throw notOwn(member);
+}
+
+/** The journal is that of another member. */
+export function notOwn(member: NodeId): QuorateError {
+  const remedy = 'give each member a journal of its own, and replace one that lost its journal by a new member';
+  return new QuorateError('journal-mismatch', `the journal belongs to another member than ${member}; ${remedy}`);
+}
+
+function checksumOf(member: NodeId): string {
+  return hex(crc32(new TextEncoder().encode(member)));
+}
+
+function hex(word: number): string {
+  return word.toString(16).padStart(8, '0');
+}
+
+/** What a message needs besides what it carries. */
+const ENVELOPE_BYTES = 4096;
+
+/**
+ * The largest payload of a message on a channel, in bytes.
+ *
+ * @param to - the receivers, whose limits count while they are connected. Default: only the limit of this node counts
+ */
+export function maxPayloadBytes(channel: Channel, to: readonly NodeId[] = []): number {
+  let most = channel.supports.maxBytes;
+  for (const id of to) most = Math.min(most, channel.maxBytesTo?.(id) ?? most);
+  return most - ENVELOPE_BYTES;
+}
+
+/** What a payload of more than {@link maxPayloadBytes} does not fit into, and which option says so: for an error. */
+export function smallestMessage(channel: Channel, to: readonly NodeId[] = []): string {
+  const most = maxPayloadBytes(channel, to);
+  const member = most < maxPayloadBytes(channel) && to.find((id) => maxPayloadBytes(channel, [id]) === most);
+  const place = member === false || member === undefined ? 'a message of this node' : `a message to ${member}`;
+  return `${place}, whose transport sets the limit (maxFrameBytes over TCP and WebSocket)`;
+}
+
+/** @throws InvalidOptionError when an option allows more bytes than a message can carry */
+export function checkFits(option: string, bytes: number, most: number): void {
+  if (bytes > most) throw new InvalidOptionError(option, bytes, `at most ${most}, which fits into one message here`);
+}

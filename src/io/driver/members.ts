@@ -1,0 +1,85 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNodeId, isNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkRecord } from '../../base/core/options.js';
+import type { Transport } from '../../base/core/transport.js';
+
+/** A member of a cluster and where it is reached. */
+export interface Member {
+  readonly id: NodeId;
+  /** In the form the transport uses; `null` when the user sets addresses by other means. */
+  readonly address: string | null;
+}
+
+/** The most members that each list of a configuration may have. */
+export const MAX_MEMBERS = 64;
+/** The longest address that a member may have, in characters. */
+export const MAX_ADDRESS_LENGTH = 1024;
+
+/** Members in ascending order of id, and nothing but what a member has. */
+export function inOrder(members: readonly Member[]): Member[] {
+  return members.map(({ id, address }) => ({ id, address })).sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** The ids of these members, each once, ascending. */
+export function idsOf(...lists: readonly (readonly Member[])[]): NodeId[] {
+  return [...new Set(lists.flat().map(({ id }) => id))].sort();
+}
+
+/** Whether two lists in order name the same members at the same addresses. */
+export function sameMembers(a: readonly Member[], b: readonly Member[]): boolean {
+  return a.length === b.length && a.every(({ id, address }, i) => id === b[i]!.id && address === b[i]!.address);
+}
+
+/** The members that a value from outside names, in ascending order; `undefined` when it is none. */
+export function parseMembers(value: unknown): Member[] | undefined {
+  if (!Array.isArray(value) || value.length > MAX_MEMBERS) return undefined;
+  const members: Member[] = [];
+  for (const item of value as readonly unknown[]) {
+    const { id, address } = Object(item) as Record<string, unknown>;
+    if (!isNodeId(id)) return undefined;
+    if (address !== null && (typeof address !== 'string' || address.length > MAX_ADDRESS_LENGTH)) return undefined;
+    if (members.length > 0 && members.at(-1)!.id >= id) return undefined; // ascending, so each at most once
+    members.push({ id, address });
+  }
+  return members;
+}
+
+/**
+ * Checks the founding members.
+ *
+ * @param self - this node, which must be one of them
+ * @param transport - what is to reach them, if it is there already
+ * @throws InvalidOptionError
+ */
+export function checkMembers(
+  members: Readonly<Record<NodeId, string | null>>,
+  self: NodeId,
+  transport: Transport | null,
+): Member[] {
+  const entries = checkRecord('members', members, 'a record of addresses by id, such as { a: null }');
+  const list = entries.map(([id, address]) => checkMember('members', { id, address }, transport));
+  if (list.length > MAX_MEMBERS) {
+    throw new InvalidOptionError('members', list.length, `a record of at most ${MAX_MEMBERS} members`);
+  }
+  if (list.length > 0 && !list.some((member) => member.id === self)) {
+    const allowed = `a record that includes this node, such as { ${self}: 'host:port' }`;
+    throw new InvalidOptionError('members', Object.keys(members).join(), allowed);
+  }
+  return list;
+}
+
+/** One member, with an address that the transport understands. @throws InvalidOptionError */
+export function checkMember(option: string, member: Member, transport: Transport | null): Member {
+  const { id, address } = Object(member) as Member;
+  const name = `${option}.${checkNodeId(option, id)}`;
+  if (address === null) return { id, address };
+  if (typeof address !== 'string' || address.length > MAX_ADDRESS_LENGTH) {
+    throw new InvalidOptionError(name, address, `an address of at most ${MAX_ADDRESS_LENGTH} characters, or null`);
+  }
+  try {
+    transport?.setAddress(transport.id, address); // only checks it
+  } catch (error) {
+    throw error instanceof InvalidOptionError ? new InvalidOptionError(name, address, error.allowed) : error;
+  }
+  return { id, address };
+}

@@ -1,0 +1,57 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { Journal } from '../../base/core/journal.js';
+import { toLog } from '../../base/core/log.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkFunction, checkOptions } from '../../base/core/options.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import { checkClock } from '../../base/core/system.js';
+import type { Transport } from '../../base/core/transport.js';
+import { checkMethods } from './check-methods.js';
+import { checkGroup } from './group.js';
+import { checkMembers, type Member } from './members.js';
+
+/** What the node of any protocol is opened with. */
+export interface NodeOptions {
+  /** Carries messages; its id is the node's. Stays open when the node closes. */
+  readonly transport: Transport;
+  /** Keeps what the node must not forget. Stays open when the node closes. */
+  readonly journal: Journal;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /**
+   * The channel of the transport, and the group in the journal: nodes of several clusters can share both. 1 to 64
+   * printable ASCII characters without spaces.
+   * @defaultValue the name of the protocol: `'raft'`, `'multi-paxos'`, `'registers'` or `'paxos'`
+   */
+  readonly group?: string;
+}
+
+/**
+ * Checks options, and the members that the node was given, and fills in the defaults.
+ *
+ * @param protocol - the group by default
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function resolveNodeOptions(
+  options: NodeOptions & { readonly members?: Readonly<Record<NodeId, string | null>> },
+  protocol: string,
+): Required<NodeOptions> & { readonly members: readonly Member[] } {
+  checkOptions('options', options, 'an object with a transport and a journal');
+  const { transport, journal, group = protocol, members = {} } = options;
+  checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
+  checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
+  return {
+    transport,
+    journal,
+    clock: checkClock(options.clock),
+    group: checkGroup(group),
+    members: checkMembers(members, transport.id, transport),
+  };
+}
+
+/** Those of `onError` and `log` that are given, checked before anything is opened. @throws InvalidOptionError */
+export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
+  if (onError !== undefined) checkFunction('onError', onError);
+  if (log !== undefined) toLog(log);
+  return { ...(onError && { onError }), ...(log && { log }) };
+}

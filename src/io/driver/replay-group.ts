@@ -1,0 +1,45 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { isSealed } from '../../base/core/sealed.js';
+import { checkpointUnderWay } from './checkpoint.js';
+
+/**
+ * Reads what a journal holds of a group: its checkpoint, if it has one, and the records behind it. Waits for a checkpoint that a
+ * node which was closed had begun.
+ */
+export async function replayGroup(
+  journal: Journal,
+  group: string,
+  replay: (record: JournalRecord) => void,
+  restore?: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
+): Promise<void> {
+  await checkpointUnderWay(journal, group);
+  for await (const item of journal.replay({ group })) {
+    if (item.type === 'checkpoint') {
+      if (item.group === group) await restore?.(refuseSealedChunks(group, item.chunks));
+    } else if (item.record.group === group) {
+      refuseSealed(group, item.record.data);
+      replay(item.record);
+    }
+  }
+}
+
+/** Protocols read what is decrypted. @throws QuorateError with code `journal-key` for the data of an encrypted record */
+export function refuseSealed(group: string, data: Uint8Array): void {
+  if (!isSealed(data)) return;
+  const remedy = 'open it with its keys: the option encryption of openMember, an EncryptedJournal, or --key-file';
+  throw new QuorateError('journal-key', `The journal of group ${group} is encrypted; ${remedy}`);
+}
+
+/** As {@link refuseSealed}, for a checkpoint. */
+export async function* refuseSealedChunks(
+  group: string,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void, void> {
+  let isFirst = true;
+  for await (const chunk of chunks) {
+    if (isFirst) refuseSealed(group, chunk);
+    isFirst = false;
+    yield chunk;
+  }
+}

@@ -1,0 +1,128 @@
+import type { Clock } from '../../base/core/clock.js';
+import { TimeoutError } from '../../base/core/errors.js';
+import { checkSignal, Deadlines, deferred, holdProcess, onAbort, type Deferred } from '../../base/waiting/index.js';
+import type { CallOptions } from './call-options.js';
+
+/** A promise that somebody waits for, with the means to settle it. */
+export interface OpenCall<Result> {
+  /** Ends the call well. */
+  readonly resolve: (result: Result) => void;
+  /** Ends the call with an error. */
+  readonly reject: (reason: unknown) => void;
+  /** When it is given up, on the clock of its {@link OpenCalls}. */
+  readonly deadline: number;
+}
+
+/** The calls that wait for an answer, by key, all with the same timeout. One timer serves them all. */
+export class OpenCalls<Key, Call extends OpenCall<never>> {
+  readonly #calls = new Map<Key, Call>();
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  readonly #deadlines: Deadlines<Key>;
+  /** Resolves when no call is left. */
+  #drained: Deferred | null = null;
+
+  /** @param what - names the calls in the error of those that time out */
+  constructor(clock: Clock, what: string, timeoutMs: number) {
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#calls.size,
+      isOpen: (key, deadline) => this.#calls.get(key)?.deadline === deadline,
+      expire: (key) => this.take(key)?.reject(new TimeoutError(what, timeoutMs)),
+    });
+  }
+
+  /** How many calls wait. */
+  get size(): number {
+    return this.#calls.size;
+  }
+
+  /** When a call that is made now is given up. */
+  deadline(): number {
+    return this.#clock.now() + this.#timeoutMs;
+  }
+
+  /** Adds a call; its key must be free. */
+  add(key: Key, call: Call): void {
+    this.#calls.set(key, call);
+    this.#deadlines.add(key, call.deadline);
+  }
+
+  /** Whether a call still waits. */
+  has(key: Key): boolean {
+    return this.#calls.has(key);
+  }
+
+  /** Removes and returns a call. */
+  take(key: Key): Call | undefined {
+    const call = this.#calls.get(key);
+    if (call !== undefined) this.#calls.delete(key);
+    this.#tellIfEmpty();
+    return call;
+  }
+
+  /** Removes and returns all calls, in the order in which they were made. */
+  takeAll(): Call[] {
+    const calls = [...this.#calls.values()];
+    this.#calls.clear();
+    this.#tellIfEmpty();
+    return calls;
+  }
+
+  /** Rejects every call, or those whose key fits. */
+  rejectAll(reason: unknown, fits: (key: Key) => boolean = () => true): void {
+    for (const [key, call] of this.#calls) {
+      if (!fits(key)) continue;
+      this.#calls.delete(key);
+      call.reject(reason);
+    }
+    this.#tellIfEmpty();
+  }
+
+  /** Resolves when no call waits: each has its answer, or was given up. */
+  async drained(): Promise<void> {
+    if (this.#calls.size > 0) await (this.#drained ??= deferred()).promise;
+  }
+
+  #tellIfEmpty(): void {
+    if (this.#calls.size > 0) return;
+    this.#drained?.resolve();
+    this.#drained = null;
+  }
+
+  /** Stops the timer; the calls that are left must have been rejected. */
+  close(): void {
+    this.#deadlines.close();
+  }
+}
+
+/**
+ * Makes a call that the caller may give up through its signal.
+ *
+ * @param begin - gets the call; what it throws rejects the promise
+ * @param clock - if this is the system's, the process stays alive until the call has ended
+ */
+export function openCall<Result>(
+  deadline: number,
+  options: CallOptions | undefined,
+  begin: (call: OpenCall<Result>) => void,
+  clock?: Clock,
+): Promise<Result> {
+  return new Promise<Result>((resolve, reject) => {
+    const signal = checkSignal(options?.signal);
+    const release = clock && holdProcess(clock);
+    const call: OpenCall<Result> = {
+      resolve: (result) => (release?.(), unwatch?.(), resolve(result)),
+      reject: (reason) => (release?.(), unwatch?.(), reject(reason)),
+      deadline,
+    };
+    const unwatch = signal && onAbort(signal, () => call.reject(signal.reason));
+    try {
+      begin(call);
+    } catch (error) {
+      call.reject(error);
+    }
+  });
+}

@@ -1,0 +1,382 @@
+import { NumberMap } from '../../base/collections/number-map.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import {
+  ClosedError,
+  OverloadedError,
+  QuorateError,
+  TimeoutError,
+  type QuorateErrorOptions,
+} from '../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { reporter, type LogOptions } from '../../base/core/report.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import { trySend, type Channel, type DropReason } from '../../base/core/transport.js';
+import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.js';
+import { checkCallOptions } from './call-options.js';
+import { parseEnvelope, type Envelope } from './request-envelope.js';
+import { Server, type RequestContext, type RequestHandler } from './serve.js';
+import { trace, traced, type TracedRequest } from './traced.js';
+
+/** What {@link openRequests} takes. */
+export interface RequestsOptions extends LogOptions {
+  /** Times the requests. @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Answers the requests of others. @defaultValue none: they are told so at once, until {@link Requests.serve} gives one */
+  readonly handler?: RequestHandler;
+  /**
+   * Told of each mistake of a handler, such as an error that is no `QuorateError`: requesters get the code `internal`, and nothing of
+   * its text.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: ((error: unknown, request: RequestContext) => void) | undefined;
+  /**
+   * How long to wait for an answer, in milliseconds, unless the request says otherwise.
+   *
+   * @defaultValue 5000: longer than an election, so that a request survives one, and shorter than people wait
+   */
+  readonly timeoutMs?: number;
+  /** How many own requests may be pending. @defaultValue 4096: keeps the memory of a stalled peer's requests small */
+  readonly maxPending?: number;
+  /** How many requests of others may be served at a time. @defaultValue 4096 */
+  readonly maxServing?: number;
+  /**
+   * How many requests of one peer may be served at a time.
+   *
+   * @defaultValue half of `maxServing`, rounded up: the flood of one peer leaves room for the others
+   */
+  readonly maxServingPerPeer?: number;
+  /**
+   * Draws the number that tells this run from others of the same node, uniform in [0, 1).
+   *
+   * @defaultValue `systemRandom`
+   */
+  readonly random?: () => number;
+}
+
+const KEYS = 'clock handler onError log timeoutMs maxPending maxServing maxServingPerPeer random';
+
+/** Options of one request. */
+export interface RequestOptions {
+  /** Stops waiting. The request may have happened all the same. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long to wait, in milliseconds. @defaultValue that of `openRequests` */
+  readonly timeoutMs?: number;
+}
+
+const NO_OPTIONS: RequestOptions = {};
+
+/** What {@link Requests} counted since it was opened, and how busy it is. */
+export interface RequestsStatus {
+  /** Own requests that wait for an answer. */
+  readonly pending: number;
+  /** Requests of others being served. */
+  readonly serving: number;
+  /** Requests of others that a handler was called for. */
+  readonly served: number;
+  /** Requests of others turned away because too many were being served. */
+  readonly overloaded: number;
+  /** Requests of others that arrived again while being served. */
+  readonly duplicates: number;
+  /** Answers that could not be sent. */
+  readonly repliesDropped: number;
+  /** Answers that nobody waited for: late, repeated, or meant for an earlier run. */
+  readonly lateReplies: number;
+  /** Messages that were no envelopes. */
+  readonly malformed: number;
+}
+
+/**
+ * The answer of a peer that a request did not succeed, with the peer's `code`, message and outcome. Handlers throw it
+ * to answer with a code of their own.
+ */
+export class RequestError extends QuorateError {
+  static override get name(): string {
+    return 'RequestError';
+  }
+
+  /** Plain data that the peer sent along, such as a hint where the leader is. It comes from outside: parse it. */
+  readonly details: unknown;
+
+  constructor(code: string, message: string, options: QuorateErrorOptions & { readonly details?: unknown } = {}) {
+    super(code, message, options);
+    this.details = options.details;
+  }
+}
+
+/** Requests and answers over one channel, in both directions. Made by {@link openRequests}. */
+export interface Requests extends AsyncDisposable {
+  /**
+   * Asks a peer and waits for its answer, and keeps the process alive meanwhile.
+   * There are three results: the answer; an error with outcome `failed`, when it
+   * certainly had no effect; an error with outcome `unknown`, when nobody can say.
+   *
+   * @throws What certainly had no effect, outcome `failed`: `unreachable` (the peer is not connected), `not-served` (it has no
+   * handler yet), `too-large`, `overloaded` (`maxPending` requests wait, here or there, or too much waits to be sent), `closed`
+   * @throws What may have had an effect, outcome `unknown`: `timeout`, `connection-lost`, `closed` while it waited, `internal` (the
+   * handler failed), `reply-dropped` (the peer could not send its answer)
+   * @throws RequestError with the code and outcome that the handler of the peer gave
+   * @throws The reason of the signal: a request that was sent may have happened all the same
+   */
+  request(to: NodeId, body: unknown, options?: RequestOptions): Promise<unknown>;
+  /**
+   * Answers the requests of others by this handler from now on. Open the channel as soon as there is a transport, and serve once
+   * the node behind it runs: whoever asks before that learns at once that nothing has happened, and can ask another node.
+   */
+  serve(handler: RequestHandler): void;
+  /** Counters, as of now. */
+  status(): RequestsStatus;
+  /** Gives the channel free and rejects what is pending, with outcome `unknown`. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/**
+ * Request and answer over any channel, of which it becomes the listener: one process asks and serves on the same
+ * channel. A client is a peer that gives no handler. It does not send again: only the caller knows whether that is safe.
+ *
+ * Costs one message each way, and one timer for all requests together.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `channel-in-use`
+ */
+export function openRequests(channel: Channel, options: RequestsOptions = {}): Requests {
+  checkOptionKeys('openRequests', options, KEYS);
+  return new ChannelRequests(channel, options);
+}
+
+/** Who learns how a request has ended. Neither method may throw. */
+export interface Waiter {
+  resolve(value: unknown): void;
+  reject(reason: unknown): void;
+}
+
+interface Pending {
+  readonly to: NodeId;
+  readonly id: number;
+  readonly timeoutMs: number;
+  readonly deadline: number;
+  readonly waiter: Waiter;
+  readonly holdsProcess: boolean;
+}
+
+/** What {@link openRequests} makes. */
+export class ChannelRequests implements Requests {
+  readonly #channel: Channel;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+  readonly #maxPending: number;
+  readonly #run: number;
+  readonly #server: Server;
+  readonly #stopListening: () => void;
+  /** By id. */
+  readonly #pending = new NumberMap<Pending>();
+  readonly #deadlines: Deadlines<Pending>;
+  /** How many pending requests keep the process alive. */
+  #holding = 0;
+  #isInBackground = false;
+  #releaseProcess: Cancel = () => {};
+  #lastId = 0;
+  #lateReplies = 0;
+  #malformed = 0;
+  #closed = false;
+
+  constructor(channel: Channel, options: RequestsOptions) {
+    checkOptions('options', options);
+    const clock = checkClock(options.clock);
+    const { handler = null, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
+    const maxServing = checkNumber('maxServing', options.maxServing ?? 4096, { min: 1 });
+    const { maxServingPerPeer = Math.ceil(maxServing / 2) } = options;
+    this.#channel = channel;
+    this.#clock = clock;
+    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    this.#maxPending = checkNumber('maxPending', maxPending, { min: 1 });
+    this.#run = Math.floor(random() * 2 ** 32) + Math.floor(random() * 2 ** 20) * 2 ** 32;
+    const about = ({ from }: RequestContext) => ({ channel: channel.name, from });
+    this.#server = new Server(handler && checkHandler(handler), {
+      channel: channel.name,
+      maxServing,
+      onError: reporter(options, 'a handler of requests failed', about),
+      maxServingPerPeer: checkNumber('maxServingPerPeer', maxServingPerPeer, { min: 1 }),
+      send: (to, envelope) => (this.#closed ? 'closed' : trySend(channel, to, envelope)),
+    });
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#pending.size,
+      isOpen: ({ id }) => this.#pending.get(id) !== undefined,
+      expire: (pending) => this.#expire(pending),
+    });
+    this.#stopListening = channel.listen({
+      message: (from, message) => this.#receive(from, message),
+      peer: (id, up) => this.#notice(id, up),
+    });
+  }
+
+  request(to: NodeId, body: unknown, options: RequestOptions = NO_OPTIONS): Promise<unknown> {
+    if (options !== NO_OPTIONS) checkCallOptions('request', options, 'signal timeoutMs');
+    if (traced.request?.hasSubscribers !== true) return this.#request(to, body, options);
+    const context: TracedRequest = { channel: this.#channel.name, to };
+    return trace(traced.request, context, () => this.#request(to, body, options, context));
+  }
+
+  #request(to: NodeId, body: unknown, options: RequestOptions, context?: TracedRequest): Promise<unknown> {
+    return new Promise((resolve, reject) => this.begin(to, body, options, { resolve, reject }, context?.traceparent));
+  }
+
+  /** A request without a promise and a span of its own. @throws why it was not sent */
+  begin(to: NodeId, body: unknown, options: RequestOptions, waiter: Waiter, traceparent?: string): void {
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? this.#timeoutMs, { min: 1, integer: false });
+    const signal = checkSignal(options.signal);
+    checkNodeId('to', to);
+    if (this.#closed) throw new ClosedError('the channel for requests');
+    if (this.#pending.size >= this.#maxPending) throw new OverloadedError('pending requests', this.#maxPending);
+    const id = ++this.#lastId;
+    const plain = { type: 'request', run: this.#run, id, body };
+    const reason = trySend(this.#channel, to, traceparent === undefined ? plain : { ...plain, traceparent });
+    if (reason !== null) throw notSent(this.#channel, to, reason);
+    const deadline = this.#clock.now() + timeoutMs;
+    const pending: Pending = { to, id, timeoutMs, deadline, waiter, holdsProcess: !this.#isInBackground };
+    this.#add(signal === undefined ? pending : this.#watch(pending, signal));
+  }
+
+  /** The requests that `ask` makes before it returns let the process end: the program does not wait for them. */
+  inBackground<Result>(ask: () => Result): Result {
+    this.#isInBackground = true;
+    try {
+      return ask();
+    } finally {
+      this.#isInBackground = false;
+    }
+  }
+
+  /** See {@link Server.tryReply}. */
+  tryReply(context: RequestContext, value: unknown): DropReason | 'cancelled' | null {
+    return this.#server.tryReply(context, value);
+  }
+
+  serve(handler: RequestHandler): void {
+    this.#server.handler = checkHandler(handler);
+  }
+
+  status(): RequestsStatus {
+    const { serving, served, overloaded, duplicates, repliesDropped } = this.#server;
+    const [lateReplies, malformed] = [this.#lateReplies, this.#malformed];
+    const pending = this.#pending.size;
+    return { pending, serving, served, overloaded, duplicates, repliesDropped, lateReplies, malformed };
+  }
+
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#server.close();
+    this.#closed = true;
+    this.#stopListening();
+    this.#deadlines.close();
+    this.#rejectAll(this.#pending.values(), () => new ClosedError('the channel for requests', { outcome: 'unknown' }));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Ends the request when the signal aborts, and the watch when the request ends. */
+  #watch(pending: Pending, signal: AbortSignal): Pending {
+    const { waiter } = pending;
+    const unwatch = onAbort(signal, () => {
+      this.#giveUp(pending);
+      waiter.reject(signal.reason);
+    });
+    const unwatching = (end: keyof Waiter) => (outcome: unknown) => {
+      unwatch();
+      waiter[end](outcome);
+    };
+    return { ...pending, waiter: { resolve: unwatching('resolve'), reject: unwatching('reject') } };
+  }
+
+  #receive(from: NodeId, message: unknown): void {
+    const envelope = parseEnvelope(message);
+    switch (envelope?.type) {
+      case 'request':
+        return this.#server.request(from, envelope);
+      case 'cancel':
+        return this.#server.cancel(from, envelope);
+      case 'reply':
+        return this.#take(from, envelope)?.waiter.resolve(envelope.body);
+      case 'error': {
+        const { code, message: text, outcome, details } = envelope;
+        return this.#take(from, envelope)?.waiter.reject(new RequestError(code, text, { outcome, details }));
+      }
+      default:
+        this.#malformed++;
+    }
+  }
+
+  #add(pending: Pending): void {
+    if (pending.holdsProcess && this.#holding++ === 0) this.#releaseProcess = holdProcess(this.#clock);
+    this.#pending.set(pending.id, pending);
+    this.#deadlines.add(pending, pending.deadline);
+  }
+
+  /** The request that an answer belongs to, which is pending no longer. */
+  #take(from: NodeId, { run, id }: Envelope): Pending | undefined {
+    const pending = run === this.#run ? this.#remove(from, id) : undefined;
+    if (pending === undefined) this.#lateReplies++;
+    return pending;
+  }
+
+  #remove(to: NodeId, id: number): Pending | undefined {
+    const pending = this.#pending.get(id);
+    if (pending?.to !== to) return undefined;
+    this.#pending.delete(id);
+    if (pending.holdsProcess && --this.#holding === 0) this.#releaseProcess();
+    return pending;
+  }
+
+  #notice(id: NodeId, up: boolean): void {
+    if (up) return;
+    this.#server.gone(id);
+    this.#rejectAll(
+      this.#pending.values().filter(({ to }) => to === id),
+      () => new QuorateError('connection-lost', `${id} went away before it answered`, { outcome: 'unknown' }),
+    );
+  }
+
+  #rejectAll(all: readonly Pending[], toReason: () => Error): void {
+    for (const { to, id } of all) this.#remove(to, id)?.waiter.reject(toReason());
+  }
+
+  #expire(pending: Pending): void {
+    this.#giveUp(pending);
+    pending.waiter.reject(new TimeoutError(`the request to ${pending.to}`, pending.timeoutMs));
+  }
+
+  /** Waits no longer, and tells the peer. */
+  #giveUp({ to, id }: Pending): void {
+    this.#remove(to, id);
+    this.#channel.send(to, { type: 'cancel', run: this.#run, id });
+  }
+}
+
+function checkHandler(handler: RequestHandler): RequestHandler {
+  return checkFunction('handler', handler, 'a function that answers requests');
+}
+
+/** Why a request was not handed over: it has certainly not happened. */
+function notSent(channel: Channel, to: NodeId, reason: DropReason): QuorateError {
+  switch (reason) {
+    case 'too-large':
+      return new QuorateError(
+        'too-large',
+        `the request does not fit into a message to ${to}, which takes ${channel.maxBytesTo?.(to) ?? channel.supports.maxBytes} bytes; cut it into several, or raise the limit of the transports (maxFrameBytes over TCP)`,
+      );
+    case 'queue-full':
+      return new QuorateError('overloaded', `too much waits to be sent to ${to}; try again later`);
+    case 'closed':
+      return new ClosedError('the transport');
+    case 'unreachable':
+    case 'dropped':
+      return new QuorateError(
+        'unreachable',
+        `${to} cannot be reached now: the request was not sent; status().peers of the transport says why`,
+      );
+  }
+}

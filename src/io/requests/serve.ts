@@ -1,0 +1,249 @@
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Report } from '../../base/core/report.js';
+import type { DropReason } from '../../base/core/transport.js';
+import { isPromise } from '../driver/check-methods.js';
+import type { Envelope, ErrorEnvelope, RequestEnvelope } from './request-envelope.js';
+import { ServedRequests, type Requester } from './served-requests.js';
+import { trace, traced, type TracedService } from './traced.js';
+
+/** What a {@link RequestHandler} is told besides the body. */
+export interface RequestContext {
+  /** Who asks. */
+  readonly from: NodeId;
+  /** The run of whoever asks: another number each time that it opens the channel. */
+  readonly run: number;
+  /** The number of the request in that run. One that comes again has the same. */
+  readonly id: number;
+  /** Aborts when nobody waits for the answer any more: the requester gave up or is gone, or this side closes. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Answers a request with a value, or by throwing. A thrown {@link QuorateError} reaches the requester with its code,
+ * message, outcome and `details`, when it has any; any other error as code `internal` with outcome `unknown`, and
+ * nothing of its text. The body comes from outside: parse it before use. A handler may see one request twice where the
+ * channel duplicates messages, or where the requester sends it again.
+ */
+export type RequestHandler = (body: unknown, context: RequestContext) => unknown;
+
+/** How much is left of the text of an error that does not fit into a message. */
+const MAX_MESSAGE_LENGTH = 200;
+
+/** What a {@link Server} works with. */
+export interface ServerOptions {
+  /** The name of the channel. */
+  readonly channel: string;
+  readonly maxServing: number;
+  readonly maxServingPerPeer: number;
+  readonly onError: Report<[request: RequestContext]>;
+  /** Sends an answer, and tells why not when it was dropped at once. */
+  send(to: NodeId, envelope: Envelope): DropReason | null;
+}
+
+/**
+ * The serving half of `openRequests`: runs the handler, at most `maxServing` at a time and `maxServingPerPeer` for one
+ * requester, and sends what comes of it.
+ */
+export class Server {
+  /** Requests that a handler was called for. */
+  served = 0;
+  /** Requests turned away because too many were being served. */
+  overloaded = 0;
+  /** Requests that arrived again while they were being served. */
+  duplicates = 0;
+  /** Answers that could not be sent. */
+  repliesDropped = 0;
+  /** `null` while nothing is served. */
+  handler: RequestHandler | null;
+  readonly #options: ServerOptions;
+  readonly #requests = new ServedRequests<Served>();
+
+  constructor(handler: RequestHandler | null, options: ServerOptions) {
+    this.handler = handler;
+    this.#options = options;
+  }
+
+  get serving(): number {
+    return this.#requests.size;
+  }
+
+  request(from: NodeId, { run, id, body, traceparent }: RequestEnvelope): void {
+    const handler = this.handler && this.#traced(this.handler, traceparent);
+    const { maxServing, maxServingPerPeer } = this.#options;
+    const requester = this.#requests.requester(from);
+    if (this.#requests.get(requester, run, id) !== undefined) {
+      this.duplicates++;
+    } else if (handler === null) {
+      this.#refuse(from, run, id, 'not-served', 'this node serves no requests on this channel');
+    } else if (this.serving >= maxServing || requester.serving >= maxServingPerPeer) {
+      this.overloaded++;
+      const limit =
+        this.serving >= maxServing ? `${maxServing} requests` : `${maxServingPerPeer} requests for one peer`;
+      this.#refuse(from, run, id, 'overloaded', `the node reached its limit of ${limit}; try again later`);
+    } else {
+      this.#begin(handler, body, new Served(requester, run, id));
+    }
+  }
+
+  /** The same handler, unless a program listens to what is served. */
+  #traced(handler: RequestHandler, traceparent: string | undefined): RequestHandler {
+    const { service } = traced;
+    if (service?.hasSubscribers !== true) return handler;
+    const { channel } = this.#options;
+    return (body, context) => {
+      const about: TracedService = { channel, from: context.from, ...(traceparent !== undefined && { traceparent }) };
+      return trace(service, about, async () => handler(body, context));
+    };
+  }
+
+  /** The requester no longer waits. */
+  cancel(from: NodeId, { run, id }: Envelope & { type: 'cancel' }): void {
+    this.#requests.get(this.#requests.requester(from), run, id)?.abort();
+  }
+
+  /**
+   * Sends the answer before the handler returns, whose result is then ignored. Otherwise says why not, and the request
+   * stays open.
+   *
+   * @throws what the codec throws
+   */
+  tryReply(context: RequestContext, value: unknown): DropReason | 'cancelled' | null {
+    const served = context as Served;
+    const { from, run, id } = served;
+    if (served.aborted) return 'cancelled';
+    const reason = this.#options.send(from, { type: 'reply', run, id, body: value ?? null });
+    if (reason === null) this.#requests.delete(served);
+    return reason;
+  }
+
+  /** A peer is gone, and does not wait for its answers. */
+  gone(peer: NodeId): void {
+    for (const served of this.#requests.all(peer)) served.abort();
+  }
+
+  /** Stops serving: aborts the signals of handlers that still run, and tells the requesters that no answer will come. */
+  close(): void {
+    for (const served of this.#requests.all()) {
+      if (served.aborted) continue;
+      served.abort();
+      const { from, run, id } = served;
+      const message = 'the node that served the request stopped before it answered';
+      this.#send(from, { type: 'error', run, id, code: 'connection-lost', message, outcome: 'unknown' });
+    }
+  }
+
+  /**
+   * Answers at once where the handler does, so that answers to requests that came together leave together. Answers once, also where what
+   * the handler returned is no orderly promise and settles twice.
+   */
+  #begin(handler: RequestHandler, body: unknown, served: Served): void {
+    this.served++;
+    this.#requests.add(served);
+    try {
+      const result = handler(body, served);
+      if (!isPromise(result)) return this.#reply(served, result);
+      result.then(
+        (value) => this.#reply(served, value),
+        (error: unknown) => this.#replyError(served, error),
+      );
+    } catch (error) {
+      this.#replyError(served, error);
+    }
+  }
+
+  #reply(served: Served, value: unknown): void {
+    if (!this.#requests.delete(served) || served.aborted) return;
+    const { from, run, id } = served;
+    try {
+      const reason = this.#options.send(from, { type: 'reply', run, id, body: value ?? null });
+      if (reason !== null) this.#send(from, unsent(reason, run, id));
+    } catch (cause) {
+      const message = 'the handler returned what the codec of the channel cannot encode; it must return plain data';
+      this.#sendError(served, new QuorateError('internal', message, { cause, outcome: 'unknown' }));
+    }
+  }
+
+  #replyError(served: Served, error: unknown): void {
+    if (this.#requests.delete(served)) this.#sendError(served, error);
+  }
+
+  #sendError(served: Served, error: unknown): void {
+    const { from, run, id } = served;
+    const envelope = describe(error, run, id);
+    const isGivenUp = served.aborted && meaningOf(error).kind === 'stopped'; // the handler followed its signal
+    if (envelope.code === 'internal' && !isGivenUp) this.#options.onError(error, served);
+    if (served.aborted) return;
+    try {
+      const reason = this.#options.send(from, envelope);
+      if (reason !== 'too-large') return this.#count(reason);
+    } catch {
+      // the details cannot be encoded
+    }
+    const { details: _, ...rest } = envelope;
+    this.#send(from, { ...rest, message: rest.message.slice(0, MAX_MESSAGE_LENGTH) });
+  }
+
+  #refuse(from: NodeId, run: number, id: number, code: string, message: string): void {
+    this.#send(from, { type: 'error', run, id, code, message, outcome: 'failed' });
+  }
+
+  #send(to: NodeId, envelope: ErrorEnvelope): void {
+    this.#count(this.#options.send(to, envelope));
+  }
+
+  #count(reason: DropReason | null): void {
+    if (reason !== null) this.repliesDropped++;
+  }
+}
+
+/** One request while it is served, and the context that its handler sees. */
+class Served implements RequestContext {
+  readonly requester: Requester;
+  readonly from: NodeId;
+  readonly run: number;
+  readonly id: number;
+  next: this | undefined = undefined;
+  aborted = false;
+  #controller: AbortController | null = null;
+
+  constructor(requester: Requester, run: number, id: number) {
+    this.requester = requester;
+    this.from = requester.from;
+    this.run = run;
+    this.id = id;
+  }
+
+  /** Made when a handler first asks for it: most never do, and a signal costs more than the rest of a request. */
+  get signal(): AbortSignal {
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      if (this.aborted) this.#controller.abort();
+    }
+    return this.#controller.signal;
+  }
+
+  abort(): void {
+    this.aborted = true;
+    this.#controller?.abort();
+  }
+}
+
+/** Tells the requester that there was an answer. Clients know by `reason` whether it makes sense to ask again. */
+export function unsent(reason: DropReason, run: number, id: number): ErrorEnvelope {
+  const why =
+    reason === 'too-large' ? 'it is too large for a message' : 'too much waits to be sent, or it is too large';
+  const message = `the request was served, but its answer was not sent: ${why}`;
+  return { type: 'error', run, id, code: 'reply-dropped', message, outcome: 'unknown', details: { reason } };
+}
+
+function describe(error: unknown, run: number, id: number): ErrorEnvelope {
+  if (!isQuorateError(error)) {
+    const message = 'the handler threw an error, whose text is not sent; the node that serves can log it by onError';
+    return { type: 'error', run, id, code: 'internal', message, outcome: 'unknown' };
+  }
+  const { code, message, outcome } = error;
+  const details = (error as QuorateError & { readonly details?: unknown }).details;
+  return { type: 'error', run, id, code, message, outcome, ...(details === undefined ? {} : { details }) };
+}

@@ -1,0 +1,96 @@
+import type { NodeId } from '../../base/core/node-id.js';
+
+/** What subscribers of all tracing channels of this library get. */
+export interface TracedWork {
+  /**
+   * Runs the work, for instance with a span as the active one. For the subscriber of `start` to set. It must call `run` once, before it
+   * returns, and settle as that does.
+   *
+   * @defaultValue none
+   */
+  around?: <Result>(run: () => Promise<Result>) => Promise<Result>;
+}
+
+/** What subscribers of the tracing channel `quorate:request` get: a request to another node, until its answer. */
+export interface TracedRequest extends TracedWork {
+  /** The name of the channel between the nodes, such as `rpc`. */
+  readonly channel: string;
+  readonly to: NodeId;
+  /**
+   * The place of the request in a trace (W3C Trace Context), which travels with it. For the subscriber of `start` to set.
+   *
+   * @defaultValue none
+   */
+  traceparent?: string;
+}
+
+/** What subscribers of the tracing channel `quorate:serve` get: a request of another node, until it is answered. */
+export interface TracedService extends TracedWork {
+  /** The name of the channel between the nodes, such as `rpc`. */
+  readonly channel: string;
+  readonly from: NodeId;
+  /** What the requester set. It comes from outside. */
+  readonly traceparent?: string;
+}
+
+/** What subscribers of the tracing channel `quorate:propose` get: a proposal to a replicated log, until it is applied. */
+export interface TracedProposal extends TracedWork {
+  /** How large the command is. */
+  readonly bytes: number;
+}
+
+/** The part of a `TracingChannel` of Node.js that is used here. */
+export interface TracingChannel<Context> {
+  readonly hasSubscribers: boolean;
+  tracePromise<Result>(run: () => Promise<Result>, context: Context): Promise<Result>;
+}
+
+interface Diagnostics {
+  tracingChannel<Context>(name: string): TracingChannel<Context>;
+}
+
+/** Node.js alone has these modules, so they are not imported. */
+function builtin(name: string): unknown {
+  const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
+  return process?.getBuiltinModule?.(`node:${name}`);
+}
+
+/**
+ * The tracing channel `quorate:NAME` of Node.js. Elsewhere there is none. Keep it for as long as the program runs: Node.js forgets a channel
+ * that nobody keeps, with those who listen.
+ */
+export function tracingChannel<Context extends TracedWork>(name: string): TracingChannel<Context> | undefined {
+  return (builtin('diagnostics_channel') as Diagnostics | undefined)?.tracingChannel(`quorate:${name}`);
+}
+
+/** The tracing channels of requests and logs. */
+export const traced = {
+  request: /* @__PURE__ */ tracingChannel<TracedRequest>('request'),
+  service: /* @__PURE__ */ tracingChannel<TracedService>('serve'),
+  proposal: /* @__PURE__ */ tracingChannel<TracedProposal>('propose'),
+};
+
+/** Does some work, and tells the subscribers of a channel, if there are any. */
+export function trace<Context extends TracedWork, Result>(
+  channel: TracingChannel<Context> | undefined,
+  context: Context,
+  run: () => Promise<Result>,
+): Promise<Result> {
+  if (channel?.hasSubscribers !== true) return run();
+  return channel.tracePromise(() => context.around?.(run) ?? run(), context);
+}
+
+/** Whether the channel of requests has subscribers. */
+export function tracesRequests(): boolean {
+  return traced.request?.hasSubscribers === true;
+}
+
+/** For work that another caller sets off later: runs it in the trace that is active now. `undefined` while nobody traces. */
+export function currentTrace(): (<Result>(run: () => Result) => Result) | undefined {
+  if (!tracesRequests()) return undefined;
+  const { AsyncResource } = builtin('async_hooks') as {
+    readonly AsyncResource: new (name: string) => { runInAsyncScope<Result>(run: () => Result): Result };
+  };
+  const resource = new AsyncResource('quorate');
+  return (run) => resource.runInAsyncScope(run);
+}

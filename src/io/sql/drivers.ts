@@ -1,0 +1,167 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
+import { deferred } from '../../base/waiting/index.js';
+import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
+import type { DriverQuery } from './query.js';
+
+/** Options that all databases share. */
+export type DatabaseSettings = Omit<DatabaseOptions, 'dialect' | 'connect'>;
+
+/** Tells of connections that end while they are not used. */
+interface ErrorEmitter {
+  /** As of an `EventEmitter`. */
+  on?(event: 'error', listener: () => void): unknown;
+  /** As of an `EventEmitter`. */
+  off?(event: 'error', listener: () => void): unknown;
+}
+
+/** A pool of `pg`. */
+export interface PgPool extends ErrorEmitter {
+  /** Takes a client out of the pool. */
+  connect(): Promise<
+    ErrorEmitter & {
+      /** Runs a statement. */
+      query(text: string, values: unknown[]): Promise<unknown>;
+      /** Gives the client back; with `true` its connection is closed. */
+      release(error?: boolean): void;
+    }
+  >;
+}
+
+/** What the package `postgres` returns. */
+export interface PostgresPool {
+  /** Takes a connection out of the pool. */
+  reserve(): Promise<{
+    /** Runs a statement. */
+    unsafe(text: string, values: never[]): PromiseLike<unknown>;
+    /** Gives the connection back. */
+    release(): void;
+  }>;
+}
+
+const ignore = (): void => {};
+
+/**
+ * Transactions in PostgreSQL by a pool of `pg` or of the package `postgres`.
+ *
+ * @throws InvalidOptionError
+ */
+export function postgresDatabase(pool: PgPool | PostgresPool, settings: DatabaseSettings = {}): Database {
+  let connect: () => Promise<SqlConnection>;
+  const { reserve } = Object(pool) as Partial<PostgresPool>;
+  if (typeof reserve === 'function') {
+    connect = async () => {
+      const connection = await (pool as PostgresPool).reserve();
+      return {
+        query: (text, values) => connection.unsafe(text, values as never[]),
+        release: () => connection.release(),
+      };
+    };
+  } else {
+    checkMethod(pool, 'connect', 'a pool of pg, or what the package postgres returns');
+    const pgPool = pool as PgPool;
+    // Without a listener the process would end with a connection that does nothing. The next statement gets another one, or fails.
+    pgPool.off?.('error', ignore); // it may have it from another call
+    pgPool.on?.('error', ignore);
+    connect = async () => {
+      const client = await pgPool.connect();
+      client.on?.('error', ignore);
+      return {
+        query: (text, values) => client.query(text, values),
+        release(isBroken) {
+          client.off?.('error', ignore);
+          client.release(isBroken);
+        },
+      };
+    };
+  }
+  return databaseOf('postgres', connect, settings);
+}
+
+/** A pool of `mysql2/promise` or `mariadb`. */
+export interface MysqlPool {
+  /** Takes a connection out of the pool. */
+  getConnection(): Promise<{
+    /** Runs a statement. */
+    query(text: string, values: unknown[]): Promise<unknown>;
+    /** Gives the connection back. */
+    release(): unknown;
+    /** Closes the connection. */
+    destroy(): unknown;
+  }>;
+}
+
+/**
+ * Transactions in MariaDB or MySQL by a pool of `mysql2/promise` or `mariadb`.
+ *
+ * @throws InvalidOptionError
+ */
+export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {
+  checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
+  const connect = async (): Promise<SqlConnection> => {
+    const connection = await pool.getConnection();
+    return {
+      query: (text, values) => connection.query(text, values),
+      release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
+    };
+  };
+  return databaseOf('mysql', connect, settings);
+}
+
+/** How many statements without rows SQLite keeps prepared: to prepare one takes longer than to run it. */
+const MAX_PREPARED = 100;
+
+/** A database of `better-sqlite3`, `libsql` or `node:sqlite`. */
+export interface SqliteHandle {
+  /** Prepares a statement. */
+  prepare(text: string): {
+    /** Whether it gives rows; `node:sqlite` lacks it, and its `all` runs any statement. */
+    readonly reader?: boolean;
+    /** Runs it, and returns its rows. */
+    all(...values: never[]): unknown;
+    /** Runs it without rows. */
+    run(...values: never[]): unknown;
+  };
+}
+
+/**
+ * Transactions in SQLite by `better-sqlite3`, `libsql` or `node:sqlite`, one after another. Open a handle for this alone: statements that others
+ * run on it would fall into a transaction that is under way. In a transaction use its `query` alone: a second transaction of the same database
+ * would wait for the first one for ever.
+ *
+ * @throws InvalidOptionError
+ */
+export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings = {}): Database {
+  checkMethod(handle, 'prepare', 'a database of better-sqlite3, libsql or node:sqlite');
+  // Kept, since libsql ends one that found the database busy only when it runs again, and no COMMIT works until then.
+  const begin = handle.prepare('BEGIN IMMEDIATE');
+  const prepared = new Map<string, ReturnType<SqliteHandle['prepare']>>();
+  const query: DriverQuery = (text, values) => {
+    const statement = text === 'BEGIN IMMEDIATE' ? begin : (prepared.get(text) ?? handle.prepare(text));
+    const given = values.map((value) => (typeof value === 'boolean' ? Number(value) : value)) as never[];
+    if (statement.reader !== false) return statement.all(...given); // its columns may change with its tables
+    prepared.delete(text); // it is kept at the end of the list, and only if it succeeds
+    const summary = statement.run(...given);
+    prepared.set(text, statement);
+    if (prepared.size > MAX_PREPARED) prepared.delete(prepared.keys().next().value!);
+    return summary;
+  };
+  let last = Promise.resolve();
+  const connect = async (): Promise<SqlConnection> => {
+    const [before, released] = [last, deferred()];
+    last = released.promise;
+    await before;
+    return { query, release: () => released.resolve() };
+  };
+  return databaseOf('sqlite', connect, settings);
+}
+
+function databaseOf(dialect: SqlDialect, connect: DatabaseOptions['connect'], settings: DatabaseSettings): Database {
+  checkOptionKeys(`${dialect}Database`, settings, SETTINGS);
+  return new Database({ ...pickOptions({ ...settings }, SETTINGS), dialect, connect });
+}
+
+function checkMethod(value: unknown, method: string, allowed: string): void {
+  const found = (Object(value) as Readonly<Record<string, unknown>>)[method];
+  if (typeof found !== 'function') throw new InvalidOptionError('the database', value, allowed);
+}

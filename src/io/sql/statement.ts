@@ -1,0 +1,49 @@
+import { QuorateError } from '../../base/core/errors.js';
+import { causesOf, reasonOf } from '../../base/core/reason.js';
+import type { SqlDialect } from './database.js';
+import { faultOf, fullReasonOf, isForbidden } from './errors.js';
+import { rowsOf, withWrittenNames, type DriverQuery, type Row } from './query.js';
+
+/** A statement with its table and parameters filled in by dialect. */
+export type Statement = (query: DriverQuery, ...values: readonly unknown[]) => Promise<readonly Row[]>;
+
+/**
+ * Prepares a statement whose parameters are written as `$1`, `$2` and so on, in any order and as often as needed.
+ *
+ * @returns a function that runs it; it rejects with code `missing-table` when the table or a column is not there, and with `no-permission`
+ */
+export function statement(dialect: SqlDialect, text: string): Statement {
+  const order: number[] = [];
+  const written = text.replace(/\$(\d+)/g, (parameter, number: string) => {
+    order.push(Number(number) - 1);
+    return dialect === 'postgres' ? parameter : '?';
+  });
+  return async (query, ...values) => {
+    try {
+      const given = dialect === 'postgres' ? [...values] : order.map((at) => values[at]);
+      return withWrittenNames(rowsOf(await query(written, given)));
+    } catch (error) {
+      throw explained(error);
+    }
+  };
+}
+
+/** Says what to do about errors that would come again. */
+function explained(error: unknown): unknown {
+  const reason = fullReasonOf(error);
+  const words = reasonOf(causesOf(error).at(-1) ?? error); // without the statement, which an ORM quotes
+  if (isForbidden(error)) {
+    const remedy = 'grant the user of this database SELECT, INSERT, UPDATE and DELETE on the tables of quorate';
+    return new QuorateError('no-permission', `a permission is missing: ${reason}; ${remedy}`, { cause: error });
+  }
+  if (faultOf(error) !== 'missing') return error;
+  if (/\btraceparent\b/.test(words)) {
+    const remedy = 'call createTable() once, or add the column traceparent of type text';
+    const message = `the option traces needs a column: ${reason}; ${remedy}`;
+    return new QuorateError('missing-table', message, { cause: error });
+  }
+  const message = /column/i.test(words)
+    ? `a table has other columns than it needs: ${reason}; it was not made by quorate: name another one in the options`
+    : `a table is missing: ${reason}; create it once with createTable() or createTables(), or run the statements in schema`;
+  return new QuorateError('missing-table', message, { cause: error });
+}

@@ -1,0 +1,103 @@
+import { checkBytes } from '../../base/core/bytes.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import type { CheckpointOptions, JournalRecord, ReadOptions, ReplayOptions } from '../../base/core/journal.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSignal } from '../../base/waiting/index.js';
+
+const GROUP_NAME = /^[\x20-\x7e]{1,64}$/;
+
+/** How much `read` of a journal returns when the caller does not say. */
+const DEFAULT_READ_BYTES = 1024 * 1024;
+
+/** What must be known of a group to tell whether an append leaves a gap. */
+export interface AppendState {
+  /** The highest index that the next entry may have; Infinity when any will do. */
+  readonly next: number;
+  /** Scratch space of {@link checkRecords}: what `next` becomes when all records of the call are taken. */
+  proposedNext: number;
+}
+
+/**
+ * Checks the records of one append before any of them is taken. Afterwards `proposedNext` of each group concerned says
+ * what `next` becomes.
+ *
+ * @throws InvalidOptionError naming what is wrong
+ */
+export function checkRecords(records: readonly JournalRecord[], stateOf: (group: string) => AppendState): void {
+  for (const record of checkList('records', records, 'records')) {
+    checkRecord(record);
+    const state = stateOf(record.group);
+    state.proposedNext = state.next;
+  }
+  for (const { group, index } of records) {
+    if (index === 0) continue;
+    const state = stateOf(group);
+    if (index > state.proposedNext) {
+      throw new InvalidOptionError('index', index, `at most ${state.proposedNext} in group ${group}: no gaps`);
+    }
+    state.proposedNext = index + 1;
+  }
+}
+
+/** Checks the arguments of a checkpoint. @throws InvalidOptionError naming what is wrong */
+export function checkCheckpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): void {
+  const { keepFrom, carry } = checkOptionKeys('checkpoint', Object(options) as CheckpointOptions, 'keepFrom carry');
+  checkGroup(group);
+  const source = Object(chunks) as object;
+  if (!(Symbol.asyncIterator in source || Symbol.iterator in source)) {
+    throw new InvalidOptionError('chunks', chunks, 'an async iterable of Uint8Arrays');
+  }
+  if (keepFrom !== Infinity && !(Number.isSafeInteger(keepFrom) && keepFrom >= 1)) {
+    throw new InvalidOptionError('keepFrom', keepFrom, 'a whole number at least 1, or Infinity');
+  }
+  for (const record of checkList('carry', carry, 'records')) {
+    checkRecord(record);
+    if (record.group !== group) throw new InvalidOptionError('carry', record.group, `of group ${group}`);
+    if (record.index !== 0) throw new InvalidOptionError('carry', record.index, 'records with index 0');
+  }
+}
+
+/** Checks the arguments of a read of entries. @throws InvalidOptionError; the reason of a signal that has aborted */
+export function checkRead(
+  group: string,
+  from: number,
+  to: number,
+  options: ReadOptions,
+): { maxBytes: number; signal: AbortSignal | undefined } {
+  checkOptionKeys('read', checkOptions('options', options), 'maxBytes signal');
+  const { maxBytes = DEFAULT_READ_BYTES } = options;
+  checkGroup(group);
+  checkNumber('from', from, { min: 0 });
+  checkNumber('to', to, { min: 0, max: Infinity, integer: false });
+  checkNumber('maxBytes', maxBytes, { min: 0, max: Infinity, integer: false });
+  return { maxBytes, signal: checkSignal(options.signal) };
+}
+
+/** Checks the arguments of a read of a checkpoint. @throws InvalidOptionError naming what is wrong */
+export function checkCheckpointRead(group: string, offset: number, maxBytes: number): void {
+  checkGroup(group);
+  checkNumber('offset', offset, { min: 0 });
+  checkNumber('maxBytes', maxBytes, { min: 1 });
+}
+
+/** Checks the options of a replay. @throws InvalidOptionError naming what is wrong */
+export function checkReplay(options: ReplayOptions): ReplayOptions {
+  if (checkOptions('options', options).group !== undefined) checkGroup(options.group);
+  return checkOptionKeys('replay', options, 'group signal');
+}
+
+function checkGroup(group: unknown): void {
+  if (typeof group === 'string' && GROUP_NAME.test(group)) return;
+  throw new InvalidOptionError('group', group, '1 to 64 printable ASCII characters');
+}
+
+/** Checks a record, and returns it. @throws InvalidOptionError naming what is wrong */
+export function checkRecord(record: JournalRecord): JournalRecord {
+  const { group, index, data } = Object(record) as JournalRecord;
+  checkGroup(group);
+  if (!Number.isSafeInteger(index) || index < 0) {
+    throw new InvalidOptionError('index', index, 'a whole number at least 0');
+  }
+  checkBytes('data', data);
+  return record;
+}

@@ -1,0 +1,170 @@
+import { createCipheriv, createDecipheriv } from 'node:crypto';
+import { checkBytes, joinBytes } from '../../../base/core/bytes.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { CheckpointPiece } from '../../../base/core/journal.js';
+import { SEALED } from '../../../base/core/sealed.js';
+import { damaged, needsKey, NONCE_BYTES, TAG_BYTES } from './format.js';
+import { KEY_ID_BYTES, SALT_BYTES, type Keyring } from './keyring.js';
+
+const PURPOSE = 'quorate journal checkpoint';
+const HEAD_BYTES = SEALED.length + KEY_ID_BYTES + SALT_BYTES;
+/** What is encrypted together, and so read together. */
+const FRAME_BYTES = 64 * 1024;
+const SEALED_FRAME_BYTES = FRAME_BYTES + TAG_BYTES;
+
+interface Frame {
+  readonly frame: Uint8Array;
+  readonly isLast: boolean;
+}
+
+/** How a checkpoint is read: a piece from an offset on. */
+export type ReadPiece = (offset: number, maxBytes: number) => Promise<CheckpointPiece | null>;
+
+/**
+ * Encrypts checkpoints in frames, each under its number and whether it is the last one: none can be left out, moved or cut
+ * off. The group is authenticated, too.
+ *
+ * `SEALED`, the name of the key, salt; then for each 64 KiB ciphertext and tag.
+ */
+export class CheckpointCipher {
+  readonly #keys: Keyring;
+
+  constructor(keys: Keyring) {
+    this.#keys = keys;
+  }
+
+  async *seal(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+    const { head, key } = this.#keys.derive(PURPOSE);
+    yield joinBytes([SEALED, head]);
+    let number = 0;
+    for await (const { frame, isLast } of framesOf(chunks, FRAME_BYTES)) {
+      const cipher = createCipheriv('aes-256-gcm', key, nonceOf(number++, isLast)).setAAD(Buffer.from(group, 'latin1'));
+      yield joinBytes([cipher.update(frame), cipher.final(), cipher.getAuthTag()]);
+    }
+  }
+
+  /** @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
+  async *open(group: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+    const { head, rest } = await split(chunks);
+    if (!this.#needsKey(group, head)) {
+      if (head.length > 0) yield head;
+      yield* rest;
+      return;
+    }
+    let number = 0;
+    for await (const frame of framesOf(rest, SEALED_FRAME_BYTES)) {
+      const opened = this.#openFrame(group, head, frame, number++);
+      if (opened.length > 0) yield opened;
+    }
+  }
+
+  /** A piece of a checkpoint of which `read` gives what is stored. */
+  async piece(group: string, read: ReadPiece, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
+    const start = await read(0, HEAD_BYTES);
+    if (start === null) return null;
+    const { sequence, size: sealedSize, data: head } = start;
+    if (!this.#needsKey(group, head)) return read(offset, maxBytes);
+    const frames = Math.ceil((sealedSize - HEAD_BYTES) / SEALED_FRAME_BYTES);
+    const size = sealedSize - HEAD_BYTES - frames * TAG_BYTES;
+    if (frames === 0 || size < 0) throw damaged(`checkpoint of group ${group}`);
+    const from = Math.min(offset, size);
+    const to = Math.min(from + maxBytes, size);
+    const first = Math.min(Math.floor(from / FRAME_BYTES), frames - 1);
+    const opened: Uint8Array[] = [];
+    for (let number = first; number === first || number * FRAME_BYTES < to; number++) {
+      const begin = HEAD_BYTES + number * SEALED_FRAME_BYTES;
+      const frame = await readAll(read, begin, Math.min(SEALED_FRAME_BYTES, sealedSize - begin), sequence);
+      if (frame === null) return this.piece(group, read, offset, maxBytes); // a newer one took its place
+      opened.push(this.#openFrame(group, head, { frame, isLast: number === frames - 1 }, number));
+    }
+    const skipped = first * FRAME_BYTES;
+    return { sequence, size, offset: from, data: joinBytes(opened).subarray(from - skipped, to - skipped) };
+  }
+
+  #needsKey(group: string, head: Uint8Array): boolean {
+    const what = `checkpoint of group ${group}`;
+    if (!needsKey(head, this.#keys, what)) return false;
+    if (head.length < HEAD_BYTES) throw damaged(what);
+    return true;
+  }
+
+  #openFrame(group: string, head: Uint8Array, { frame, isLast }: Frame, number: number): Uint8Array {
+    const what = `checkpoint of group ${group}`;
+    const key = this.#keys.find(PURPOSE, head.subarray(SEALED.length));
+    if (frame.length < TAG_BYTES) throw damaged(what);
+    const decipher = createDecipheriv('aes-256-gcm', key, nonceOf(number, isLast));
+    decipher.setAAD(Buffer.from(group, 'latin1')).setAuthTag(frame.subarray(-TAG_BYTES));
+    try {
+      return joinBytes([decipher.update(frame.subarray(0, -TAG_BYTES)), decipher.final()]);
+    } catch (error) {
+      throw damaged(what, error);
+    }
+  }
+}
+
+function nonceOf(number: number, isLast: boolean): Buffer {
+  const nonce = Buffer.alloc(NONCE_BYTES);
+  nonce.writeUIntBE(number, 0, 6);
+  nonce[NONCE_BYTES - 1] = isLast ? 1 : 0;
+  return nonce;
+}
+
+/** So many bytes of one checkpoint; null when another one took its place. */
+async function readAll(read: ReadPiece, offset: number, bytes: number, sequence: number): Promise<Uint8Array | null> {
+  const parts: Uint8Array[] = [];
+  for (let have = 0; have < bytes;) {
+    const piece = await read(offset + have, bytes - have);
+    if (piece === null || piece.sequence !== sequence) return null;
+    if (piece.data.length === 0) throw new QuorateError('journal-damaged', 'A checkpoint is shorter than it says');
+    parts.push(piece.data);
+    have += piece.data.length;
+  }
+  return parts.length === 1 ? parts[0]! : joinBytes(parts);
+}
+
+/** The bytes in frames of one length; the last one, which is always there, may be shorter. */
+async function* framesOf(chunks: AsyncIterable<Uint8Array>, length: number): AsyncGenerator<Frame, void, void> {
+  let held: Uint8Array[] = [];
+  let have = 0;
+  for await (const chunk of chunks) {
+    held.push(checkBytes('a chunk', chunk));
+    have += chunk.length;
+    if (have <= length) continue;
+    const bytes = joinBytes(held);
+    let start = 0;
+    for (; have - start > length; start += length)
+      yield { frame: bytes.subarray(start, start + length), isLast: false };
+    held = [bytes.slice(start)];
+    have -= start;
+  }
+  yield { frame: joinBytes(held), isLast: true };
+}
+
+/** What a checkpoint begins with, to tell its key. */
+export async function headOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const { head, rest } = await split(chunks);
+  for await (const _ of rest) break;
+  return head;
+}
+
+/** The first bytes, and what comes behind. */
+async function split(
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<{ head: Uint8Array; rest: AsyncIterable<Uint8Array> }> {
+  const iterator = chunks[Symbol.asyncIterator]() as AsyncIterator<Uint8Array, void>;
+  let bytes: Uint8Array = new Uint8Array();
+  while (bytes.length < HEAD_BYTES) {
+    const next = await iterator.next();
+    if (next.done === true) break;
+    bytes = joinBytes([bytes, next.value]);
+  }
+  async function* rest(): AsyncGenerator<Uint8Array, void, void> {
+    try {
+      if (bytes.length > HEAD_BYTES) yield bytes.subarray(HEAD_BYTES);
+      yield* { [Symbol.asyncIterator]: () => iterator };
+    } finally {
+      await iterator.return?.();
+    }
+  }
+  return { head: bytes.subarray(0, HEAD_BYTES), rest: rest() };
+}

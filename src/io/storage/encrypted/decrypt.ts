@@ -1,0 +1,36 @@
+import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { CheckpointCipher } from './checkpoint-cipher.js';
+import { Keyring, type EncryptionOptions } from './keyring.js';
+import { RecordCipher } from './record-cipher.js';
+
+/** What encrypts and decrypts with one set of keys. */
+export class Ciphers {
+  readonly records: RecordCipher;
+  readonly checkpoints: CheckpointCipher;
+
+  /** @param call - the public call that got the options */
+  constructor(call: string, options: EncryptionOptions) {
+    const keys = new Keyring(checkOptionKeys(call, options, 'keys acceptPlain'));
+    this.records = new RecordCipher(keys);
+    this.checkpoints = new CheckpointCipher(keys);
+  }
+
+  /** What a journal replays, decrypted. */
+  async *open(items: AsyncIterable<ReplayItem>): AsyncGenerator<ReplayItem, void, void> {
+    for await (const item of items) {
+      if (item.type === 'record') yield { type: 'record', record: this.records.open(item.record) };
+      else yield { ...item, chunks: this.checkpoints.open(item.group, item.chunks) };
+    }
+  }
+}
+
+/**
+ * Decrypts what a backup of an encrypted journal replays, for `seedNewCluster` of `quorate/raft`.
+ *
+ * @throws InvalidOptionError; when it is read, the errors of an `EncryptedJournal`
+ */
+export function decryptReplay(source: Pick<Journal, 'replay'>, options: EncryptionOptions): Pick<Journal, 'replay'> {
+  const ciphers = new Ciphers('decryptReplay', options);
+  return { replay: (replayOptions?: ReplayOptions) => ciphers.open(source.replay(replayOptions)) };
+}

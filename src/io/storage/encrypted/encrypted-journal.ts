@@ -1,0 +1,122 @@
+import type {
+  CheckpointOptions,
+  CheckpointPiece,
+  Journal,
+  JournalRecord,
+  ReadOptions,
+  ReplayItem,
+  ReplayOptions,
+} from '../../../base/core/journal.js';
+import { checkList } from '../../../base/core/options.js';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecord } from '../check-records.js';
+import type { FileJournal, FileJournalStatus } from '../file/file-journal.js';
+import { headOf } from './checkpoint-cipher.js';
+import { Ciphers } from './decrypt.js';
+import { keyNameIn } from './format.js';
+import type { EncryptionOptions } from './keyring.js';
+
+/**
+ * A {@link Journal} that encrypts what another one stores: the data of records and checkpoints, by AES-256-GCM. It hides
+ * what they say, and notices when they are changed or moved. It hides neither the names of groups nor indexes, sizes and
+ * times, and does not notice an older copy of the whole journal.
+ *
+ * A record becomes 40 bytes longer, and costs some microseconds.
+ *
+ * Reading rejects with a `QuorateError`: `journal-key` when a key is missing, `journal-plain` for what is not encrypted,
+ * `journal-damaged` for what does not open.
+ */
+export class EncryptedJournal implements Journal {
+  readonly #journal: Journal & Partial<Pick<FileJournal, 'directory' | 'status'>>;
+  #ciphers: Ciphers;
+
+  /** @throws InvalidOptionError */
+  constructor(journal: Journal, options: EncryptionOptions) {
+    this.#journal = journal;
+    this.#ciphers = new Ciphers('EncryptedJournal', options);
+  }
+
+  /** The directory of the journal below; `undefined` when that is not in files. */
+  get directory(): string | undefined {
+    return this.#journal.directory;
+  }
+
+  /** How large the journal below is, and how long its disk takes; empty when that is not in files. O(segments). */
+  status(): Partial<FileJournalStatus> {
+    return this.#journal.status?.() ?? {};
+  }
+
+  /**
+   * Takes other options from now on, to change the key: the new one first. Keep the old ones until
+   * {@link EncryptedJournal.keysInUse} leaves them out: when checkpoints have replaced all that they encrypted.
+   *
+   * @throws InvalidOptionError
+   */
+  useKeys(options: EncryptionOptions): void {
+    this.#ciphers = new Ciphers('useKeys', options);
+  }
+
+  /** The names of the keys, as of `keyId`, that the journal needs, and `plain` for what is not encrypted. Reads all of it. */
+  async keysInUse(): Promise<string[]> {
+    const found = new Set<string>();
+    for await (const item of this.#journal.replay()) {
+      found.add(keyNameIn(item.type === 'record' ? item.record.data : await headOf(item.chunks)));
+    }
+    return [...found].sort();
+  }
+
+  append(records: readonly JournalRecord[]): Promise<void> {
+    try {
+      const { records: cipher } = this.#ciphers;
+      return this.#journal.append(
+        checkList('records', records, 'records').map((record) => cipher.seal(checkRecord(record))),
+      );
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
+    const { maxBytes, signal } = checkRead(group, from, to, options);
+    const found: JournalRecord[] = [];
+    // What is stored is longer than what it says, so one read gives fewer records than fit.
+    for (let next = from, left = maxBytes; left >= 0 && (next <= to || found.length === 0);) {
+      const stored = await this.#journal.read(group, next, to, { maxBytes: left, signal });
+      for (const record of stored.map((sealed) => this.#ciphers.records.open(sealed))) {
+        left -= record.data.length;
+        if (found.length > 0 && left < 0) return found;
+        found.push(record);
+        next = record.index + 1;
+      }
+      if (stored.length === 0) break;
+    }
+    return found;
+  }
+
+  replay(options?: ReplayOptions): AsyncIterable<ReplayItem> {
+    return this.#ciphers.open(this.#journal.replay(options));
+  }
+
+  async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
+    checkCheckpoint(group, chunks, options);
+    const { records, checkpoints } = this.#ciphers;
+    const carry = options.carry.map((record) => records.seal(record));
+    await this.#journal.checkpoint(group, checkpoints.seal(group, chunks), { ...options, carry });
+  }
+
+  async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
+    checkCheckpointRead(group, offset, maxBytes);
+    const read = (at: number, bytes: number): Promise<CheckpointPiece | null> =>
+      this.#journal.readCheckpoint(group, at, bytes);
+    return this.#ciphers.checkpoints.piece(group, read, offset, maxBytes);
+  }
+
+  /** Closes the journal below. */
+  close(): Promise<void> {
+    return this.#journal.close();
+  }
+
+  /** Closes it: for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

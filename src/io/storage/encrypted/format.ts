@@ -1,0 +1,33 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { isSealed, SEALED } from '../../../base/core/sealed.js';
+import { KEY_ID_BYTES, type Keyring } from './keyring.js';
+
+/** Of AES-GCM. */
+export const NONCE_BYTES = 12;
+/** Of AES-GCM. */
+export const TAG_BYTES = 16;
+
+/**
+ * Whether bytes are encrypted; false only where plain ones are accepted.
+ *
+ * @throws QuorateError with code `journal-plain`
+ */
+export function needsKey(data: Uint8Array, keys: Keyring, what: string): boolean {
+  if (keys.acceptPlain) return isSealed(data) && keys.has(data.subarray(SEALED.length));
+  if (isSealed(data)) return true;
+  const remedy =
+    'if the journal was used without encryption before, accept it by the option acceptPlain, or --accept-plain, until all is encrypted';
+  throw new QuorateError('journal-plain', `The ${what} is not encrypted: ${remedy}`);
+}
+
+/** The name of the key that bytes need, or `plain`. */
+export function keyNameIn(data: Uint8Array): string {
+  if (!isSealed(data)) return 'plain';
+  return Buffer.from(data.subarray(SEALED.length, SEALED.length + KEY_ID_BYTES)).toString('hex');
+}
+
+/** The error for bytes that do not open. */
+export function damaged(what: string, cause?: unknown): QuorateError {
+  const message = `The ${what} does not open with its key: it was changed, or put in the place of another one. Treat the journal as damaged`;
+  return new QuorateError('journal-damaged', message, { cause });
+}

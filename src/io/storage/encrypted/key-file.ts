@@ -1,0 +1,34 @@
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { KEY_BYTES } from './keyring.js';
+
+/**
+ * Reads keys from a text file: one a line as 64 hexadecimal digits or in base64, the newest first. Empty lines and lines that begin
+ * with `#` do not count.
+ *
+ * @throws (as rejections) InvalidOptionError naming the file and the line, never the key; what the file system throws
+ */
+export async function readKeyFile(path: string): Promise<Uint8Array[]> {
+  const lines = (await readTextFile(path)).split(/\r\n|\r|\n/);
+  const keys: Uint8Array[] = [];
+  for (const [i, line] of lines.entries()) {
+    const trimmed = line.trim();
+    if (trimmed === '' || trimmed.startsWith('#')) continue;
+    const key = parseKey(trimmed);
+    if (key === null) throw wrong(`line ${i + 1} of ${path}`, `${trimmed.length} characters`);
+    keys.push(key);
+  }
+  if (keys.length === 0) throw wrong(path, 'without keys');
+  return keys;
+}
+
+function parseKey(text: string): Uint8Array | null {
+  if (/^[\da-f]{64}$/i.test(text)) return Uint8Array.from(Buffer.from(text, 'hex'));
+  const key = /^[\w+/-]{43}=?$/.test(text) ? Buffer.from(text, 'base64') : null; // takes the URL alphabet too
+  return key?.length === KEY_BYTES ? Uint8Array.from(key) : null;
+}
+
+function wrong(where: string, found: string): InvalidOptionError {
+  const allowed = `${KEY_BYTES} random bytes in hexadecimal digits or base64, as openssl rand -hex ${KEY_BYTES} makes them`;
+  return new InvalidOptionError(where, found, allowed);
+}

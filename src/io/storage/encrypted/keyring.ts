@@ -1,0 +1,107 @@
+import { hkdfSync, randomBytes } from 'node:crypto';
+import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkBoolean, checkList, checkOptions } from '../../../base/core/options.js';
+
+/** Of a key: that of AES-256. */
+export const KEY_BYTES = 32;
+/** Of the name of a key in what it encrypted. */
+export const KEY_ID_BYTES = 4;
+/** Of what makes the keys of two openings differ, so that neither needs to know how far the other one had counted. */
+export const SALT_BYTES = 12;
+
+/** How many derived keys are remembered: more than the openings between two checkpoints. */
+const MAX_DERIVED = 64;
+
+/** A key of one purpose, made from a key of the user's and a salt. */
+export interface DerivedKey {
+  /** The name of the user's key, and the salt: what must be stored to derive it again. */
+  readonly head: Buffer;
+  readonly key: Buffer;
+}
+
+/**
+ * The name of a key, as errors and `keysInUse` give it: 8 hexadecimal digits that do not tell the key.
+ *
+ * @throws InvalidOptionError when it is not 32 bytes long
+ */
+export function keyId(key: Uint8Array): string {
+  return idOf(checkKey('key', key)).toString('hex');
+}
+
+/** Options of everything that reads what is encrypted. */
+export interface EncryptionOptions {
+  /** Keys of 32 random bytes. The first one encrypts what is written; all decrypt what they once encrypted. */
+  readonly keys: readonly Uint8Array[];
+  /**
+   * Whether what is not encrypted is read, too: while a journal that was used without encryption is encrypted. Who can write
+   * to the disk can then forge records.
+   *
+   * @defaultValue `false`: such a record is an error
+   */
+  readonly acceptPlain?: boolean;
+}
+
+/** The keys of a user. */
+export class Keyring {
+  readonly acceptPlain: boolean;
+  readonly #keys: ReadonlyMap<string, Uint8Array>;
+  readonly #newest: Buffer;
+  readonly #derived = new Map<string, Buffer>();
+
+  /** @throws InvalidOptionError */
+  constructor(options: EncryptionOptions) {
+    const { keys, acceptPlain = false } = checkOptions('options', options);
+    this.acceptPlain = checkBoolean('acceptPlain', acceptPlain);
+    const checked = checkList('keys', keys, 'keys').map((key) => copyBytes(checkKey('keys', key)));
+    const [newest] = checked;
+    if (newest === undefined) throw new InvalidOptionError('keys', '[]', 'one or more keys, the newest first');
+    this.#keys = new Map(checked.map((key) => [latin1(idOf(key)), key]));
+    this.#newest = idOf(newest);
+  }
+
+  /** A key for something new. */
+  derive(purpose: string): DerivedKey {
+    const head = Buffer.concat([this.#newest, randomBytes(SALT_BYTES)]);
+    return { head, key: this.find(purpose, head) };
+  }
+
+  /** Whether a key of that name is here. */
+  has(head: Uint8Array): boolean {
+    return this.#keys.has(latin1(head.subarray(0, KEY_ID_BYTES)));
+  }
+
+  /** The key that was derived with this head. @throws QuorateError with code `journal-key` when the user's key is not here */
+  find(purpose: string, head: Uint8Array): Buffer {
+    const name = purpose + latin1(head);
+    const known = this.#derived.get(name);
+    if (known !== undefined) return known;
+    const key = this.#keys.get(name.slice(purpose.length, purpose.length + KEY_ID_BYTES));
+    if (key === undefined) throw this.#missing(head);
+    const derived = Buffer.from(hkdfSync('sha256', key, head.subarray(KEY_ID_BYTES), purpose, KEY_BYTES));
+    if (this.#derived.size === MAX_DERIVED) this.#derived.clear();
+    this.#derived.set(name, derived);
+    return derived;
+  }
+
+  #missing(head: Uint8Array): QuorateError {
+    const id = Buffer.from(head.subarray(0, KEY_ID_BYTES)).toString('hex');
+    const here = [...this.#keys.values()].map(keyId).join(', ');
+    const message = `The journal needs the key ${id}, and has ${here}: add it behind the newest key, and keep it until keysInUse() leaves it out`;
+    return new QuorateError('journal-key', message);
+  }
+}
+
+/** Bytes as a text, one character each. */
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+}
+
+function idOf(key: Uint8Array): Buffer {
+  return Buffer.from(hkdfSync('sha256', key, '', 'quorate key id', KEY_ID_BYTES));
+}
+
+function checkKey(name: string, key: Uint8Array): Uint8Array {
+  if (checkBytes(name, key).length === KEY_BYTES) return key;
+  throw new InvalidOptionError(name, `${key.length} bytes`, `keys of ${KEY_BYTES} random bytes`);
+}

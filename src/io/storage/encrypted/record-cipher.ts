@@ -1,0 +1,73 @@
+import { createCipheriv, createDecipheriv } from 'node:crypto';
+import { allocateBytes } from '../../../base/core/bytes.js';
+import type { JournalRecord } from '../../../base/core/journal.js';
+import { SEALED } from '../../../base/core/sealed.js';
+import { damaged, needsKey, NONCE_BYTES, TAG_BYTES } from './format.js';
+import { KEY_ID_BYTES, SALT_BYTES, type DerivedKey, type Keyring } from './keyring.js';
+
+const PURPOSE = 'quorate journal record';
+const HEAD = SEALED.length;
+const COUNTER = HEAD + KEY_ID_BYTES + SALT_BYTES;
+/** At a million records a second it lasts nine years. */
+const COUNTER_BYTES = 6;
+const BODY = COUNTER + COUNTER_BYTES;
+
+/** How many bytes longer a record is when it is encrypted. */
+const RECORD_OVERHEAD = BODY + TAG_BYTES;
+
+/**
+ * Encrypts records one by one, each with a number of its own under a key of this opening. The group and the index are
+ * authenticated, too: a record that is put in the place of another one does not open.
+ *
+ * `SEALED`, the name of the key, salt, number, ciphertext, tag.
+ */
+export class RecordCipher {
+  readonly #keys: Keyring;
+  readonly #own: DerivedKey;
+  readonly #nonce = Buffer.alloc(NONCE_BYTES);
+  #sealed = 0;
+
+  constructor(keys: Keyring) {
+    this.#keys = keys;
+    this.#own = keys.derive(PURPOSE);
+  }
+
+  seal(record: JournalRecord): JournalRecord {
+    const { group, index, data } = record;
+    const sealed = allocateBytes(data.length + RECORD_OVERHEAD);
+    this.#nonce.writeUIntBE(this.#sealed++, 0, COUNTER_BYTES);
+    sealed.set(SEALED);
+    sealed.set(this.#own.head, HEAD);
+    sealed.set(this.#nonce.subarray(0, COUNTER_BYTES), COUNTER);
+    const cipher = createCipheriv('aes-256-gcm', this.#own.key, this.#nonce).setAAD(place(record));
+    sealed.set(cipher.update(data), BODY);
+    cipher.final();
+    sealed.set(cipher.getAuthTag(), BODY + data.length);
+    return { group, index, data: sealed };
+  }
+
+  /** @throws QuorateError with code `journal-key`, `journal-plain` or `journal-damaged` */
+  open(record: JournalRecord): JournalRecord {
+    const { group, index, data } = record;
+    const what = `record ${index} of group ${group}`;
+    if (!needsKey(data, this.#keys, what)) return record;
+    if (data.length < RECORD_OVERHEAD) throw damaged(what);
+    const key = this.#keys.find(PURPOSE, data.subarray(HEAD, COUNTER));
+    const nonce = Buffer.alloc(NONCE_BYTES);
+    nonce.set(data.subarray(COUNTER, BODY));
+    const decipher = createDecipheriv('aes-256-gcm', key, nonce).setAAD(place(record));
+    decipher.setAuthTag(data.subarray(-TAG_BYTES));
+    const opened = allocateBytes(data.length - RECORD_OVERHEAD);
+    opened.set(decipher.update(data.subarray(BODY, -TAG_BYTES)));
+    try {
+      decipher.final();
+    } catch (error) {
+      throw damaged(what, error);
+    }
+    return { group, index, data: opened };
+  }
+}
+
+function place({ group, index }: JournalRecord): Buffer {
+  return Buffer.from(`${index} ${group}`, 'latin1');
+}

@@ -1,0 +1,207 @@
+import { dirname, join } from 'node:path';
+import type { CheckpointPiece, ReplayItem } from '../../../base/core/journal.js';
+import { systemClock } from '../../../base/core/system.js';
+import { soon } from '../../../base/waiting/index.js';
+import { crc32 } from './crc32.js';
+import { corruption } from './errors.js';
+import type { FileLayer, OpenFile } from './file-layer.js';
+import { checkFormat } from './format.js';
+import { SharedFile } from './shared-file.js';
+
+/** The data of a checkpoint is checked in blocks of this size, so that any piece can be read and verified alone. */
+const BLOCK_BYTES = 64 * 1024;
+
+/** So much is read or written at a time: a call for each block would take longer than all else that is done with it. */
+const BATCH_BYTES = 4 * BLOCK_BYTES;
+
+const MAGIC = 0x50434a51;
+const TRAILER_BYTES = 12;
+const NAME = /^checkpoint-(\d{10})-([a-z0-9_%-]+)$/;
+
+const nextTurn = (): Promise<void> => new Promise((resolve) => soon(systemClock, resolve));
+
+/** What a checkpoint file says besides its data. */
+export interface CheckpointFacts {
+  readonly group: string;
+  /** 1 for the first checkpoint of the group. */
+  readonly sequence: number;
+  /** Bytes of data. */
+  readonly size: number;
+  /** Records of the group before this position are gone, except the entries `first` to `last`. */
+  readonly boundary: number;
+  readonly first: number;
+  /** `first - 1` when no entry was kept. */
+  readonly last: number;
+  /** The highest index that the next entry might have; null when any would do. */
+  readonly next: number | null;
+  /** The data of the carried records. */
+  readonly carry: readonly Uint8Array[];
+  /** CRC-32 of each block of data. */
+  readonly blocks: readonly number[];
+}
+
+/** The facts as they are in the file. From format 2 on they say which one it is. */
+interface StoredFacts extends Omit<CheckpointFacts, 'carry'> {
+  readonly format?: number;
+  readonly carry: readonly string[];
+}
+
+/**
+ * A checkpoint on the disk: its data, then the facts as JSON (carried records in base64), then a trailer of the length
+ * of the JSON, its CRC-32 and `QJCP`.
+ */
+export class CheckpointFile extends SharedFile {
+  readonly facts: CheckpointFacts;
+
+  constructor(path: string, facts: CheckpointFacts, file: OpenFile) {
+    super(path, file);
+    this.facts = facts;
+  }
+
+  /** What a replay begins with: the checkpoint, and the records that it carries. */
+  *items(signal: AbortSignal | undefined): Generator<ReplayItem> {
+    const { group, carry } = this.facts;
+    signal?.throwIfAborted();
+    yield { type: 'checkpoint', group, chunks: this.chunks(signal) };
+    for (const data of carry) yield { type: 'record', record: { group, index: 0, data } };
+  }
+
+  /** A verified piece of the data. */
+  async piece(offset: number, maxBytes: number): Promise<CheckpointPiece> {
+    const { sequence, size } = this.facts;
+    const start = Math.min(offset, size);
+    const end = Math.min(start + maxBytes, size);
+    const firstBlock = Math.floor(start / BLOCK_BYTES);
+    const blocksStart = firstBlock * BLOCK_BYTES;
+    const blocksEnd = Math.min(Math.ceil(end / BLOCK_BYTES) * BLOCK_BYTES, size);
+    const bytes = Buffer.allocUnsafeSlow(Math.max(0, blocksEnd - blocksStart));
+    await this.read(bytes, blocksStart);
+    for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
+      const actual = crc32(bytes.subarray(at, at + BLOCK_BYTES));
+      const expected = this.facts.blocks[firstBlock + at / BLOCK_BYTES];
+      if (actual !== expected) throw corruption(this.path, blocksStart + at, 'a block of the checkpoint is damaged');
+    }
+    return { sequence, offset: start, size, data: new Uint8Array(bytes.buffer, start - blocksStart, end - start) };
+  }
+
+  /** All data, verified: a block for each turn of the event loop, so that work on them stalls nothing else. */
+  async *chunks(signal?: AbortSignal): AsyncIterable<Uint8Array> {
+    this.retain();
+    let next = this.piece(0, BATCH_BYTES);
+    try {
+      for (let offset = 0; offset < this.facts.size; offset += BATCH_BYTES) {
+        const { data } = await next;
+        if (offset + BATCH_BYTES < this.facts.size) next = this.piece(offset + BATCH_BYTES, BATCH_BYTES);
+        next.catch(() => undefined); // told when its turn comes
+        for (let at = 0; at < data.length; at += BLOCK_BYTES) {
+          signal?.throwIfAborted();
+          yield data.subarray(at, at + BLOCK_BYTES);
+          await nextTurn();
+        }
+      }
+    } finally {
+      await next.catch(() => undefined);
+      await this.release();
+    }
+  }
+}
+
+/** Writes the data of a checkpoint. */
+export class CheckpointDataWriter {
+  /** CRC-32 of each block that is full. */
+  readonly #blocks: number[] = [];
+  readonly #file: OpenFile;
+  readonly #batch = Buffer.allocUnsafeSlow(BATCH_BYTES);
+  #filled = 0;
+  /** Bytes in the file. */
+  #written = 0;
+
+  constructor(file: OpenFile) {
+    this.#file = file;
+  }
+
+  /** Appends a chunk of any size. The event loop has a turn for each block. */
+  async write(chunk: Uint8Array): Promise<void> {
+    for (let at = 0; at < chunk.length;) {
+      const part = chunk.subarray(at, at + BLOCK_BYTES - (this.#filled % BLOCK_BYTES));
+      this.#batch.set(part, this.#filled);
+      this.#filled += part.length;
+      at += part.length;
+      if (this.#filled % BLOCK_BYTES > 0) continue;
+      this.#blocks.push(crc32(this.#batch.subarray(this.#filled - BLOCK_BYTES, this.#filled)));
+      await (this.#filled === BATCH_BYTES ? this.#flush() : nextTurn());
+    }
+  }
+
+  /** Writes what is left and what makes it a checkpoint; the caller syncs. */
+  async finish(facts: Omit<CheckpointFacts, 'size' | 'blocks'>, format: number): Promise<CheckpointFacts> {
+    const rest = this.#filled % BLOCK_BYTES;
+    if (rest > 0) this.#blocks.push(crc32(this.#batch.subarray(this.#filled - rest, this.#filled)));
+    if (this.#filled > 0) await this.#flush();
+    const complete = { ...facts, size: this.#written, blocks: this.#blocks };
+    await this.#file.write(encodeFooter(complete, format), complete.size);
+    return complete;
+  }
+
+  async #flush(): Promise<void> {
+    await this.#file.write(this.#batch.subarray(0, this.#filled), this.#written);
+    this.#written += this.#filled;
+    this.#filled = 0;
+  }
+}
+
+/** The path of a checkpoint. The group's name is escaped so that no file system confuses two of them. */
+export function checkpointPath(directory: string, group: string, sequence: number): string {
+  const escaped = group.replace(/[^a-z0-9_-]/g, (character) => `%${character.charCodeAt(0).toString(16)}`);
+  return join(directory, `checkpoint-${String(sequence).padStart(10, '0')}-${escaped}`);
+}
+
+/** The group (escaped) and sequence in the name of a checkpoint; undefined when it is not the name of one. */
+export function parseCheckpointName(name: string): { readonly group: string; readonly sequence: number } | undefined {
+  const match = NAME.exec(name);
+  return match === null ? undefined : { sequence: Number(match[1]), group: match[2]! };
+}
+
+/** Opens a checkpoint and reads its facts, which must be those of its name; its data is verified when it is read. */
+export async function openCheckpoint(layer: FileLayer, path: string): Promise<CheckpointFile> {
+  const file = await layer.open(path, 'read');
+  try {
+    const facts = await readFooter(file, path);
+    if (path !== checkpointPath(dirname(path), facts.group, facts.sequence))
+      throw corruption(path, 0, 'it was renamed');
+    return new CheckpointFile(path, facts, file);
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+function encodeFooter(facts: CheckpointFacts, format: number): Buffer {
+  const carry = facts.carry.map((data) => Buffer.from(data).toString('base64'));
+  const json = Buffer.from(JSON.stringify({ ...(format > 1 && { format }), ...facts, carry }));
+  const trailer = Buffer.alloc(TRAILER_BYTES);
+  trailer.writeUInt32LE(json.length, 0);
+  trailer.writeUInt32LE(crc32(json), 4);
+  trailer.writeUInt32LE(MAGIC, 8);
+  return Buffer.concat([json, trailer]);
+}
+
+async function readFooter(file: OpenFile, path: string): Promise<CheckpointFacts> {
+  const trailerStart = (await file.size()) - TRAILER_BYTES;
+  const trailer = Buffer.alloc(TRAILER_BYTES);
+  if (trailerStart < 0) throw corruption(path, 0, 'the checkpoint is too short');
+  await file.read(trailer, trailerStart);
+  const jsonStart = trailerStart - trailer.readUInt32LE(0);
+  // Of no bytes the checksum is 0, so a trailer of zeros would fit them.
+  if (trailer.readUInt32LE(8) !== MAGIC || jsonStart < 0 || jsonStart === trailerStart) {
+    throw corruption(path, trailerStart, 'the checkpoint has no valid end');
+  }
+  const json = Buffer.alloc(trailerStart - jsonStart);
+  await file.read(json, jsonStart);
+  if (crc32(json) !== trailer.readUInt32LE(4))
+    throw corruption(path, jsonStart, 'the facts of the checkpoint are damaged');
+  const facts = JSON.parse(json.toString()) as StoredFacts;
+  checkFormat(path, facts.format ?? 1);
+  if (facts.size !== jsonStart) throw corruption(path, jsonStart, 'the checkpoint does not have the size it says');
+  return { ...facts, carry: facts.carry.map((data) => new Uint8Array(Buffer.from(data, 'base64'))) };
+}

@@ -1,0 +1,90 @@
+import { dirname, join } from 'node:path';
+import { JournalError, missingFile } from './errors.js';
+import { FileJournal } from './file-journal.js';
+import {
+  BACKUP_NAME,
+  checkOwner,
+  METADATA_NAME,
+  newMetadata,
+  readMetadata,
+  TEMPORARY_SUFFIX,
+  writeMetadata,
+  type Metadata,
+} from './metadata.js';
+import { checkFileJournalOptions, type CheckedFileJournalOptions, type FileJournalOptions } from './options.js';
+import { isOfJournal, recover } from './recovery.js';
+import { Store } from './store.js';
+import { openFailure } from './system-failure.js';
+
+/**
+ * Opens the journal in a directory, which is created when it is missing, and recovers from whatever happened to the
+ * process that had it before: what a crash left of the last write is cut off, unfinished files are removed.
+ *
+ * O(bytes of the segments): all of them are read and verified.
+ *
+ * @throws (as rejections) InvalidOptionError; JournalError with code `journal-locked`, `journal-mismatch`,
+ *   `journal-backup`, `journal-corrupt`, `journal-missing-file`, `journal-directory`, `journal-permission`, `journal-full`
+ *   or `journal-failed`
+ */
+export async function openFileJournal(options: FileJournalOptions): Promise<FileJournal> {
+  const checked = checkFileJournalOptions(Object(options) as FileJournalOptions);
+  const { directory, fileLayer: layer } = checked;
+  await usingDirectory(directory, () => layer.makeDirectory(directory));
+  const unlock = await usingDirectory(directory, () => layer.lock(directory));
+  try {
+    const store = await usingDirectory(directory, () => openStore(checked));
+    return new FileJournal(store, checked, unlock);
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
+}
+
+async function openStore(options: CheckedFileJournalOptions): Promise<Store> {
+  const { directory, fileLayer: layer } = options;
+  const all = await layer.list(directory);
+  if (all.includes(BACKUP_NAME)) throw backupOpened(directory);
+  const names = all.filter(isOfJournal);
+  const unfinished = all.filter(
+    (name) => name.endsWith(TEMPORARY_SUFFIX) && isOfJournal(name.replace(TEMPORARY_SUFFIX, '')),
+  );
+  const store = new Store(layer, directory, await identify(options, names));
+  try {
+    await recover(store, names, unfinished);
+    return store;
+  } catch (error) {
+    await store.closeFiles();
+    throw error;
+  }
+}
+
+async function identify(options: CheckedFileJournalOptions, names: readonly string[]): Promise<Metadata> {
+  const { directory, fileLayer: layer } = options;
+  const path = join(directory, METADATA_NAME);
+  if (names.includes(METADATA_NAME)) {
+    const metadata = await readMetadata(layer, path);
+    checkOwner(path, metadata, options);
+    return metadata;
+  }
+  if (names.length > 0) throw missingFile(path, 'it says whose journal the other files here are');
+  // The directory may be new, here or in a process that died before this line.
+  await layer.syncDirectory(dirname(directory), 'journal-parent');
+  const metadata = newMetadata(options);
+  await writeMetadata(layer, path, metadata);
+  return metadata;
+}
+
+function backupOpened(directory: string): JournalError {
+  const message =
+    `${directory} is a backup of a journal, and no member may be started on one: it has forgotten what was acknowledged ` +
+    'since. Found a new cluster with it by quorate journal restore';
+  return new JournalError('journal-backup', message, { path: directory });
+}
+
+async function usingDirectory<T>(directory: string, operation: () => Promise<T>): Promise<T> {
+  try {
+    return await operation();
+  } catch (error) {
+    throw openFailure(directory, error);
+  }
+}

@@ -1,0 +1,79 @@
+import { resolve } from 'node:path';
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { unusableDirectory } from './errors.js';
+import type { FileLayer } from './file-layer.js';
+import { nodeFileLayer } from './node-file-layer.js';
+import { MAX_DATA_BYTES } from './record-format.js';
+
+/** Options of `openFileJournal`. */
+export interface FileJournalOptions {
+  /** The directory of this journal alone. Created when missing; its parent must exist. */
+  readonly directory: string;
+  /** The name of the cluster, 1 to 128 printable ASCII characters. Stored, and compared at each opening. */
+  readonly cluster: string;
+  /** The node whose journal it is. Stored, and compared at each opening. */
+  readonly node: NodeId;
+  /**
+   * A segment that reached this many bytes is followed by a new one. Space is freed by whole segments: smaller ones free
+   * it sooner, larger ones need fewer open files.
+   *
+   * @defaultValue 16 MiB: a hundred open files for 1.6 GB, and creating one costs little beside filling it
+   */
+  readonly segmentBytes?: number;
+  /**
+   * How many bytes of records may wait for the disk in each group; an append beyond is refused with `overloaded`. Groups do
+   * not count for each other, so that a busy one has no append of another refused: all together may need as many times the
+   * memory as there are groups.
+   *
+   * @defaultValue 32 MiB: a tenth of a second of a fast disk, and twice what a leader of Raft or Multi-Paxos lets wait
+   */
+  readonly maxQueuedBytes?: number;
+  /**
+   * How long `close` waits for a disk that does not answer, in milliseconds.
+   *
+   * @defaultValue 10,000: longer than a disk that is only slow takes, shorter than a supervisor waits before it kills
+   */
+  readonly closeTimeoutMs?: number;
+  /** For `closeTimeoutMs`; for tests. @defaultValue that of the system */
+  readonly clock?: Clock;
+  /** Where the files are; for tests. @defaultValue the file system of the machine */
+  readonly fileLayer?: FileLayer;
+}
+
+const KEYS = 'directory cluster node segmentBytes maxQueuedBytes closeTimeoutMs clock fileLayer';
+
+/** Options with all defaults filled in. */
+export type CheckedFileJournalOptions = Required<FileJournalOptions>;
+
+/** The path of a directory, as an absolute one. @throws InvalidOptionError; JournalError `journal-directory` */
+export function checkDirectory(name: string, value: unknown): string {
+  if (typeof value !== 'string' || value === '' || value.includes('\0')) {
+    throw new InvalidOptionError(name, value, 'the path of a directory');
+  }
+  try {
+    return resolve(value);
+  } catch (cause) {
+    const reason = 'it is relative to the working directory, which was removed; give an absolute path';
+    throw unusableDirectory(value, reason, cause);
+  }
+}
+
+/** Checks the options and fills in the defaults. @throws InvalidOptionError */
+export function checkFileJournalOptions(options: FileJournalOptions): CheckedFileJournalOptions {
+  checkOptionKeys('openFileJournal', options, KEYS);
+  const { segmentBytes = 16 * 1024 * 1024, maxQueuedBytes = 32 * 1024 * 1024 } = options;
+  return {
+    directory: checkDirectory('directory', options.directory),
+    cluster: checkNodeId('cluster', options.cluster),
+    node: checkNodeId('node', options.node),
+    segmentBytes: checkNumber('segmentBytes', segmentBytes, { min: 4096, max: 0x1_0000_0000 }),
+    maxQueuedBytes: checkNumber('maxQueuedBytes', maxQueuedBytes, { min: 4096, max: MAX_DATA_BYTES }),
+    closeTimeoutMs: checkNumber('closeTimeoutMs', options.closeTimeoutMs ?? 10_000, { min: 1, max: 0x7fff_ffff }),
+    clock: checkClock(options.clock),
+    fileLayer: options.fileLayer ?? nodeFileLayer,
+  };
+}

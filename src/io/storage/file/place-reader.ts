@@ -1,0 +1,149 @@
+import type { JournalRecord } from '../../../base/core/journal.js';
+import { corruption } from './errors.js';
+import type { GroupState } from './group-state.js';
+import { decodeFrame, FRAME_HEADER_BYTES, recordOf } from './record-format.js';
+import type { Segment } from './segment.js';
+import { retainAll } from './shared-file.js';
+import type { Store } from './store.js';
+
+/** Records at most this far from each other are read at once: reading a little too much is cheaper than a second read. */
+const LARGEST_GAP_BYTES = 16 * 1024;
+
+/** How much is read at the same time, a larger record excepted. */
+const WINDOW_BYTES = 64 * 1024;
+
+/** How many reads are under way at the same time: waiting for them one by one costs more than the reads. */
+const WINDOW_RUNS = 64;
+
+/** Where a record is. */
+export interface Place {
+  readonly position: number;
+  /** Of its frame, in bytes. */
+  readonly size: number;
+}
+
+/** Records of one segment that one read brings. */
+interface Run {
+  readonly segment: Segment;
+  readonly places: Place[];
+  readonly start: number;
+  end: number;
+}
+
+/**
+ * Reads records in the order of their places. Those of each list may share memory.
+ *
+ * @param places - in the order of their positions
+ */
+export async function* readPlaces(
+  segments: readonly Segment[],
+  places: Iterable<Place>,
+  salt: number,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<JournalRecord[], void, void> {
+  for (const window of windowsOf(runsOf(segments, places))) {
+    signal?.throwIfAborted();
+    yield (await Promise.all(window.map((run) => readRun(run, salt)))).flat();
+  }
+}
+
+/** Gathers records that lie near each other. */
+function* runsOf(segments: readonly Segment[], places: Iterable<Place>): Generator<Run> {
+  let run: Run | undefined;
+  for (const place of places) {
+    const { position, size } = place;
+    const joins =
+      run !== undefined &&
+      position < run.segment.end &&
+      position - run.end <= LARGEST_GAP_BYTES &&
+      position + size - run.start <= WINDOW_BYTES;
+    if (run === undefined || !joins) {
+      if (run !== undefined) yield run;
+      run = { segment: segmentAt(segments, position)!, places: [], start: position, end: position };
+    }
+    run.places.push(place);
+    run.end = position + size;
+  }
+  if (run !== undefined) yield run;
+}
+
+function* windowsOf(runs: Iterable<Run>): Generator<readonly Run[]> {
+  let window: Run[] = [];
+  let bytes = 0;
+  for (const run of runs) {
+    const size = run.end - run.start;
+    if (window.length === WINDOW_RUNS || (window.length > 0 && bytes + size > WINDOW_BYTES)) {
+      yield window;
+      window = [];
+      bytes = 0;
+    }
+    window.push(run);
+    bytes += size;
+  }
+  if (window.length > 0) yield window;
+}
+
+async function readRun({ segment, places, start, end }: Run, salt: number): Promise<JournalRecord[]> {
+  const buffer = Buffer.allocUnsafeSlow(end - start);
+  const read = await segment.read(buffer, segment.offsetOf(start));
+  // Whoever keeps the records must not keep much of what lay between them.
+  const isSparse = buffer.length > 2 * places.reduce((sum, { size }) => sum + size, 0);
+  return places.map(({ position, size }) => {
+    const offset = position - start;
+    const frame = offset + size <= read ? decodeFrame(buffer, offset, size, { position, salt }) : undefined;
+    if (frame !== undefined) {
+      const record = recordOf(frame, buffer, offset);
+      return isSparse ? { ...record, data: record.data.slice() } : record;
+    }
+    throw corruption(segment.path, segment.offsetOf(position), 'a record was damaged after the journal was opened');
+  });
+}
+
+/** Which entries to read. */
+interface EntryRange {
+  readonly from: number;
+  readonly to: number;
+  readonly maxBytes: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Reads durable entries; see `read` of a journal. */
+export async function readEntries(store: Store, group: GroupState, range: EntryRange): Promise<JournalRecord[]> {
+  const places = placesOf(group, range);
+  const [from, to] = [places[0]?.position ?? 0, places.at(-1)?.position ?? 0];
+  const segments = store.segments.filter(({ base, end }) => base <= to && end > from);
+  const release = retainAll(segments);
+  const records: JournalRecord[][] = [];
+  try {
+    for await (const read of readPlaces(segments, places, store.salt, range.signal)) records.push(read);
+  } finally {
+    await release();
+  }
+  return records.flat();
+}
+
+/** Where the entries are: as many as fit, one at least. */
+function placesOf({ entries, name }: GroupState, range: EntryRange): Place[] {
+  const places: Place[] = [];
+  const to = Math.min(range.to, entries.last);
+  let bytes = 0;
+  for (let index = Math.max(range.from, entries.first); index <= to; index += 1) {
+    const size = entries.sizeOf(index);
+    bytes += size - FRAME_HEADER_BYTES - name.length;
+    if (places.length > 0 && bytes > range.maxBytes) break;
+    places.push({ position: entries.positionOf(index), size });
+  }
+  return places;
+}
+
+/** The segment that holds a position. O(log n). */
+function segmentAt(segments: readonly Segment[], position: number): Segment | undefined {
+  let low = 0;
+  let high = segments.length;
+  while (high - low > 1) {
+    const middle = (low + high) >>> 1;
+    if (segments[middle]!.base <= position) low = middle;
+    else high = middle;
+  }
+  return segments[low];
+}

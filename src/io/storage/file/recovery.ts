@@ -1,0 +1,228 @@
+import { basename, join } from 'node:path';
+import { checkpointPath, openCheckpoint, parseCheckpointName } from './checkpoint-file.js';
+import { isTornWrite, lacksPart } from './damage.js';
+import { corruption, missingFile } from './errors.js';
+import type { GroupState } from './group-state.js';
+import { METADATA_NAME } from './metadata.js';
+import type { Frame } from './record-format.js';
+import { RecordScanner } from './record-scanner.js';
+import {
+  decodeSegmentHeader,
+  encodeSegmentHeader,
+  Segment,
+  SEGMENT_HEADER_BYTES,
+  segmentBase,
+  segmentPath,
+} from './segment.js';
+import type { Store } from './store.js';
+
+const COPY_BYTES = 1024 * 1024;
+
+/**
+ * Rebuilds what is kept in memory from the files of a journal, and cuts off what a crash left of its last write. When it
+ * throws, no file has changed.
+ * The files `unfinished` are removed.
+ *
+ * What is read here may be in the caches of the system only, when a process died before its fsync. It is about to be
+ * taken for durable, so it is made durable first: the directory before anything that it supersedes is removed, the last
+ * batch before anybody sees it.
+ */
+export async function recover(
+  store: Store,
+  names: readonly string[],
+  unfinished: readonly string[] = [],
+): Promise<void> {
+  await store.layer.syncDirectory(store.directory, 'recovered-directory');
+  const superseded = [...(await loadCheckpoints(store, names)), ...(await loadSegments(store, names))];
+  const last = store.segments.at(-1);
+  let batchStart = 0;
+  for (const segment of store.segments) {
+    if (!segment.stub) batchStart = await loadFrames(store, segment, segment === last);
+  }
+  for (const group of store.groups.values()) checkGroup(store, group);
+  for (const name of [...unfinished, ...superseded]) await store.layer.remove(join(store.directory, name));
+  if (last?.stub === false) await settleTail(last, batchStart, store.metadata.format);
+}
+
+/** Everything else in the directory is left alone. */
+export function isOfJournal(name: string): boolean {
+  return name === METADATA_NAME || segmentBase(name) !== undefined || parseCheckpointName(name) !== undefined;
+}
+
+/** The newest checkpoint of each group counts; returns the names of the others, which were about to be removed. */
+async function loadCheckpoints(store: Store, names: readonly string[]): Promise<string[]> {
+  const newest = new Map<string, { readonly name: string; readonly sequence: number }>();
+  const superseded: string[] = [];
+  for (const name of names) {
+    const parsed = parseCheckpointName(name);
+    if (parsed === undefined) continue;
+    const other = newest.get(parsed.group);
+    const isNewer = other === undefined || other.sequence < parsed.sequence;
+    if (isNewer) newest.set(parsed.group, { name, sequence: parsed.sequence });
+    const older = isNewer ? other?.name : name;
+    if (older !== undefined) superseded.push(older);
+  }
+  requireCheckpoints(store, newest);
+  for (const { name } of newest.values()) {
+    const checkpoint = await openCheckpoint(store.layer, join(store.directory, name));
+    const { first, last, next } = checkpoint.facts;
+    const group = store.group(checkpoint.facts.group);
+    group.checkpoint = checkpoint;
+    group.entries.reserve(first, last);
+    group.next = next ?? Infinity;
+  }
+  return superseded;
+}
+
+/** The metadata know which checkpoints there were; a newer one in the place of one of these is as good. */
+function requireCheckpoints(store: Store, newest: ReadonlyMap<string, { readonly sequence: number }>): void {
+  for (const [group, sequence] of Object.entries(store.metadata.checkpoints)) {
+    const path = checkpointPath(store.directory, group, sequence);
+    const found = newest.get(parseCheckpointName(basename(path))?.group ?? '');
+    if (found !== undefined && found.sequence >= sequence) continue;
+    throw missingFile(path, `group ${group} had this checkpoint, and neither it nor a newer one is there`);
+  }
+}
+
+/** Opens the segments, which must join without gaps; returns the names of those for which a stub stands already. */
+async function loadSegments(store: Store, names: readonly string[]): Promise<string[]> {
+  const superseded: string[] = [];
+  const bases = names.map(segmentBase).filter((base) => base !== undefined);
+  bases.sort((a, b) => a - b);
+  let expected = 0;
+  for (const base of bases) {
+    const path = segmentPath(store.directory, base);
+    const previous = store.segments.at(-1);
+    if (base < expected && previous?.stub === true) {
+      superseded.push(basename(path));
+      continue;
+    }
+    if (base !== expected) throw await brokenChain(store, previous, path, base);
+    const segment = await openSegment(store, base, base === bases.at(-1));
+    store.segments.push(segment);
+    expected = segment.end;
+  }
+  return superseded;
+}
+
+/** Either the segment before ends too early or too late, or one is missing between the two. */
+async function brokenChain(store: Store, previous: Segment | undefined, path: string, base: number): Promise<Error> {
+  const expected = previous?.end ?? 0;
+  const missing = missingFile(segmentPath(store.directory, expected), `the next segment there is ${basename(path)}`);
+  if (previous === undefined) return missing;
+  const scanner = new RecordScanner(previous, { from: previous.base, end: expected, salt: store.salt });
+  let next = previous.stub ? 'end' : scanner.next();
+  while (next !== 'end' && next !== 'bad') {
+    if (next === 'more') await scanner.fill();
+    next = scanner.next();
+  }
+  if (next === 'end' && base > expected) return missing;
+  const offset = previous.stub ? 0 : previous.offsetOf(scanner.position);
+  return corruption(previous.path, offset, `it does not go on to where ${basename(path)} begins`);
+}
+
+async function openSegment(store: Store, base: number, isLast: boolean): Promise<Segment> {
+  const path = segmentPath(store.directory, base);
+  const file = await store.layer.open(path, 'update', true);
+  try {
+    const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
+    await file.read(header, 0);
+    const stubEnd = decodeSegmentHeader(header, path, base);
+    const isStub = stubEnd !== undefined && stubEnd >= 0;
+    const end = isStub ? stubEnd : Math.max(base, base + (await file.size()) - SEGMENT_HEADER_BYTES);
+    const segment = new Segment(path, { base, end, stub: isStub }, file);
+    if (stubEnd === undefined) await dropTornHeader(store, segment, isLast);
+    return segment;
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/** A last segment may have a torn header: it is written with the first batch, which is torn then, too. */
+async function dropTornHeader(store: Store, segment: Segment, isLast: boolean): Promise<void> {
+  const range = { from: segment.base, end: segment.end, salt: store.salt };
+  const isTorn = isLast && (await lacksPart(segment, 0, SEGMENT_HEADER_BYTES)) && (await isTornWrite(segment, range));
+  if (!isTorn) throw corruption(segment.path, 0, 'its header is damaged');
+  segment.end = segment.base;
+}
+
+/** Returns where the last batch begins. */
+async function loadFrames(store: Store, segment: Segment, isLast: boolean): Promise<number> {
+  const scanner = new RecordScanner(segment, { from: segment.base, end: segment.end, salt: store.salt });
+  let batchStart = segment.base;
+  for (let next = scanner.next(); next !== 'end'; next = scanner.next()) {
+    if (next === 'bad') {
+      await dropTornTail(store, segment, scanner.position, isLast);
+      break;
+    } else if (next === 'more') {
+      await scanner.fill();
+    } else {
+      placeFrame(store, segment, next);
+      batchStart = next.batchStart;
+    }
+  }
+  return batchStart;
+}
+
+/**
+ * Frames arrive in the order of their appends, but stubs leave holes, and so does a checkpoint that does not keep what
+ * was replaced while it was written. What is not there was dead: dropped by a checkpoint, or replaced by an entry at or
+ * below it. So an entry that lacks its predecessor is dead as well, and among those before the boundary of a checkpoint
+ * the last one of each kept index is the living one.
+ */
+function placeFrame(store: Store, segment: Segment, frame: Frame): void {
+  const { index, position, size } = frame;
+  const group = store.group(frame.group);
+  if (index === 0) {
+    if (position >= group.boundary) group.loose.put(group.loose.last + 1, position, size);
+  } else if (position < group.boundary) {
+    const { first, last } = group.checkpoint!.facts;
+    if (index >= first && index <= last) group.entries.fill(index, position, size);
+  } else if (index <= group.next) {
+    if (group.entries.takes(index)) group.entries.put(index, position, size);
+    group.next = index + 1;
+  } else if (!store.segments.some((other) => other.stub)) {
+    throw corruption(segment.path, segment.offsetOf(position), `entry ${index} lacks the one before it`);
+  }
+}
+
+async function dropTornTail(store: Store, segment: Segment, position: number, isLast: boolean): Promise<void> {
+  const range = { from: position, end: segment.end, salt: store.salt };
+  if (!isLast || !(await isTornWrite(segment, range))) {
+    const what = 'a record there is damaged, or of a form that this version does not know, and no crash explains it';
+    throw corruption(segment.path, segment.offsetOf(position), what);
+  }
+  segment.end = position;
+}
+
+/**
+ * Cuts off what is behind the last batch, and writes that batch again before the sync: after a failed fsync a system may take
+ * pages for clean that never reached the disk, and a sync alone would then do nothing. Only the last batch can be concerned;
+ * the next one would not have been written.
+ */
+async function settleTail(segment: Segment, batchStart: number, format: number): Promise<void> {
+  const end = segment.offsetOf(segment.end);
+  if ((await segment.file.size()) !== end) await segment.file.truncate(end);
+  if (segment.end === segment.base) await segment.file.write(encodeSegmentHeader(format, segment.base), 0);
+  let offset = segment.offsetOf(batchStart);
+  const chunk = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, end - offset));
+  while (offset < end) {
+    const part = chunk.subarray(0, end - offset);
+    await segment.read(part, offset);
+    await segment.file.write(part, offset);
+    offset += part.length;
+  }
+  await segment.file.sync('recovered-tail');
+}
+
+function checkGroup(store: Store, group: GroupState): void {
+  if (group.checkpoint === undefined) return;
+  const { path, facts } = group.checkpoint;
+  if (facts.boundary > store.end) {
+    const behind = segmentPath(store.directory, store.end);
+    throw missingFile(behind, `${basename(path)} counts on records up to position ${facts.boundary}`);
+  }
+  const missing = group.entries.firstMissing();
+  if (missing >= 0) throw corruption(path, 0, `entry ${missing}, on which it counts, is not in the journal`);
+}

@@ -1,0 +1,145 @@
+import { readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../../base/core/clock.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import { holdProcess, pauseInBackground } from '../../../base/waiting/index.js';
+import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.js';
+import type { JournalReport } from './inspect.js';
+import { BACKUP_NAME } from './metadata.js';
+import { nodeFileLayer } from './node-file-layer.js';
+import { checkDirectory } from './options.js';
+import { openFailure } from './system-failure.js';
+
+/** Options of {@link backUpRegularly}. */
+export interface RegularBackupsOptions extends ReportOptions {
+  /** Of the journal, which may be in use. */
+  readonly directory: string;
+  /** Gets a directory for each backup, named by its time. Created when missing; its parent must exist. For this journal alone. */
+  readonly target: string;
+  /** From one backup to the next, in milliseconds. When the last one is younger at the start, the first one waits. */
+  readonly everyMs: number;
+  /**
+   * How many backups to keep; older ones are removed after a new one is complete and checked.
+   *
+   * @defaultValue 7: a week of daily ones
+   */
+  readonly keep?: number;
+  /**
+   * Looks at each new backup, and throws when it is of no use: it is removed then. `checkSeed` of `quorate/raft` tries to found a
+   * cluster on it.
+   *
+   * @defaultValue none: the copy was read back and compared with the journal
+   */
+  readonly check?: (backup: JournalBackup) => Promise<unknown>;
+  /** Told of each backup that is complete and checked. */
+  readonly onBackup?: (report: JournalReport) => void;
+  /** Gets the error of each failed backup. If it throws, the backups end. @defaultValue `onError` or `log` gets it */
+  readonly onFailure?: (error: unknown) => void;
+  /** Ends it; a backup under way is completed. */
+  readonly signal: AbortSignal;
+  /** @defaultValue that of the system */
+  readonly clock?: Clock;
+}
+
+const KEYS = 'directory target everyMs keep check onBackup onFailure signal clock onError log';
+
+/**
+ * Backs a journal up, again and again, and resolves when the signal aborts. After a failure it tries again in a tenth
+ * of `everyMs`, and removes no complete backup meanwhile.
+ *
+ * @throws (as rejections) InvalidOptionError; JournalError when the target cannot be used at the start
+ */
+export async function backUpRegularly(options: RegularBackupsOptions): Promise<void> {
+  const { signal, check, onBackup } = checkOptionKeys('backUpRegularly', checkOptions('options', options), KEYS);
+  const directory = checkDirectory('directory', options.directory);
+  const target = checkDirectory('target', options.target);
+  const everyMs = checkNumber('everyMs', options.everyMs, { min: 1 });
+  const keep = checkNumber('keep', options.keep ?? 7, { min: 1 });
+  const clock = checkClock(options.clock);
+  const onFailure = checkFunction('onFailure', options.onFailure ?? reporter(options, 'a backup failed'));
+  const last = timeOf((await backupsIn(target)).at(-1) ?? '');
+  const age = clock.wall() - last;
+  let waitMs = age >= 0 && age < everyMs ? everyMs - age : 0;
+  const once = { directory, target, keep, ...(check !== undefined && { check }) };
+  const release = holdProcess(clock);
+  try {
+    for (;;) {
+      if (waitMs > 0) await pauseInBackground(clock, waitMs, signal);
+      if (signal.aborted) return;
+      const began = clock.now();
+      const report = await backUpOnce(once, clock.wall()).catch((error: unknown) => void onFailure(error));
+      if (report !== undefined) onBackup?.(report);
+      waitMs = report === undefined ? everyMs / 10 : everyMs - (clock.now() - began);
+    }
+  } finally {
+    release();
+  }
+}
+
+type Once = Pick<RegularBackupsOptions, 'directory' | 'target' | 'check'> & { readonly keep: number };
+
+async function backUpOnce({ directory, target, keep, check }: Once, wall: number): Promise<JournalReport> {
+  const last = timeOf((await backupsIn(target)).at(-1) ?? '');
+  await removeInterrupted(target);
+  // Their names tell which are the newest, also after the clock was set back.
+  const path = join(target, nameOf(Number.isNaN(last) ? wall : Math.max(wall, last + 1)));
+  const report = await backupFileJournal(directory, path);
+  if (check !== undefined) await tryOut(path, check);
+  await removeOld(target, keep);
+  return report;
+}
+
+async function tryOut(path: string, check: (backup: JournalBackup) => Promise<unknown>): Promise<void> {
+  try {
+    await using backup = await openJournalBackup(path);
+    await check(backup);
+  } catch (error) {
+    await rm(path, { recursive: true });
+    throw error;
+  }
+}
+
+/** The names of complete backups, the oldest first. */
+async function backupsIn(target: string): Promise<string[]> {
+  try {
+    await nodeFileLayer.makeDirectory(target);
+    const names = await namesIn(target);
+    const marks = await Promise.allSettled(names.map((name) => stat(join(target, name, BACKUP_NAME))));
+    return names.filter((_, i) => marks[i]!.status === 'fulfilled'); // an interrupted backup lacks that file
+  } catch (error) {
+    throw openFailure(target, error);
+  }
+}
+
+/** The names of all backups, complete or not, the oldest first. */
+async function namesIn(target: string): Promise<string[]> {
+  return (await readdir(target)).filter((name) => !Number.isNaN(timeOf(name))).sort();
+}
+
+/** Before a backup, not after it: they may have filled the disk. One that cannot be read stays. */
+async function removeInterrupted(target: string): Promise<void> {
+  for (const name of await namesIn(target)) {
+    const files = await readdir(join(target, name)).catch(() => null);
+    if (files?.includes(BACKUP_NAME) === false) await rm(join(target, name), { recursive: true });
+  }
+}
+
+/** Removes all but the newest. */
+async function removeOld(target: string, keep: number): Promise<void> {
+  const oldest = (await backupsIn(target)).slice(-keep)[0]!;
+  const names = (await namesIn(target)).filter((name) => name < oldest);
+  for (const name of names) await rm(join(target, name), { recursive: true });
+}
+
+/** A time as a name that sorts as the time does, and that file systems take. */
+function nameOf(ms: number): string {
+  return new Date(ms).toISOString().replaceAll(':', '-');
+}
+
+/** `NaN` for what is no such name. */
+function timeOf(name: string): number {
+  const match = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d\.\d{3}Z)$/.exec(name);
+  return match === null ? NaN : Date.parse(`${match[1]}:${match[2]}:${match[3]}`);
+}

@@ -1,0 +1,94 @@
+import type { ReplayItem } from '../../../base/core/journal.js';
+import type { EntryTable } from './entry-table.js';
+import { corruption } from './errors.js';
+import type { GroupState } from './group-state.js';
+import { readPlaces, type Place } from './place-reader.js';
+import type { Frame } from './record-format.js';
+import { RecordScanner } from './record-scanner.js';
+import { retainAll } from './shared-file.js';
+import type { Store } from './store.js';
+
+/** What a replay needs to know of a group, as of its begin. */
+type GroupView = Pick<GroupState, 'boundary' | 'entries' | 'checkpoint'>;
+
+/** Options of {@link replay}. */
+interface ReplayOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Throws when the journal is closed or poisoned. */
+  readonly refuse?: () => void;
+}
+
+/**
+ * Streams what is durable when it begins. Appends and checkpoints meanwhile do not show, and files that they supersede
+ * stay readable until the end. One generator and not several nested ones: each level costs microseconds a record.
+ */
+export async function* replay(store: Store, options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
+  options.refuse?.();
+  const groups = new Map<string, GroupView>();
+  for (const { name, boundary, entries, checkpoint } of store.groups.values()) {
+    groups.set(name, { boundary, entries: entries.snapshot(), checkpoint });
+  }
+  const segments = store.segments.filter((segment) => !segment.stub).map((segment) => ({ segment, end: segment.end }));
+  const release = retainAll(store.files());
+  try {
+    for (const { checkpoint } of groups.values()) yield* checkpoint?.items(options.signal) ?? [];
+    for (const { segment, end } of segments) {
+      const scanner = new RecordScanner(segment, { from: segment.base, end, salt: store.salt });
+      for (let next = scanner.next(); next !== 'end'; next = scanner.next()) {
+        if (next === 'more') {
+          options.signal?.throwIfAborted();
+          await scanner.fill();
+        } else if (next === 'bad') {
+          throw corruption(segment.path, segment.offsetOf(scanner.position), 'a record was damaged since the opening');
+        } else if (isAlive(next, groups.get(next.group))) {
+          yield { type: 'record', record: scanner.record(next) };
+        }
+      }
+    }
+  } finally {
+    await release();
+  }
+}
+
+function isAlive(frame: Frame, group: GroupView | undefined): boolean {
+  if (group === undefined) return false;
+  return frame.index === 0
+    ? frame.position >= group.boundary
+    : frame.position === group.entries.positionOf(frame.index);
+}
+
+/** As `replay`, for one group: reads the records of that group only, by the places that the journal has in memory. */
+export async function* replayGroup(
+  store: Store,
+  name: string,
+  { signal, refuse }: ReplayOptions,
+): AsyncGenerator<ReplayItem, void, void> {
+  refuse?.();
+  const group = store.groups.get(name);
+  if (group === undefined) return;
+  const { checkpoint } = group;
+  const places = inOrder(group.entries.snapshot(), group.loose.snapshot());
+  const segments = store.segments.filter((segment) => !segment.stub);
+  const release = retainAll(checkpoint === undefined ? segments : [...segments, checkpoint]);
+  try {
+    yield* checkpoint?.items(signal) ?? [];
+    for await (const records of readPlaces(segments, places, store.salt, signal)) {
+      for (const { index, data } of records) {
+        yield { type: 'record', record: { group: name, index, data: data.slice() } };
+      }
+    }
+  } finally {
+    await release();
+  }
+}
+
+/** Where the records of two tables are, in the order of their appends. */
+function* inOrder(entries: EntryTable, loose: EntryTable): Generator<Place> {
+  let [entry, other] = [entries.first, loose.first];
+  while (entry <= entries.last || other <= loose.last) {
+    const isEntry =
+      other > loose.last || (entry <= entries.last && entries.positionOf(entry) < loose.positionOf(other));
+    const [table, index] = isEntry ? [entries, entry++] : [loose, other++];
+    yield { position: table.positionOf(index), size: table.sizeOf(index) };
+  }
+}

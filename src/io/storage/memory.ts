@@ -1,0 +1,206 @@
+import { checkBytes, copyBytes, joinBytes } from '../../base/core/bytes.js';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import type {
+  CheckpointOptions,
+  CheckpointPiece,
+  Journal,
+  JournalRecord,
+  ReadOptions,
+  ReplayItem,
+  ReplayOptions,
+} from '../../base/core/journal.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSignal } from '../../base/waiting/index.js';
+import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecords, checkReplay } from './check-records.js';
+
+interface MemoryCheckpoint {
+  readonly sequence: number;
+  readonly data: Uint8Array;
+  readonly carry: readonly JournalRecord[];
+}
+
+/** A record and its place among all that were ever appended. */
+interface Stored {
+  readonly position: number;
+  readonly record: JournalRecord;
+}
+
+interface MemoryGroup {
+  /** The entries that count, with contiguous indexes. */
+  entries: Stored[];
+  /** The records with index 0 that count. */
+  loose: Stored[];
+  next: number;
+  proposedNext: number;
+  checkpoint: MemoryCheckpoint | undefined;
+  checkpointing: boolean;
+}
+
+/**
+ * What a {@link MemoryJournal} has stored: its disk, so to speak. It outlives the journal: a new one made with the same
+ * store finds everything again. Only one open journal at a time should use it.
+ */
+export class MemoryStore {
+  /** How many records were ever appended. @internal */
+  end = 0;
+  /** @internal */
+  readonly groups = new Map<string, MemoryGroup>();
+
+  /** All records that count, in the order of their appends. @internal */
+  get records(): JournalRecord[] {
+    return recordsOf(this.groups.values());
+  }
+
+  /** @internal */
+  group(name: string): MemoryGroup {
+    const known = this.groups.get(name);
+    if (known !== undefined) return known;
+    const group = { entries: [], loose: [], next: 1, proposedNext: 1, checkpoint: undefined, checkpointing: false };
+    this.groups.set(name, group);
+    return group;
+  }
+}
+
+/** Options of a {@link MemoryJournal}. */
+export interface MemoryJournalOptions {
+  /** Where the contents are kept. @defaultValue a new one: nothing is there yet, and nothing outlives the journal */
+  readonly store?: MemoryStore;
+}
+
+/**
+ * A {@link Journal} without a disk: what resolved is stored as long as its {@link MemoryStore} lives. Not for members of
+ * a real cluster: one that forgets its vote or its log when it restarts breaks the promises of the protocol. It never
+ * fails a write.
+ *
+ * Appending and truncating cost O(1) a record, a checkpoint or a replay of one group O(records of the group).
+ */
+export class MemoryJournal implements Journal {
+  readonly #store: MemoryStore;
+  #closed = false;
+
+  constructor(options: MemoryJournalOptions = {}) {
+    checkOptionKeys('MemoryJournal', options, 'store');
+    this.#store = checkOptions('options', options).store ?? new MemoryStore();
+    if (!(this.#store instanceof MemoryStore)) throw new InvalidOptionError('store', this.#store, 'a MemoryStore');
+    for (const group of this.#store.groups.values()) group.checkpointing = false;
+  }
+
+  async append(records: readonly JournalRecord[]): Promise<void> {
+    this.#refuse();
+    checkRecords(records, (group) => this.#store.group(group));
+    for (const { group, index, data } of records) this.#add({ group, index, data });
+  }
+
+  async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
+    this.#refuse();
+    const { maxBytes } = checkRead(group, from, to, options);
+    const entries = this.#store.groups.get(group)?.entries ?? [];
+    const first = entries[0]?.record.index ?? 1;
+    const found: JournalRecord[] = [];
+    let bytes = 0;
+    for (const { record } of entries.slice(Math.max(0, from - first), Math.max(0, to - first + 1))) {
+      bytes += record.data.length;
+      if (found.length > 0 && bytes > maxBytes) break;
+      found.push(record);
+    }
+    return found;
+  }
+
+  async *replay(options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
+    this.#refuse();
+    const { group, signal } = checkReplay(options);
+    const all = this.#store.groups;
+    const names = group === undefined ? [...this.#store.groups.keys()] : [group].filter((name) => all.has(name));
+    const groups = names.map((name) => ({ ...all.get(name)!, name }));
+    const records = recordsOf(groups);
+    for (const { name, checkpoint } of groups) {
+      if (checkpoint === undefined) continue;
+      checkSignal(signal);
+      yield { type: 'checkpoint', group: name, chunks: once(checkpoint.data) };
+      for (const record of checkpoint.carry) yield { type: 'record', record };
+    }
+    for (const record of records) {
+      checkSignal(signal);
+      yield { type: 'record', record };
+    }
+  }
+
+  async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
+    this.#refuse();
+    checkCheckpoint(group, chunks, options);
+    const state = this.#store.group(group);
+    if (state.checkpointing) {
+      throw new QuorateError('checkpoint-under-way', `Group ${group} has a checkpoint under way; wait for its end`);
+    }
+    const boundary = this.#store.end;
+    const next = Math.max(state.next, options.keepFrom);
+    state.checkpointing = true;
+    try {
+      const data = await collect(chunks, () => this.#refuse());
+      const { keepFrom, carry } = options;
+      const sequence = (state.checkpoint?.sequence ?? 0) + 1;
+      const newest = state.entries.at(-1);
+      state.checkpoint = { sequence, data, carry: carry.map((record) => ({ ...record })) };
+      state.entries = state.entries.filter(({ position, record }) => position >= boundary || record.index >= keepFrom);
+      state.loose = state.loose.filter(({ position }) => position >= boundary);
+      if (newest === undefined || newest.position < boundary) state.next = next;
+    } finally {
+      state.checkpointing = false;
+    }
+  }
+
+  async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
+    this.#refuse();
+    checkCheckpointRead(group, offset, maxBytes);
+    const checkpoint = this.#store.groups.get(group)?.checkpoint;
+    if (checkpoint === undefined) return null;
+    const { sequence, data } = checkpoint;
+    const start = Math.min(offset, data.length);
+    return { sequence, offset: start, size: data.length, data: data.slice(start, start + maxBytes) };
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+  }
+
+  /** Closes it: for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #add(record: JournalRecord): void {
+    const group = this.#store.group(record.group);
+    const stored = { position: this.#store.end++, record };
+    if (record.index === 0) {
+      group.loose.push(stored);
+      return;
+    }
+    const first = group.entries[0]?.record.index ?? record.index;
+    group.entries.splice(Math.max(0, record.index - first));
+    group.entries.push(stored);
+    group.next = record.index + 1;
+  }
+
+  #refuse(): void {
+    if (this.#closed) throw new ClosedError('The journal');
+  }
+}
+
+function recordsOf(groups: Iterable<Pick<MemoryGroup, 'entries' | 'loose'>>): JournalRecord[] {
+  const stored = Array.from(groups, ({ entries, loose }) => [entries, loose]).flat(2);
+  return stored.sort((a, b) => a.position - b.position).map(({ record }) => record);
+}
+
+async function* once(data: Uint8Array): AsyncIterable<Uint8Array> {
+  if (data.length > 0) yield data;
+}
+
+async function collect(chunks: AsyncIterable<Uint8Array>, check: () => void): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  for await (const chunk of chunks) {
+    check();
+    parts.push(copyBytes(checkBytes('a chunk', chunk)));
+  }
+  check();
+  return joinBytes(parts);
+}

@@ -1,0 +1,76 @@
+import type { Codec } from '../../../base/core/codec.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import type { Codecs } from '../codec-port.js';
+import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
+
+/** Where a packet goes. */
+export interface Destination {
+  readonly id: NodeId;
+  /** What `addresses` or `setAddress` said, or else the last packet of that node; empty where nodes have no `address`. */
+  readonly address: string;
+}
+
+/** Options of {@link createTransport}. */
+export interface CustomTransportOptions extends ReportOptions {
+  /** The node at this end. */
+  readonly id: NodeId;
+  /**
+   * Takes a packet to the `receive` of another node. It may lose, repeat or reorder packets, but not change them. A packet counts as queued until
+   * the promise that it returns is settled, so give that a time limit. What it throws shows in `status()`. The first
+   * failure of a series also goes to `onError` or `log`, unless it is a temporary error of the network.
+   */
+  readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
+  /** Where others reach this node, in any form that `send` understands. @defaultValue none: `send` finds nodes by their ids */
+  readonly address?: string;
+  /** Where the others are; nodes of clusters add their members. @defaultValue none */
+  readonly addresses?: Readonly<Record<NodeId, string>>;
+  /** Frees what carries the packets, when the transport closes. @defaultValue nothing */
+  readonly close?: () => unknown;
+  /** The largest message, in bytes; a packet has up to 600 more. @defaultValue 8 MiB */
+  readonly maxMessageBytes?: number;
+  /** How much may be queued for each peer, in bytes; a packet counts at least 4 KiB. @defaultValue 16 MiB */
+  readonly maxQueuedBytes?: number;
+  /** Turns messages into bytes. @defaultValue `messagePackCodec()` */
+  readonly codec?: Codec;
+  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  readonly codecs?: Readonly<Record<string, Codec>>;
+}
+
+const KEYS = 'id send address addresses close maxMessageBytes maxQueuedBytes codec codecs onError log';
+
+/** {@link CustomTransportOptions}, checked and complete. */
+export interface CheckedOptions
+  extends
+    Codecs,
+    Reports<unknown>,
+    Required<Pick<CustomTransportOptions, 'id' | 'send' | 'close' | 'maxMessageBytes' | 'maxQueuedBytes'>> {
+  readonly address: string | null;
+  readonly addresses: ReadonlyMap<NodeId, string>;
+}
+
+/** @throws InvalidOptionError */
+export function checkCustomOptions(options: CustomTransportOptions): CheckedOptions {
+  const { send, address, close = () => {} } = checkOptions('options', options);
+  checkOptionKeys('createTransport', options, KEYS);
+  const id = checkNodeId('id', options.id);
+  return {
+    ...checkCodecs(options),
+    ...checkReports(options),
+    id,
+    send: checkFunction('send', send),
+    close: checkFunction('close', close),
+    address: address === undefined ? null : checkAddress('address', address),
+    addresses: checkAddresses(id, options.addresses, checkAddress),
+    maxMessageBytes: checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, { min: 1 }),
+    maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? 16 << 20, { min: 1 }),
+  };
+}
+
+/** @throws InvalidOptionError */
+export function checkAddress(option: string, address: unknown): string {
+  if (typeof address === 'string' && /^[\x20-\x7e]{1,255}$/.test(address)) return address;
+  throw new InvalidOptionError(option, address, '1 to 255 printable ASCII characters that send understands');
+}

@@ -1,0 +1,117 @@
+import { createHmac } from 'node:crypto';
+import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
+import { bareSecret, checkSecret, checkSecrets } from '../secrets.js';
+import type { Secret } from '../stream/prover.js';
+
+/** How many keys may be accepted at once: the present one, the next one, and some that old members may still use. */
+const MAX_KEYS = 8;
+
+/** The length of an id in bytes. */
+export const KEY_ID_BYTES = 4;
+
+/** What is derived from a secret here proves nothing to a protocol that is given the same secret. */
+const PURPOSE = 'quorate/transport/gossip 1';
+
+/** A key as others may see it. */
+export interface KeyStatus {
+  /** Eight hexadecimal digits that follow from the secret and do not give it away: equal on all members. */
+  readonly id: string;
+  /** Whether this node encrypts with it; it accepts all others as well. */
+  readonly isPrimary: boolean;
+}
+
+/** A key that can be used. */
+export interface Key {
+  readonly id: string;
+  /** 32 bytes, from which the keys of single senders are derived. */
+  readonly material: Uint8Array;
+}
+
+/**
+ * The keys of one node. It encrypts with the first one and accepts all, so that a group changes its key without a gap: add the new
+ * one everywhere, then use it everywhere, then remove the old one everywhere. Each change counts from the next message on.
+ *
+ * Changes are not stored: a member that starts again has the keys of its options, so renew those as well.
+ */
+export interface Keyring {
+  /** All keys, the one that encrypts first. */
+  status(): KeyStatus[];
+  /**
+   * Accepts one more key. One that is there already is no harm.
+   *
+   * @returns its id
+   * @throws InvalidOptionError when it is shorter than 16 bytes, OverloadedError when there are 8 keys already
+   */
+  add(secret: Secret): string;
+  /**
+   * Encrypts with that key from now on. Do so when all members accept it: the others do not understand this node.
+   *
+   * @throws InvalidOptionError when there is no such key
+   */
+  use(id: string): void;
+  /**
+   * Stops accepting that key. One that is not there is no harm.
+   *
+   * @throws InvalidOptionError when it is the one that encrypts
+   */
+  remove(id: string): void;
+}
+
+/** A {@link Keyring} with its keys. */
+export class Keys implements Keyring {
+  #keys: Key[];
+
+  /**
+   * @param secrets - the first one encrypts
+   * @throws InvalidOptionError
+   */
+  constructor(secrets: Secret | readonly Secret[]) {
+    const keys = checkSecrets(secrets, MAX_KEYS).map(keyOf);
+    this.#keys = [...new Map(keys.map((key) => [key.id, key])).values()];
+  }
+
+  /** The key that encrypts. */
+  get primary(): Key {
+    return this.#keys[0]!;
+  }
+
+  status(): KeyStatus[] {
+    return this.#keys.map(({ id }, index) => ({ id, isPrimary: index === 0 }));
+  }
+
+  /** The key with that id; `undefined` when there is none. */
+  find(id: string): Key | undefined {
+    return this.#keys.find((key) => key.id === id);
+  }
+
+  add(secret: Secret): string {
+    const key = keyOf(secret);
+    if (this.find(key.id) !== undefined) return key.id;
+    if (this.#keys.length >= MAX_KEYS) {
+      throw new OverloadedError('the keyring', `${MAX_KEYS} keys, so remove those that are not in use`);
+    }
+    this.#keys.push(key);
+    return key.id;
+  }
+
+  use(id: string): void {
+    const key = this.find(id);
+    if (key === undefined) {
+      const known = this.#keys.map((other) => other.id).join(', ');
+      throw new InvalidOptionError('id', id, `the id of a key that was added: ${known}`);
+    }
+    this.#keys = [key, ...this.#keys.filter((other) => other !== key)];
+  }
+
+  remove(id: string): void {
+    if (id === this.primary.id)
+      throw new InvalidOptionError('id', id, 'a key that is not in use; use another one first');
+    this.#keys = this.#keys.filter((key) => key.id !== id);
+  }
+}
+
+function keyOf(secret: unknown): Key {
+  const bare = bareSecret(checkSecret(secret));
+  const derive = (what: string): Buffer => createHmac('sha256', bare).update(`${PURPOSE} ${what}`).digest();
+  return { id: derive('id').toString('hex', 0, KEY_ID_BYTES), material: derive('key') };
+}

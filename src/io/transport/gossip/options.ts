@@ -1,0 +1,92 @@
+import { MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { MAX_CHANNEL_NAME_LENGTH } from '../port.js';
+import { milliseconds } from '../stream/options.js';
+import type { Secret } from '../stream/prover.js';
+import { namesBytes } from '../udp/datagram.js';
+import {
+  checkUdpOptions,
+  DATAGRAM_KEYS,
+  LEAST_MESSAGE_BYTES,
+  type CheckedOptions,
+  type UdpTransportOptions,
+} from '../udp/options.js';
+import { Keys } from './keyring.js';
+import { SEAL_BYTES } from './seal.js';
+
+/** What `openGossipTransport` takes. */
+export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secret' | 'maxQueuedBytes'> {
+  /**
+   * A secret that all nodes share: at least 16 bytes (a string counts as UTF-8); draw 32 at random. All that is said is then encrypted
+   * and authenticated with AES-256-GCM. With a list of up to eight, the first one encrypts and all are accepted. See `Keyring` for how
+   * to replace it while the nodes run. A byte-order mark before it and the end of a line behind it make no difference.
+   *
+   * @defaultValue none: whoever reaches the port can read everything and claim to be any node
+   */
+  readonly secret?: Secret | readonly Secret[];
+  /**
+   * The largest encoded message, in bytes. As much again may wait for each peer.
+   *
+   * @defaultValue 8 MiB: what a member says of a group of tens of thousands
+   */
+  readonly maxMessageBytes?: number;
+  /**
+   * How many connections may be open at once: so many that this node dialled, and so many that others did. A new one takes the place of
+   * one on which nothing waits.
+   *
+   * @defaultValue 256: a member of a large group has a few at a time
+   */
+  readonly maxConnections?: number;
+  /**
+   * After how long a connection is closed on which nothing was said, in milliseconds.
+   *
+   * @defaultValue 5000: long enough for a question and its answer
+   */
+  readonly idleTimeoutMs?: number;
+  /**
+   * How long a connection may take to be made, in milliseconds.
+   *
+   * @defaultValue 5000: TCP tries again after one second and after three
+   */
+  readonly handshakeTimeoutMs?: number;
+}
+
+/** The keys of {@link GossipTransportOptions}. */
+export const GOSSIP_KEYS = `${DATAGRAM_KEYS} maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs` as const;
+
+/** {@link GossipTransportOptions}, checked and complete. */
+export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
+  readonly keyring: Keys | null;
+  readonly maxMessageBytes: number;
+  readonly maxConnections: number;
+  readonly idleTimeoutMs: number;
+  readonly handshakeTimeoutMs: number;
+}
+
+/** @throws InvalidOptionError */
+export function checkGossipOptions(options: GossipTransportOptions): CheckedGossipOptions {
+  checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
+  const { secret, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
+  const { secrets: _, ...udp } = checkUdpOptions(others);
+  const keyring = secret === undefined ? null : new Keys(secret);
+  const longestChannel = 'x'.repeat(MAX_CHANNEL_NAME_LENGTH);
+  const least = largestOverhead(udp.cluster, udp.id, longestChannel, keyring !== null) + LEAST_MESSAGE_BYTES;
+  return {
+    ...udp,
+    keyring,
+    maxDatagramBytes: checkNumber('maxDatagramBytes', udp.maxDatagramBytes, { min: least }),
+    maxMessageBytes: checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, {
+      min: udp.maxDatagramBytes,
+      max: 1 << 30,
+    }),
+    maxConnections: checkNumber('maxConnections', options.maxConnections ?? 256, { min: 1 }),
+    idleTimeoutMs: milliseconds('idleTimeoutMs', options.idleTimeoutMs ?? 5000, 1),
+    handshakeTimeoutMs: milliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 5000, 1),
+  };
+}
+
+/** Version, flags, kind, names and seal: what travels besides a message, to the receiver with the longest id. */
+export function largestOverhead(cluster: string, from: NodeId, channel: string, isSealed: boolean): number {
+  const to = 'x'.repeat(MAX_NODE_ID_LENGTH);
+  return 3 + namesBytes({ cluster, from, to, channel }) + (isSealed ? SEAL_BYTES : 0);
+}

@@ -1,0 +1,44 @@
+import { isNodeId } from '../../../base/core/node-id.js';
+import { isChannelName } from '../port.js';
+import { namesBytes, readAddressed, writeAddressed, type Addressed, type Names } from '../udp/datagram.js';
+
+/** What a packet is for. `question`: who receives this? `greeting` is the first packet on a connection. */
+export type PacketKind = 'message' | 'greeting' | 'question' | 'answer';
+
+const KINDS: readonly PacketKind[] = ['message', 'greeting', 'question', 'answer'];
+
+/** What a packet says besides its body. Only messages have a channel, and only questions have no receiver. */
+export interface PacketHeader extends Names {
+  readonly kind: PacketKind;
+}
+
+/** A packet taken apart. */
+export type Packet = PacketHeader & Addressed;
+
+/**
+ * Puts a packet together, the same for datagrams and connections:
+ *
+ * | bytes | what |
+ * |---|---|
+ * | 1 | kind: 0 message, 1 greeting, 2 question, 3 answer |
+ * | 4 | lengths of the names that follow, one byte each |
+ * | ... | cluster (UTF-8), sender, receiver, channel (ASCII) |
+ * | ... | body |
+ */
+export function encodePacket(header: PacketHeader, body: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(1 + namesBytes(header) + body.length);
+  bytes[0] = KINDS.indexOf(header.kind);
+  writeAddressed(bytes, 1, header, body);
+  return bytes;
+}
+
+/** Takes a packet apart; `null` for what is none. Never throws, whatever the bytes are. */
+export function parsePacket(bytes: Buffer): Packet | null {
+  const kind = KINDS[bytes[0] ?? KINDS.length];
+  const read = readAddressed(bytes, 1, bytes.length);
+  if (kind === undefined || read === null) return null;
+  const { cluster, from, to, channel, body } = read;
+  if (!(kind === 'question' ? to === '' : isNodeId(to))) return null;
+  if (!(kind === 'message' ? isChannelName(channel) : channel === '')) return null;
+  return { kind, cluster, from, to, channel, body };
+}

@@ -1,0 +1,185 @@
+import { connect, type Server, type Socket } from 'node:net';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { DropReason } from '../../../base/core/transport.js';
+import type { Counters } from '../counters.js';
+import { LENGTH_BYTES } from '../stream/frame.js';
+import type { UdpPeer } from '../udp/peers.js';
+import type { Endpoint } from '../udp/target.js';
+import type { CheckedGossipOptions } from './options.js';
+import { PacketSocket } from './packet-socket.js';
+import type { Packet } from './packet.js';
+
+/** The largest greeting: nobody who has not said who they are gets more memory than this. */
+const MAX_GREETING_BYTES = 1024;
+
+/** How long `close` tries to send what is queued, in milliseconds. */
+const CLOSE_GRACE_MS = 200;
+
+type StreamLimits = CheckedGossipOptions & { readonly maxFrameBytes: number };
+
+/** Who uses {@link Streams}. */
+export interface StreamsUser {
+  /** What a connection begins with, ready to be sent. */
+  greet(to: NodeId): Buffer;
+  /** The packet in these bytes; `null`, after counting why, when it must not be believed. */
+  open(bytes: Buffer): Packet | null;
+  /** A message came. */
+  deliver(packet: Packet): void;
+}
+
+/** A connection that this node dialled. */
+interface Dialed {
+  readonly socket: PacketSocket;
+  readonly to: Endpoint;
+}
+
+/**
+ * Connections that are made when something is to be sent, and closed when nothing was said for a while. Each side dials its own when
+ * it knows where the other one is, so nobody who claims to be a peer receives what is meant for that.
+ */
+export class Streams {
+  readonly #server: Server;
+  readonly #limits: StreamLimits;
+  readonly #refused: Counters;
+  readonly #user: StreamsUser;
+  readonly #all = new Set<PacketSocket>();
+  readonly #dialed = new Map<NodeId, Dialed>();
+  /** Those that others dialled, by who they say to be: the last one of each. */
+  readonly #accepted = new Map<NodeId, PacketSocket>();
+  /** Those that have not said who they are, the oldest first. */
+  readonly #strangers = new Set<PacketSocket>();
+  #acceptedCount = 0;
+
+  /** @param server - listens already, with `allowHalfOpen` */
+  constructor(server: Server, limits: StreamLimits, refused: Counters, user: StreamsUser) {
+    this.#server = server;
+    this.#limits = limits;
+    this.#refused = refused;
+    this.#user = user;
+    server.on('connection', (socket: Socket) => this.#accept(socket));
+    server.on('error', () => refused.add('accept-failed')); // too many open files, say; it goes on
+  }
+
+  /** Sends bytes to a peer, over a connection that is there or a new one, and counts that at the peer. */
+  send(peer: UdpPeer, bytes: Buffer): DropReason | null {
+    const socket = this.#find(peer);
+    if (typeof socket === 'string') return socket;
+    if (socket.queuedBytes + bytes.length > 2 * this.#limits.maxFrameBytes) return 'queue-full';
+    const length = bytes.length + LENGTH_BYTES;
+    peer.sent++;
+    peer.sentBytes += bytes.length;
+    peer.queuedBytes += length;
+    socket.send(bytes, (error) => {
+      peer.queuedBytes -= length;
+      if (!error) return;
+      peer.sent--; // the connection broke before
+      peer.dropped++;
+    });
+    return null;
+  }
+
+  /** Ends all after trying to send what is queued. Resolves when the port is free. */
+  async close(): Promise<void> {
+    const unbound = new Promise((resolve) => this.#server.close(resolve));
+    await Promise.all(Array.from(this.#all, (socket) => socket.close(CLOSE_GRACE_MS)));
+    await unbound;
+  }
+
+  #find(peer: UdpPeer): PacketSocket | DropReason {
+    const { id, target } = peer;
+    const accepted = target === null ? this.#accepted.get(id) : undefined;
+    if (accepted !== undefined) return accepted;
+    const to = peer.endpoint();
+    if (to === null) return 'unreachable';
+    const dialed = this.#dialed.get(id);
+    if (dialed?.to.address === to.address && dialed.to.port === to.port) return dialed.socket;
+    dialed?.socket.end(); // the peer has moved
+    return this.#dial(id, to);
+  }
+
+  #dial(id: NodeId, to: Endpoint): PacketSocket | DropReason {
+    if (this.#dialed.size >= this.#limits.maxConnections && !this.#endIdle()) return 'queue-full';
+    const { maxFrameBytes, handshakeTimeoutMs, idleTimeoutMs } = this.#limits;
+    const connection = connect({ host: to.address, port: to.port, allowHalfOpen: true, noDelay: true });
+    const socket = this.#add(connection, maxFrameBytes);
+    socket.peer = id;
+    socket.closeAfter(handshakeTimeoutMs);
+    connection.once('connect', () => socket.closeAfter(idleTimeoutMs));
+    this.#dialed.set(id, { socket, to });
+    socket.send(this.#user.greet(id), () => {});
+    return socket;
+  }
+
+  /** Makes room for one more connection. Says whether there was one on which nothing waits. */
+  #endIdle(): boolean {
+    for (const { socket } of this.#dialed.values()) {
+      if (socket.queuedBytes > 0) continue;
+      socket.end();
+      return true;
+    }
+    return false;
+  }
+
+  #accept(connection: Socket): void {
+    if (this.#acceptedCount >= this.#limits.maxConnections) {
+      this.#refused.add('too-many-connections');
+      const [oldest] = this.#strangers;
+      if (oldest === undefined) {
+        connection.destroy();
+        return;
+      }
+      this.#strangers.delete(oldest);
+      oldest.destroy();
+    }
+    this.#acceptedCount++;
+    connection.once('close', () => this.#acceptedCount--);
+    connection.setNoDelay(true);
+    const socket = this.#add(connection, MAX_GREETING_BYTES);
+    this.#strangers.add(socket);
+    socket.closeAfter(this.#limits.handshakeTimeoutMs);
+  }
+
+  #add(connection: Socket, maxFrameBytes: number): PacketSocket {
+    const socket = new PacketSocket(connection, maxFrameBytes, {
+      frame: (from, bytes) => this.#receive(from, bytes),
+      badLength: (from) => this.#refuse(from, 'bad-frame-length'),
+      ended: (ended) => this.#forget(ended),
+    });
+    this.#all.add(socket);
+    connection.once('close', () => {
+      this.#all.delete(socket);
+      this.#strangers.delete(socket);
+    });
+    return socket;
+  }
+
+  #receive(socket: PacketSocket, bytes: Buffer): void {
+    const packet = this.#user.open(bytes);
+    if (packet === null) socket.destroy();
+    else if (socket.peer === null) this.#greeted(socket, packet);
+    else if (packet.kind !== 'message' || packet.from !== socket.peer) this.#refuse(socket, 'malformed');
+    else this.#user.deliver(packet);
+  }
+
+  #greeted(socket: PacketSocket, { kind, from }: Packet): void {
+    if (kind !== 'greeting') return this.#refuse(socket, 'malformed');
+    this.#strangers.delete(socket);
+    socket.peer = from;
+    socket.maxFrameBytes = this.#limits.maxFrameBytes;
+    socket.closeAfter(2 * this.#limits.idleTimeoutMs); // the side that dialled closes first
+    if (socket.canSend) this.#accepted.set(from, socket);
+  }
+
+  #refuse(socket: PacketSocket, reason: string): void {
+    this.#refused.add(reason);
+    socket.destroy();
+  }
+
+  /** It takes no more packets. */
+  #forget(socket: PacketSocket): void {
+    const { peer } = socket;
+    if (peer === null) return;
+    if (this.#dialed.get(peer)?.socket === socket) this.#dialed.delete(peer);
+    if (this.#accepted.get(peer) === socket) this.#accepted.delete(peer);
+  }
+}

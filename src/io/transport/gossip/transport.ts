@@ -1,0 +1,149 @@
+import type { RemoteInfo } from 'node:dgram';
+import type { Server } from 'node:net';
+import { parseAddress } from '../../../base/core/address.js';
+import { ClosedError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import type { Channel, ChannelOptions, DropReason, Transport } from '../../../base/core/transport.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import { CodecPort } from '../codec-port.js';
+import { DatagramNode } from '../udp/datagram-node.js';
+import type { UdpPeer } from '../udp/peers.js';
+import type { BoundSocket } from '../udp/socket.js';
+import { Target, type Endpoint } from '../udp/target.js';
+import { Envelope } from './envelope.js';
+import type { Keyring } from './keyring.js';
+import { largestOverhead, type CheckedGossipOptions } from './options.js';
+import { encodePacket, parsePacket, type Packet, type PacketKind } from './packet.js';
+import { Questions } from './questions.js';
+import { Streams, type StreamsUser } from './streams.js';
+
+/** A transport for large groups, made by `openGossipTransport`. */
+export interface GossipTransport extends Transport {
+  /** `host:port` where this transport receives, with the port that it really got: the same for datagrams and connections. */
+  readonly address: string;
+  /** The keys that it encrypts with and accepts; `null` when it was opened without `secret`. */
+  readonly keyring: Keyring | null;
+  /**
+   * The id of the node at an address. Asks until it answers, so give it a `signal`. Its own id at the address of this node.
+   *
+   * @throws InvalidOptionError when the address is wrong; QuorateError with code `same-id` when another process there has the id of
+   * this node; {@link ClosedError}; the reason of the signal
+   */
+  identify(address: string, options?: { readonly signal?: AbortSignal }): Promise<NodeId>;
+}
+
+/** A channel whose messages may all need connections. */
+class GossipPort extends CodecPort {
+  stream = false;
+}
+
+const EMPTY = new Uint8Array(0);
+
+/** Sends small messages as datagrams, and makes connections when they are needed. */
+export class GossipNode extends DatagramNode<GossipPort> implements GossipTransport, StreamsUser {
+  readonly keyring: Keyring | null;
+  readonly #options: CheckedGossipOptions;
+  readonly #envelope: Envelope;
+  readonly #bound: BoundSocket;
+  readonly #streams: Streams;
+  readonly #questions: Questions;
+
+  /** @param server - listens at the port of the socket */
+  constructor(options: CheckedGossipOptions, bound: BoundSocket, server: Server) {
+    super(options, bound);
+    const { id, keyring, maxMessageBytes } = options;
+    this.keyring = keyring;
+    this.#options = options;
+    this.#envelope = new Envelope(keyring);
+    this.#bound = bound;
+    const maxFrameBytes = maxMessageBytes + largestOverhead(options.cluster, id, 'x'.repeat(64), true);
+    this.#streams = new Streams(server, { ...options, maxFrameBytes }, this.refused, this);
+    server.on('error', options.report);
+    this.#questions = new Questions(id, (to, body) => this.#post(to, this.#pack('question', '', '', body)));
+  }
+
+  override channel(name: string, options: ChannelOptions = {}): Channel {
+    const port = this.channels.open(name, options);
+    port.suggest(options.codec);
+    port.stream ||= options.stream === true;
+    return port;
+  }
+
+  async identify(address: string, options: { readonly signal?: AbortSignal } = {}): Promise<NodeId> {
+    checkSignal(checkOptionKeys('identify', options, 'signal').signal);
+    const target = new Target(parseAddress('address', address), this.#bound.resolving);
+    if (!this.isOpen) throw new ClosedError('the transport');
+    return this.#questions.who(target, options.signal);
+  }
+
+  protected override async release(): Promise<void> {
+    await Promise.resolve(); // so that it counts as closed before anybody is told anything
+    this.#questions.close();
+    await this.#streams.close();
+    await super.release();
+  }
+
+  protected send(port: GossipPort, peer: UdpPeer, message: unknown): DropReason | null {
+    const body = port.encode(message);
+    if (body.length > port.supports.maxBytes) return 'too-large';
+    const bytes = this.#pack('message', peer.id, port.name, body);
+    const endpoint = port.stream || bytes.length > this.#options.maxDatagramBytes ? null : peer.endpoint();
+    return endpoint === null ? this.#streams.send(peer, bytes) : this.post(peer, endpoint, bytes);
+  }
+
+  #pack(kind: PacketKind, to: NodeId, channel: string, body: Uint8Array): Buffer {
+    const { id, cluster } = this.#options;
+    return this.#envelope.wrap(encodePacket({ kind, cluster, from: id, to, channel }, body));
+  }
+
+  #post({ address, port }: Endpoint, bytes: Buffer): void {
+    if (this.isOpen) this.#bound.socket.send(bytes, port, address, () => {}); // lost when the system does not take it
+  }
+
+  protected receive(bytes: Buffer, from: RemoteInfo): void {
+    if (bytes.length > this.#options.maxDatagramBytes) return this.refused.add('too-large');
+    if (from.port === 0) return this.refused.add('source');
+    const packet = this.open(bytes);
+    if (packet === null) return;
+    const { kind, body } = packet;
+    if (kind === 'message') return this.accept(packet, from);
+    if (kind === 'answer') return this.#questions.answered(packet.from, body);
+    if (kind !== 'question') return this.refused.add('malformed');
+    const answer = this.#questions.answer(body);
+    if (answer !== null) this.#post(from, this.#pack('answer', packet.from, '', answer));
+  }
+
+  // For the connections.
+
+  greet(to: NodeId): Buffer {
+    return this.#pack('greeting', to, '', EMPTY);
+  }
+
+  open(bytes: Buffer): Packet | null {
+    const packet = this.#envelope.unwrap(bytes);
+    const parsed = typeof packet === 'string' ? packet : (parsePacket(packet) ?? 'malformed');
+    const refusal = typeof parsed === 'string' ? parsed : this.#findRefusal(parsed);
+    if (refusal === null) return parsed as Packet;
+    this.refused.add(refusal);
+    return null;
+  }
+
+  deliver(packet: Packet): void {
+    if (this.isOpen) this.accept(packet, null);
+  }
+
+  #findRefusal({ kind, cluster, from, to }: Packet): string | null {
+    if (cluster !== this.#options.cluster) return 'cluster';
+    if (kind === 'question') return null;
+    if (to !== this.id) return 'receiver';
+    return from === this.id && kind !== 'answer' ? 'own-id' : null;
+  }
+
+  protected makePort(name: string): GossipPort {
+    const { id, cluster, keyring, maxDatagramBytes, maxMessageBytes } = this.#options;
+    const room = maxDatagramBytes - largestOverhead(cluster, id, name, keyring !== null);
+    const supports = { ordered: false, maxBytes: maxMessageBytes, maxDatagramBytes: room };
+    return new GossipPort(name, supports, this, this.#options);
+  }
+}

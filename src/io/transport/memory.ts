@@ -1,0 +1,124 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { Codec } from '../../base/core/codec.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { FEATURES } from '../../base/core/features.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import type { Transport } from '../../base/core/transport.js';
+import { MemoryNode, type MemoryNetworkCore } from './memory/node.js';
+
+/** What {@link MemoryNetwork} takes. */
+export interface MemoryNetworkOptions {
+  /**
+   * How long a message travels, in milliseconds. Needs `clock`.
+   *
+   * @defaultValue 0: messages arrive in a later microtask, before any timer
+   */
+  readonly latencyMs?: number;
+  /** Times the latency. @defaultValue none, which is enough without latency */
+  readonly clock?: Clock;
+  /**
+   * Encodes and decodes each message, so that both sides hold copies, as over a real network.
+   *
+   * @defaultValue none: messages are immutable once sent, so both sides may share them
+   */
+  readonly codec?: Codec;
+  /**
+   * How many messages may be under way from one node to another. Beyond it they are dropped and counted.
+   *
+   * @defaultValue 65,536: far above what protocols keep in flight, and a bound on what a stalled test can pile up
+   */
+  readonly maxQueuedMessages?: number;
+}
+
+/** What a node of a {@link MemoryNetwork} may have of its own. */
+export interface MemoryTransportOptions {
+  /**
+   * The largest message that it sends and takes, encoded, in bytes: for tests of nodes with unequal limits. Needs the `codec` of
+   * the network.
+   *
+   * @defaultValue none
+   */
+  readonly maxMessageBytes?: number;
+  /**
+   * What others are told that it can do: for tests of clusters with more than one version. See `features` of `PeerStatus`.
+   *
+   * @defaultValue all that this version can do
+   */
+  readonly features?: readonly string[];
+}
+
+/**
+ * A network within the process. All transports made from it reach each other by id; addresses are accepted and not
+ * used. Messages between two nodes arrive in order, exactly once, never inside `send`. It loses nothing by itself; the
+ * network of a `Simulation` does.
+ *
+ * Without latency nodes talk in microtasks: two that answer each other for ever keep timers from running.
+ */
+export class MemoryNetwork {
+  readonly #nodes = new Map<NodeId, MemoryNode>();
+  /** Pairs that were cut, each as the smaller id, a space, the larger one; ids hold no spaces. */
+  readonly #cut = new Set<string>();
+  readonly #core: MemoryNetworkCore;
+
+  /** @throws InvalidOptionError */
+  constructor(options: MemoryNetworkOptions = {}) {
+    checkOptionKeys('MemoryNetwork', options, 'latencyMs clock codec maxQueuedMessages');
+    const latencyMs = checkNumber('latencyMs', options.latencyMs ?? 0, { min: 0, integer: false });
+    if (latencyMs > 0 && options.clock === undefined) {
+      throw new InvalidOptionError('clock', undefined, 'a Clock when latencyMs is above 0');
+    }
+    this.#core = {
+      latencyMs,
+      clock: options.clock ?? null,
+      codec: options.codec ?? null,
+      maxQueuedMessages: checkNumber('maxQueuedMessages', options.maxQueuedMessages ?? 65_536, { min: 1 }),
+      nodes: this.#nodes,
+      linked: (a, b) => this.#nodes.has(a) && this.#nodes.has(b) && !this.#cut.has(pair(a, b)),
+    };
+  }
+
+  /**
+   * Opens the transport of a node and connects it with all others.
+   *
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `address-in-use` when that node has an open transport already
+   */
+  transport(id: NodeId, options: MemoryTransportOptions = {}): Transport {
+    checkNodeId('id', id);
+    const { maxMessageBytes, features = FEATURES } = checkOptionKeys('transport', options, 'maxMessageBytes features');
+    if (maxMessageBytes !== undefined) checkNumber('maxMessageBytes', maxMessageBytes, { min: 1 });
+    if (maxMessageBytes !== undefined && this.#core.codec === null) {
+      throw new InvalidOptionError('codec', undefined, 'a Codec of the network when a node has maxMessageBytes');
+    }
+    if (this.#nodes.has(id)) {
+      const remedy = 'close that one first';
+      throw new QuorateError('address-in-use', `node ${id} has an open transport on this network; ${remedy}`);
+    }
+    const node = new MemoryNode(id, this.#core, maxMessageBytes ?? Number.POSITIVE_INFINITY, features);
+    this.#nodes.set(id, node);
+    for (const other of this.#nodes.keys()) if (other !== id) this.#noticeBoth(id, other);
+    return node;
+  }
+
+  /** Cuts two nodes off from each other. What is under way between them is lost. Nodes need not be open. */
+  disconnect(a: NodeId, b: NodeId): void {
+    this.#cut.add(pair(a, b));
+    this.#noticeBoth(a, b);
+  }
+
+  /** Undoes {@link MemoryNetwork.disconnect}. */
+  connect(a: NodeId, b: NodeId): void {
+    this.#cut.delete(pair(a, b));
+    this.#noticeBoth(a, b);
+  }
+
+  #noticeBoth(a: NodeId, b: NodeId): void {
+    this.#nodes.get(a)?.linkChanged(b);
+    this.#nodes.get(b)?.linkChanged(a);
+  }
+}
+
+function pair(a: NodeId, b: NodeId): string {
+  return a < b ? `${a} ${b}` : `${b} ${a}`;
+}

@@ -1,0 +1,174 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { Codec } from '../../../base/core/codec.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import type {
+  Channel,
+  ChannelOptions,
+  DropReason,
+  PeerStatus,
+  Transport,
+  TransportStatus,
+} from '../../../base/core/transport.js';
+import { Channels } from '../channels.js';
+import { Counters } from '../counters.js';
+import { Port, type PortHost } from '../port.js';
+import { Outbox, type Parcel } from './outbox.js';
+
+/** What nodes of a `MemoryNetwork` share. */
+export interface MemoryNetworkCore {
+  readonly latencyMs: number;
+  readonly clock: Clock | null;
+  readonly codec: Codec | null;
+  readonly maxQueuedMessages: number;
+  readonly nodes: Map<NodeId, MemoryNode>;
+  /** Whether messages flow between two nodes now. */
+  linked(a: NodeId, b: NodeId): boolean;
+}
+
+/** What a node knows of another one that it was linked with. */
+interface MemoryPeer {
+  readonly outbox: Outbox;
+  /** The run of it that listeners were told is up; `null` when they were told that it is down. */
+  seen: MemoryNode | null;
+  sent: number;
+  received: number;
+  dropped: number;
+}
+
+/** A channel with a codec of its own; `null` for that of the network. */
+class MemoryPort extends Port {
+  codec: Codec | null = null;
+}
+
+/** The transport of one node of a `MemoryNetwork`. */
+export class MemoryNode implements Transport, PortHost {
+  readonly id: NodeId;
+  readonly maxMessageBytes: number;
+  readonly features: readonly string[];
+  readonly #network: MemoryNetworkCore;
+  readonly channels: Channels<MemoryPort>;
+  /** All others that are on the network. */
+  readonly #peers = new Map<NodeId, MemoryPeer>();
+  readonly #refused = new Counters();
+
+  constructor(id: NodeId, network: MemoryNetworkCore, maxMessageBytes: number, features: readonly string[]) {
+    this.id = id;
+    this.maxMessageBytes = maxMessageBytes;
+    this.features = features;
+    this.#network = network;
+    const supports = { ordered: true, maxBytes: maxMessageBytes };
+    this.channels = new Channels(this.#refused, (name) => new MemoryPort(name, supports, this));
+  }
+
+  channel(name: string, options: ChannelOptions = {}): Channel {
+    const port = this.channels.open(name, options);
+    port.codec ??= this.#network.codec === null ? null : (options.codec ?? null);
+    return port;
+  }
+
+  /** Checks the id; all nodes of the network are reached without an address. */
+  setAddress(id: NodeId, _address: string | null): void {
+    checkNodeId('id', id);
+  }
+
+  status(): TransportStatus {
+    const address = this.#open ? this.id : null;
+    const peers = Array.from(this.#peers, ([id, peer]) => this.#peerStatus(id, peer));
+    return { address, peers, refused: this.#refused.toRecord() };
+  }
+
+  async close(): Promise<void> {
+    if (!this.#open) return;
+    this.#network.nodes.delete(this.id);
+    for (const [id, peer] of this.#peers) {
+      peer.outbox.clear();
+      this.linkChanged(id);
+      this.#network.nodes.get(id)?.linkChanged(this.id);
+    }
+    await Promise.resolve(); // listeners here learn that their peers are gone before this resolves
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+    const peer = this.#peers.get(to);
+    if (peer === undefined) return this.#open ? 'unreachable' : 'closed';
+    const codec = (port as MemoryPort).codec ?? this.#network.codec;
+    const content = codec === null ? message : codec.encode(message);
+    const dropped = this.#add(peer.outbox, to, { channel: port.name, content });
+    if (dropped === null) peer.sent++;
+    else peer.dropped++;
+    return dropped;
+  }
+
+  maxBytesTo(to: NodeId): number | undefined {
+    return this.#linked(to) ? Math.min(this.maxMessageBytes, this.#network.nodes.get(to)!.maxMessageBytes) : undefined;
+  }
+
+  #add(outbox: Outbox, to: NodeId, parcel: Parcel): DropReason | null {
+    const maxBytes = this.maxBytesTo(to);
+    if (maxBytes === undefined) return this.#open ? 'unreachable' : 'closed';
+    if (maxBytes !== Number.POSITIVE_INFINITY && (parcel.content as Uint8Array).length > maxBytes) return 'too-large';
+    return outbox.add(parcel) ? null : 'queue-full';
+  }
+
+  *connectedPeers(): Iterable<NodeId> {
+    for (const [id, peer] of this.#peers) if (peer.seen !== null) yield id;
+  }
+
+  /** A link may have come or gone: what is under way on one that is gone is lost, and listeners are told soon. */
+  linkChanged(id: NodeId): void {
+    const peer = this.#peers.get(id) ?? this.#meet(id);
+    if (!this.#linked(id)) peer.outbox.clear();
+    queueMicrotask(() => {
+      const now = this.#linked(id) ? this.#network.nodes.get(id)! : null;
+      if (this.#peers.get(id) !== peer) return;
+      if (!this.#network.nodes.has(id)) this.#peers.delete(id);
+      if (peer.seen === now) return;
+      if (peer.seen !== null) this.channels.notify(id, false); // a node that was started anew went in between
+      peer.seen = now;
+      if (now !== null) this.channels.notify(id, true);
+    });
+  }
+
+  #meet(id: NodeId): MemoryPeer {
+    const deliver = (parcel: Parcel): void => this.#network.nodes.get(id)?.receive(this.id, parcel);
+    const outbox = new Outbox(this.#network, deliver);
+    const peer: MemoryPeer = { outbox, seen: null, sent: 0, received: 0, dropped: 0 };
+    this.#peers.set(id, peer);
+    return peer;
+  }
+
+  /** Takes a message from another node of the network. */
+  receive(from: NodeId, parcel: Parcel): void {
+    const port = this.channels.listening(parcel.channel);
+    if (port === null) return;
+    let message = parcel.content;
+    try {
+      const codec = port.codec ?? this.#network.codec;
+      if (codec !== null) message = codec.decode(parcel.content as Uint8Array);
+    } catch {
+      this.#refused.add('malformed');
+      return;
+    }
+    this.#peers.get(from)!.received++;
+    port.deliver(from, message);
+  }
+
+  get #open(): boolean {
+    return this.#network.nodes.get(this.id) === this;
+  }
+
+  #linked(id: NodeId): boolean {
+    return this.#open && this.#network.linked(this.id, id);
+  }
+
+  #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {
+    const { sent, received, dropped, outbox } = peer;
+    const node = this.#network.nodes.get(id);
+    const known = node === undefined ? {} : { features: node.features };
+    return { id, connected: this.#linked(id), ...known, sent, received, dropped, queuedBytes: outbox.queuedBytes };
+  }
+}

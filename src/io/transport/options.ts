@@ -1,0 +1,90 @@
+import { messagePackCodec } from '../../base/codec/messagepack.js';
+import { tell } from '../../base/core/call-listener.js';
+import type { Codec } from '../../base/core/codec.js';
+import { InvalidOptionError, type QuorateError } from '../../base/core/errors.js';
+import { toLog } from '../../base/core/log.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkRecord } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import type { Codecs } from './codec-port.js';
+
+/**
+ * Where the peers are, each address checked. That of this node is left out.
+ *
+ * @param checkAddress - is given the name of the option, for its error message
+ * @throws InvalidOptionError
+ */
+export function checkAddresses<Address>(
+  own: NodeId,
+  addresses: Readonly<Record<NodeId, string>> | undefined,
+  checkAddress: (option: string, address: unknown) => Address,
+): Map<NodeId, Address> {
+  const checked = new Map<NodeId, Address>();
+  for (const [id, address] of checkRecord('addresses', addresses ?? {}, 'a record of addresses by the ids of nodes')) {
+    checkNodeId('addresses', id);
+    if (id !== own) checked.set(id, checkAddress(`addresses.${id}`, address));
+  }
+  return checked;
+}
+
+/**
+ * The codec of a transport, and those of single channels.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkCodecs(options: Partial<Codecs>): Codecs {
+  const codecs = checkRecord('codecs', options.codecs ?? {}, 'a record of codecs by the names of channels');
+  for (const [name, codec] of codecs) checkCodec(`codecs.${name}`, codec);
+  return { codec: checkCodec('codec', options.codec ?? messagePackCodec()), codecs: Object.fromEntries(codecs) };
+}
+
+function checkCodec(option: string, codec: Codec): Codec {
+  const { encode, decode } = Object(codec) as Partial<Codec>;
+  if (typeof encode === 'function' && typeof decode === 'function') return codec;
+  throw new InvalidOptionError(option, codec, 'an object with the functions encode and decode');
+}
+
+/**
+ * Reports a problem with a peer.
+ *
+ * @param isExpected - true for what a healthy program meets too, such as a peer that is down or a stranger's bytes
+ */
+export type ReportProblem<Problem = QuorateError> = (error: Problem, isExpected: boolean) => void;
+
+/** How a transport reports what no caller awaits. */
+export interface Reports<Problem = QuorateError> {
+  /** For failures of this side, such as a socket that cannot accept. */
+  readonly report: Report;
+  readonly reportProblem: ReportProblem<Problem>;
+}
+
+/**
+ * A listener gets all problems with peers. Without one, expected problems go to `log` at the level `debug`, and the
+ * others are reported as failures.
+ *
+ * @param name - the option that has the listener
+ * @throws InvalidOptionError
+ */
+export function checkReports<Problem>(
+  options: ReportOptions,
+  name = '',
+  listener?: (error: Problem) => void,
+): Reports<Problem> {
+  const report = reporter(options, 'a transport has a problem');
+  if (listener !== undefined && listener !== null) {
+    if (typeof listener !== 'function') throw new InvalidOptionError(name, listener, 'a function, or left out');
+    return { report, reportProblem: (error) => tell(() => listener(error)) };
+  }
+  const log = options.log === undefined ? undefined : toLog(options.log);
+  const note = (error: Problem): void => tell(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
+  return { report, reportProblem: (error, isExpected) => (isExpected ? note(error) : report(error)) };
+}
+
+/** {@link checkReports} for the option `onConnectionProblem`, or its former name. */
+export function checkConnectionReports(
+  options: ReportOptions & Partial<Record<'onConnectionProblem' | 'onRefused', (error: QuorateError) => void>>,
+): Reports {
+  const name = options.onConnectionProblem === undefined ? 'onRefused' : 'onConnectionProblem';
+  return checkReports(options, name, options[name]);
+}

@@ -1,0 +1,94 @@
+import { tell } from '../../base/core/call-listener.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Channel, ChannelListener, ChannelSupport, DropReason } from '../../base/core/transport.js';
+
+/** What a {@link Port} needs from the transport that it belongs to. */
+export interface PortHost {
+  /** Knows who listens to what, see `Channels`. */
+  readonly channels: {
+    attach(port: Port): void;
+    detach(port: Port): void;
+  };
+  /** The peers that messages can flow to now. */
+  connectedPeers(): Iterable<NodeId>;
+  /** See `Channel.trySend`. */
+  trySend(port: Port, to: NodeId, message: unknown): DropReason | null;
+  /** See `Channel.maxBytesTo`. */
+  maxBytesTo(to: NodeId, port: Port): number | undefined;
+}
+
+/** The longest name of a channel, in characters. */
+export const MAX_CHANNEL_NAME_LENGTH = 64;
+
+const PRINTABLE = /^[\x21-\x7e]+$/;
+
+/** Whether a value from outside is a valid name of a channel: 1 to 64 printable ASCII characters, no spaces. */
+export function isChannelName(value: unknown): value is string {
+  return typeof value === 'string' && value.length <= MAX_CHANNEL_NAME_LENGTH && PRINTABLE.test(value);
+}
+
+/** The channel of any transport of this library: one listener at most, told of peers that were there before it. */
+export class Port implements Channel {
+  readonly name: string;
+  readonly supports: ChannelSupport;
+  readonly #host: PortHost;
+  #listener: ChannelListener | null = null;
+  /** Notices wait until a new listener was told of the peers that are connected, so that none comes twice. */
+  #introduced = false;
+
+  constructor(name: string, supports: ChannelSupport, host: PortHost) {
+    this.name = name;
+    this.supports = supports;
+    this.#host = host;
+  }
+
+  get hasListener(): boolean {
+    return this.#listener !== null;
+  }
+
+  send(to: NodeId, message: unknown): boolean {
+    return this.#host.trySend(this, to, message) === null;
+  }
+
+  trySend(to: NodeId, message: unknown): DropReason | null {
+    return this.#host.trySend(this, to, message);
+  }
+
+  maxBytesTo(to: NodeId): number | undefined {
+    return this.#host.maxBytesTo(to, this);
+  }
+
+  listen(listener: ChannelListener): () => void {
+    this.#host.channels.attach(this);
+    this.#listener = listener;
+    this.#introduced = false;
+    queueMicrotask(() => this.#introduce(listener));
+    let isOver = false;
+    return () => {
+      if (isOver) return;
+      isOver = true;
+      this.#listener = null;
+      this.#host.channels.detach(this);
+    };
+  }
+
+  /** Hands a message to the listener. */
+  deliver(from: NodeId, message: unknown): void {
+    const listener = this.#listener;
+    if (listener !== null) tell(() => listener.message(from, message));
+  }
+
+  /** Tells the listener that a peer came or went. */
+  notify(id: NodeId, up: boolean): void {
+    const listener = this.#listener;
+    if (this.#introduced && listener?.peer !== undefined) tell(() => listener.peer!(id, up));
+  }
+
+  #introduce(listener: ChannelListener): void {
+    if (this.#listener !== listener) return;
+    this.#introduced = true;
+    for (const id of this.#host.connectedPeers()) {
+      if (this.#listener === listener) tell(() => listener.peer?.(id, true));
+    }
+  }
+}

@@ -1,0 +1,46 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+
+/** The shortest secret: 128 bits, beyond what can be tried out, if it is random. */
+const MIN_BYTES = 16;
+
+const MARK = Uint8Array.of(0xef, 0xbb, 0xbf);
+const ENDS: readonly Uint8Array[] = [new Uint8Array(0), Uint8Array.of(0x0a), Uint8Array.of(0x0d, 0x0a)];
+
+/**
+ * The text of a secret without a byte-order mark before it and the end of a line behind it, which files and variables add; the secret
+ * itself when less than 16 bytes would be left.
+ */
+export function bareSecret(secret: Uint8Array): Uint8Array {
+  const from = MARK.every((byte, at) => secret[at] === byte) ? MARK.length : 0;
+  let to = secret.length;
+  while (to > from && (secret[to - 1] === 0x0a || secret[to - 1] === 0x0d)) to--;
+  return to - from < MIN_BYTES ? secret : secret.subarray(from, to);
+}
+
+/**
+ * What else a secret may be on another node, where a file or a variable holds the same text: with or without a byte-order mark before
+ * it and the end of a line behind it. Only forms of at least 16 bytes count.
+ */
+export function otherForms(secret: Uint8Array): Uint8Array<ArrayBuffer>[] {
+  const text = bareSecret(secret);
+  const forms = [new Uint8Array(0), MARK].flatMap((mark) => ENDS.map((end) => Uint8Array.of(...mark, ...text, ...end)));
+  return forms.filter((form) => form.length !== secret.length || form.some((byte, at) => byte !== secret[at]));
+}
+
+/** The bytes of each secret in the option `secret`. @throws InvalidOptionError, which never repeats a secret */
+export function checkSecrets(option: unknown, max = 4): [Uint8Array<ArrayBuffer>, ...Uint8Array<ArrayBuffer>[]] {
+  const list: readonly unknown[] = Array.isArray(option) ? option : [option];
+  const [first, ...others] = list.map(checkSecret);
+  if (first !== undefined && list.length <= max) return [first, ...others];
+  throw new InvalidOptionError('secret', `a list of ${list.length}`, `one secret, or 1 to ${max} of them`);
+}
+
+/** A copy of the bytes of one secret. @throws InvalidOptionError, which never repeats it */
+export function checkSecret(secret: unknown): Uint8Array<ArrayBuffer> {
+  const bytes = typeof secret === 'string' ? new TextEncoder().encode(secret) : secret;
+  if (isBytes(bytes) && bytes.length >= MIN_BYTES) return new Uint8Array(bytes);
+  const given = isBytes(bytes) ? `${bytes.length} bytes long` : `of type ${typeof secret}`;
+  const allowed = `a string or bytes, at least ${MIN_BYTES} bytes long: draw 32 at random`;
+  throw new InvalidOptionError('secret', given, allowed);
+}

@@ -1,0 +1,362 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { systemClock } from '../../../base/core/system.js';
+import type { DropReason } from '../../../base/core/transport.js';
+import { onDeadline } from '../../../base/waiting/index.js';
+import { isChannelName } from '../port.js';
+import type { ByteStream, PeerCertificate } from './byte-stream.js';
+import type { Inbound } from './channel-numbers.js';
+import { FrameParser, LENGTH_BYTES } from './frame.js';
+import { Handshake, type HandshakeSelf } from './handshake.js';
+import { encodeRefusal, MAX_HELLO_BYTES, type Hello } from './hello.js';
+import { Liveness } from './liveness.js';
+import type { Pulse } from './pulse.js';
+import { ConnectionRefusedError, type RefusalReason } from './refusal.js';
+import { SendBuffer } from './send-buffer.js';
+
+/**
+ * So many messages leave without waiting for the rest of their turn, and the other side works on them meanwhile. If all left together, a
+ * client and its server would take turns, and each would be idle half of the time.
+ */
+const HEAD_START_MESSAGES = 32;
+
+/** The first byte of a frame that is no message: the hello, and names of channels. */
+const CONTROL = 0;
+
+/** The bodies of control frames by which sides that know `ping` say that they are alive: names of the channel 0, which is none. */
+const SIGN_OF_LIFE = Uint8Array.of(0);
+const PING = Uint8Array.of(0, 0);
+
+/** The first two bytes of a record of TLS: an alert, or a handshake; of any version. */
+const TLS_RECORDS = [0x1503, 0x1603];
+
+/** What a {@link Connection} tells the transport. */
+export interface ConnectionOwner {
+  /** Times the open connections. */
+  readonly pulse: Pulse;
+  /** A connection that this side dialed can be written to, and again after each answer to a `ping`: say hello, or ping. */
+  connected(connection: Connection): void;
+  /** A frame came before `open`: answer with `sendControl`, `open` or `refuse`. */
+  greeted(connection: Connection, body: Uint8Array): void;
+  /** A message came. */
+  message(connection: Connection, channel: Inbound, body: Uint8Array): void;
+  /** It began or ceased to be silent, see {@link Connection.isSilent}. */
+  livenessChanged(connection: Connection): void;
+  /** The connection is over; said exactly once, and nothing is said afterwards. `refusal` when this side ended it. */
+  ended(connection: Connection, refusal: ConnectionRefusedError | null): void;
+}
+
+/** Limits of a {@link Connection}. */
+export interface ConnectionLimits {
+  readonly maxFrameBytes: number;
+  readonly maxQueuedBytes: number;
+  readonly handshakeTimeoutMs: number;
+  readonly closeGraceMs: number;
+  readonly silenceTimeoutMs: number;
+}
+
+/**
+ * One stream of bytes: frames in, frames out. All frames sent in one go leave in one write, and at most one write is under way;
+ * what comes meanwhile waits in the other of two buffers, which are reused.
+ */
+export class Connection {
+  /** Whom this side dialed; `null` when the other side dialed. */
+  readonly dialed: NodeId | null;
+  /** What the other side said of itself; `null` until it is open. */
+  hello: Hello | null = null;
+  /** What this side has to say, and waits for, until it is open. */
+  readonly handshake: Handshake;
+  /** Whether it could be written to, also before it was open. */
+  wasConnected = false;
+  /** How often the other side answered a `ping` before the connection was open. */
+  answers = 0;
+  /** Monotonic milliseconds when it opened. */
+  openedAt = 0;
+  /** The address of the other side, and its id when it was dialed or said it; for messages to people. */
+  remote: string;
+  ended = false;
+  /** What broke the stream; `null` when it was closed in good order. */
+  error: Error | null = null;
+  /** Resolves when the stream is closed, which may be later than the end of the connection. */
+  readonly closed: Promise<void>;
+  readonly #stream: ByteStream;
+  readonly #owner: ConnectionOwner;
+  readonly #limits: ConnectionLimits;
+  readonly #parser: FrameParser;
+  #streamClosed = false;
+  readonly #stopAwaitingHello: Cancel;
+  #filling = new SendBuffer();
+  #resting = new SendBuffer();
+  #writing = false;
+  #flushScheduled = false;
+  /** How many messages wait for a write. */
+  #gathered = 0;
+  /** `null` until it is open. */
+  #liveness: Liveness | null = null;
+  /** The names of channels as the other side knows them, by number. */
+  readonly #announced: string[] = [];
+  readonly #inbound: (Inbound | undefined)[] = [];
+
+  constructor(
+    stream: ByteStream,
+    dialed: NodeId | null,
+    self: HandshakeSelf & ConnectionLimits,
+    owner: ConnectionOwner,
+  ) {
+    this.#stream = stream;
+    this.dialed = dialed;
+    this.handshake = new Handshake(self, dialed, () => stream.certificate);
+    this.#owner = owner;
+    this.#limits = self;
+    this.remote = dialed ?? stream.remote;
+    this.#parser = new FrameParser(MAX_HELLO_BYTES, {
+      frame: (bytes) => this.#frame(bytes),
+      badLength: (length) => this.#badLength(length),
+    });
+    this.#stopAwaitingHello = onDeadline(systemClock, self.handshakeTimeoutMs, () =>
+      this.refuse('handshake-timeout', `no hello within ${self.handshakeTimeoutMs} ms`),
+    );
+    this.closed = new Promise((resolve) => {
+      stream.begin({
+        connected: () => {
+          this.wasConnected = true;
+          owner.connected(this);
+        },
+        data: (chunk, isLent) => {
+          this.#parser.push(chunk, isLent);
+          this.#liveness?.received(this.#parser.heldBytes > 0);
+        },
+        closed: (error, refusal) => {
+          this.#streamClosed = true;
+          if (refusal === undefined) this.error = error ?? this.#hangUp();
+          this.#settle(refusal === undefined ? null : this.#refusal(refusal.reason, refusal.detail, error));
+          resolve();
+        },
+      });
+    });
+  }
+
+  /** The machine at the other side. */
+  get host(): string {
+    return this.#stream.host;
+  }
+
+  /** What the certificate of the other side says. */
+  get certificate(): PeerCertificate | null {
+    return this.#stream.certificate;
+  }
+
+  /** Bytes that were accepted for sending and have not been handed to the system. */
+  get queuedBytes(): number {
+    return this.#filling.used + (this.#writing ? this.#resting.used : 0);
+  }
+
+  /** Whether the other side answers pings. */
+  get knowsPing(): boolean {
+    return this.hello?.features.includes('ping') === true;
+  }
+
+  /** Whether nothing came for a while, though something was sent. */
+  get isSilent(): boolean {
+    return this.#liveness?.isSilent === true;
+  }
+
+  /** Asks the other side for a sign of life; before the connection is open it must be known that it knows `ping`. */
+  ping(): void {
+    if (this.#liveness === null) this.#sayAlive(true);
+    else this.#liveness.ask();
+  }
+
+  /** The machine at the other side can be reached. */
+  reached(): void {
+    this.#liveness?.received(false);
+  }
+
+  /** Sends a frame of the handshake. */
+  sendControl(body: Uint8Array): void {
+    if (this.ended) return;
+    this.#filling.append(CONTROL, body);
+    this.#scheduleFlush();
+  }
+
+  /** The other side's hello is accepted: frames of full size and messages from now on. */
+  open(hello: Hello, now: number): void {
+    this.hello = hello;
+    this.openedAt = now;
+    this.remote = `${hello.id} at ${this.remote}`;
+    this.#parser.maxFrameBytes = this.#limits.maxFrameBytes;
+    this.#stopAwaitingHello();
+    const { silenceTimeoutMs } = this.#limits;
+    this.#liveness = new Liveness(this.#owner.pulse, this.knowsPing, silenceTimeoutMs, {
+      sayAlive: (isPing) => this.#sayAlive(isPing),
+      changed: () => this.#owner.livenessChanged(this),
+      lost: (silentMs) => this.refuse('silent', `nothing came from it for ${silentMs} ms, though it was asked`),
+    });
+  }
+
+  /** The largest message that both sides take, in bytes; `null` until it is open. */
+  get maxMessageBytes(): number | null {
+    return this.hello === null ? null : Math.min(this.#limits.maxFrameBytes, this.hello.maxFrameBytes) - 1;
+  }
+
+  /**
+   * Queues a message. Returns why it did not; `null` when it did.
+   *
+   * @param channel - number of the channel on this side, 1 to 255; `name` is told to the other side before first use
+   * @param body - is copied
+   */
+  send(channel: number, name: string, body: Uint8Array): DropReason | null {
+    const { maxMessageBytes } = this;
+    if (this.ended || maxMessageBytes === null) return 'unreachable';
+    if (body.length > maxMessageBytes) return 'too-large';
+    if (this.queuedBytes + body.length + LENGTH_BYTES + 1 > this.#limits.maxQueuedBytes) return 'queue-full';
+    if (this.#announced[channel] !== name) this.#announce(channel, name);
+    this.#filling.append(channel, body);
+    this.#liveness?.sent();
+    if (++this.#gathered === HEAD_START_MESSAGES) this.#flush();
+    else this.#scheduleFlush();
+    return null;
+  }
+
+  /** Ends the connection because of what the other side did or is, counted by the owner. */
+  refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
+    if (!this.ended) this.#end(this.#refusal(reason, detail, cause));
+  }
+
+  /** As `refuse`, after telling the other side, which has said hello and waits for an answer. */
+  refuseAloud(reason: RefusalReason, detail: string): void {
+    if (this.ended) return;
+    this.sendControl(encodeRefusal(reason));
+    this.#settle(this.#refusal(reason, detail));
+    this.#closeSoon(this.#limits.closeGraceMs);
+  }
+
+  /** Ends the connection at once; what is queued is lost. */
+  destroy(): void {
+    this.#end(null);
+  }
+
+  /** Ends the connection after trying for `graceMs` to send what is queued. Resolves when the stream is closed. */
+  async close(graceMs: number): Promise<void> {
+    if (this.ended || this.hello === null) {
+      this.#end(null);
+    } else {
+      this.#settle(null);
+      this.#closeSoon(graceMs);
+    }
+    await this.closed;
+  }
+
+  #refusal(reason: RefusalReason, detail: string, cause?: unknown): ConnectionRefusedError {
+    return new ConnectionRefusedError(reason, this.remote, detail, cause);
+  }
+
+  /** What there is to say when the other side hangs up without having said a word. */
+  #hangUp(): Error | null {
+    if (this.ended || this.hello !== null) return null;
+    return Object.assign(new Error('the other side hung up before its hello'), { code: 'ECONNRESET' });
+  }
+
+  #badLength(length: number): void {
+    if (this.hello === null && TLS_RECORDS.includes(length >>> 16)) {
+      this.refuse('tls', 'it speaks TLS, and this node does not: both need the option tls, or neither');
+    } else {
+      this.refuse('bad-frame-length', `it announced a frame of ${length} bytes`);
+    }
+  }
+
+  #announce(channel: number, name: string): void {
+    this.#announced[channel] = name;
+    const body = new Uint8Array(1 + name.length); // names are ASCII
+    body[0] = channel;
+    for (let i = 0; i < name.length; i++) body[i + 1] = name.charCodeAt(i);
+    this.#filling.append(CONTROL, body);
+  }
+
+  /**
+   * One write for all that is sent in the callbacks of one event. A microtask does as well as `setImmediate`, also where
+   * many connections feed one (measured: equal within noise): while a write is under way, the rest gathers anyway.
+   */
+  #scheduleFlush(): void {
+    if (this.#flushScheduled || this.#writing) return;
+    this.#flushScheduled = true;
+    queueMicrotask(this.#flush);
+  }
+
+  readonly #flush = (): void => {
+    this.#flushScheduled = false;
+    if (this.#writing || this.#streamClosed || this.#filling.used === 0) return;
+    const buffer = this.#filling;
+    this.#gathered = 0;
+    this.#filling = this.#resting;
+    this.#resting = buffer;
+    this.#writing = true;
+    this.#stream.write(buffer.view(), this.#written);
+  };
+
+  readonly #written = (): void => {
+    this.#resting.clear();
+    this.#writing = false;
+    this.#flush();
+  };
+
+  #frame(bytes: Uint8Array): boolean {
+    if (this.ended) return false;
+    const channel = bytes[0]!;
+    if (channel === CONTROL && bytes[1] === 0 && (bytes.length === 2 || (bytes.length === 3 && bytes[2] === 0))) {
+      this.#alive(bytes.length === 3);
+    } else if (this.hello === null) {
+      if (channel === CONTROL) this.#owner.greeted(this, bytes.subarray(1));
+      else this.refuse('malformed', 'its first frame is not a hello');
+    } else if (channel === CONTROL) {
+      this.#name(bytes);
+    } else {
+      const inbound = this.#inbound[channel];
+      if (inbound === undefined) this.refuse('malformed', 'a message came on a channel that has no name');
+      else this.#owner.message(this, inbound, bytes.subarray(1));
+    }
+    return !this.ended;
+  }
+
+  /** While something waits to be sent, a sign of life would come no sooner; and who asks without reading fills no memory. */
+  #sayAlive(isPing: boolean): void {
+    if (isPing || this.queuedBytes === 0) this.sendControl(isPing ? PING : SIGN_OF_LIFE);
+  }
+
+  #alive(isPing: boolean): void {
+    if (isPing) this.#sayAlive(false);
+    if (isPing || this.hello !== null || this.dialed === null) return;
+    this.answers++;
+    this.#owner.connected(this);
+  }
+
+  #name(bytes: Uint8Array): void {
+    const channel = bytes[1] ?? 0;
+    const name = bytes.length <= 256 ? String.fromCharCode(...bytes.subarray(2)) : '';
+    if (channel === 0 || !isChannelName(name)) this.refuse('malformed', 'the name of a channel is wrong');
+    else this.#inbound[channel] = { name, port: null };
+  }
+
+  #end(refusal: ConnectionRefusedError | null): void {
+    this.#stream.destroy();
+    this.#settle(refusal);
+  }
+
+  /** From here on nothing is received or sent; tells the owner, once. */
+  #settle(refusal: ConnectionRefusedError | null): void {
+    if (this.ended) return;
+    this.ended = true;
+    this.#stopAwaitingHello();
+    this.#liveness?.end();
+    this.#owner.ended(this, refusal);
+  }
+
+  /** Hands all that is queued to the stream, also while a write is under way, says goodbye, insists after `graceMs`. */
+  #closeSoon(graceMs: number): void {
+    const stream = this.#stream;
+    if (this.#filling.used > 0) stream.write(this.#filling.view(), () => {});
+    this.#filling = new SendBuffer();
+    void this.closed.then(systemClock.after(graceMs, () => stream.destroy()));
+    stream.end();
+  }
+}

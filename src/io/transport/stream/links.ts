@@ -1,0 +1,377 @@
+import type { Cancel } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { systemClock } from '../../../base/core/system.js';
+import type { PeerProblem } from '../../../base/core/transport.js';
+import { onAbort, onDeadline } from '../../../base/waiting/index.js';
+import { Counters } from '../counters.js';
+import type { ByteStream, StreamEdge } from './byte-stream.js';
+import type { Inbound } from './channel-numbers.js';
+import { Connection, type ConnectionOwner } from './connection.js';
+import { keepDialing } from './dialer.js';
+import { findStranger, type Verdict } from './handshake.js';
+import type { Hello } from './hello.js';
+import type { CheckedStreamOptions } from './options.js';
+import { keepsPresent, Peer, whileDialing } from './peer.js';
+import { needsRepair, problemOfDial, problemOfRefusal } from './problem.js';
+import { Pulse } from './pulse.js';
+import { ConnectionRefusedError } from './refusal.js';
+import { Told } from './told.js';
+
+/**
+ * How many pings a peer answers on a second connection before that one replaces a silent one: when the second answer comes, what a
+ * peer that was only busy has to say on the first connection is here.
+ */
+const ANSWERS = 2;
+
+/** How many times longer than the last dial the next one may go unanswered, and the least that it may. */
+const PATIENCE = 4;
+const LEAST_PATIENCE_MS = 250;
+
+/** Who uses the {@link Links}. */
+export interface LinksUser {
+  /** A message came. */
+  message(peer: Peer, channel: Inbound, body: Uint8Array): void;
+  /** A peer came or went. */
+  notify(id: NodeId, up: boolean): void;
+}
+
+/** Makes and keeps the connections with all peers: at most one with each, dialed by either side. */
+export class Links implements ConnectionOwner {
+  readonly peers = new Map<NodeId, Peer>();
+  readonly refused = new Counters();
+  readonly pulse = new Pulse();
+  readonly #options: CheckedStreamOptions;
+  readonly #edge: StreamEdge;
+  readonly #user: LinksUser;
+  readonly #told = new Told();
+  readonly #connections = new Set<Connection>();
+  /** Those that others dialed and that were never open, the oldest first. */
+  readonly #strangers = new Set<Connection>();
+  /** Those that fell silent. When one peer can be reached again, the network is back, and they are dialed at once. */
+  readonly #outOfReach = new Set<Peer>();
+  #accepted = 0;
+  #closed = false;
+  #stopPinging: Cancel | undefined;
+
+  constructor(options: CheckedStreamOptions, edge: StreamEdge, user: LinksUser) {
+    this.#options = options;
+    this.#edge = edge;
+    this.#user = user;
+    if (options.pingIntervalMs > 0) this.#pingRegularly(options.pingIntervalMs);
+  }
+
+  /** Takes on a stream that another node dialed. */
+  accept(stream: ByteStream): void {
+    const full = this.#accepted >= this.#options.maxConnections;
+    if (this.#closed || (full && !this.#makeRoom())) {
+      stream.destroy();
+      const detail = `${this.#accepted} are open, the most allowed`;
+      this.#report(new ConnectionRefusedError('too-many-connections', stream.remote, detail), stream.host, true);
+      return;
+    }
+    this.#accepted++;
+    const connection = new Connection(stream, null, this.#options, this);
+    this.#connections.add(connection);
+    this.#strangers.add(connection);
+    void connection.closed.then(() => {
+      this.#accepted--;
+      this.#strangers.delete(connection);
+    });
+  }
+
+  /**
+   * At the limit the oldest connection that was never open gives way. A peer says who it is at once, so those who do not
+   * cannot keep it out, unless as many of them come while its hello is on the way as there may be connections. Says
+   * whether one gave way.
+   */
+  #makeRoom(): boolean {
+    const [oldest] = this.#strangers;
+    if (oldest === undefined) return false;
+    this.#strangers.delete(oldest);
+    oldest.refuse('too-many-connections', 'it was not open yet, and others came');
+    oldest.destroy(); // also when it was refused before and is still saying goodbye
+    return true;
+  }
+
+  /** Says where a peer is dialed. An open connection stays for as long as the peer answers on it. */
+  setTarget(id: NodeId, target: string | null): void {
+    let peer = this.peers.get(id);
+    if (peer === undefined) {
+      if (target === null) return;
+      peer = new Peer(id);
+      this.peers.set(id, peer);
+    }
+    if (peer.address === target) return;
+    peer.address = target;
+    peer.problem = null;
+    peer.hasMoved = true;
+    if (target !== null) peer.connection?.ping();
+    this.#redial(peer);
+  }
+
+  /** Ends all dialing and all connections, after trying to send what is queued. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#stopPinging?.();
+    for (const peer of this.peers.values()) peer.dialing?.abort();
+    const { closeGraceMs } = this.#options;
+    await Promise.all(Array.from(this.#connections, (connection) => connection.close(closeGraceMs)));
+    this.pulse.stop();
+  }
+
+  // For the connections.
+
+  connected(connection: Connection): void {
+    const { dialed } = connection;
+    if (dialed === null) return;
+    const stranger = findStranger(dialed, connection.certificate);
+    const peer = this.peers.get(dialed);
+    if (peer?.attempt === connection && connection.answers === 0) peer.connectMs = performance.now() - peer.dialedAt;
+    if (stranger !== null)
+      connection.refuse(stranger.reason, stranger.detail); // who hears nothing of this node
+    else if (!peer?.connection || peer.hasMoved || connection.answers >= ANSWERS) {
+      connection.sendControl(connection.handshake.start(dialed));
+    } else if (peer.connection.knowsPing) connection.ping();
+    else peer.connection.reached(); // of a peer of the first version no more can be known
+  }
+
+  livenessChanged(connection: Connection): void {
+    const peer = this.peers.get(connection.hello!.id);
+    if (peer?.connection !== connection) return;
+    if (connection.isSilent) this.#outOfReach.add(peer);
+    else this.#outOfReach.delete(peer);
+    this.#redial(peer);
+  }
+
+  greeted(connection: Connection, body: Uint8Array): void {
+    const verdict = connection.handshake.receive(body);
+    if (verdict instanceof Promise) void verdict.then((later) => this.#carryOut(connection, later));
+    else this.#carryOut(connection, verdict);
+  }
+
+  message(connection: Connection, channel: Inbound, body: Uint8Array): void {
+    this.#user.message(this.peers.get(connection.hello!.id)!, channel, body);
+  }
+
+  ended(connection: Connection, refusal: ConnectionRefusedError | null): void {
+    this.#connections.delete(connection);
+    const problem = refusal && problemOfRefusal(refusal, connection.handshake.refusal);
+    const isStranger = connection.dialed === null && connection.hello === null;
+    // An id that anybody can claim must not push others out of the memory of what was told.
+    const who = connection.dialed ?? connection.handshake.believed ?? connection.host;
+    if (refusal !== null) this.#report(refusal, who, isStranger || !needsRepair(problem));
+    if (connection.hello !== null) this.#lost(connection, connection.hello.id);
+    else if (connection.dialed !== null) this.#attemptFailed(connection, connection.dialed);
+    this.#noteProblem(connection, problem);
+  }
+
+  /** The last thing that went wrong counts, whoever dialed. */
+  #noteProblem({ hello, dialed, handshake }: Connection, problem: PeerProblem | null): void {
+    const peer = this.peers.get(hello?.id ?? dialed ?? handshake.believed ?? '');
+    if (peer?.connection === null && problem !== null) peer.problem = problem;
+  }
+
+  #pingRegularly(intervalMs: number): void {
+    this.#stopPinging = systemClock.after(intervalMs, () => {
+      for (const { connection } of this.peers.values()) if (connection?.dialed) connection.ping();
+      this.#pingRegularly(intervalMs);
+    });
+  }
+
+  // What becomes of connections.
+
+  #lost(connection: Connection, id: NodeId): void {
+    const peer = this.peers.get(id);
+    if (peer?.connection !== connection) return;
+    peer.connection = null;
+    this.#user.notify(id, false);
+    this.#tend(peer);
+  }
+
+  #attemptFailed(connection: Connection, id: NodeId): void {
+    const peer = this.peers.get(id);
+    if (peer?.attempt !== connection) return;
+    peer.attempt = null;
+    const held = peer.held;
+    peer.held = null;
+    if (held !== null && !held.connection.ended && !this.#closed) this.#adopt(peer, held.connection, held.hello);
+  }
+
+  #redial(peer: Peer): void {
+    peer.dialing?.abort();
+    peer.dialing = null;
+    this.#tend(peer);
+  }
+
+  /** Sees to it that a peer with an address is connected or dialed, and that one with neither is forgotten. */
+  #tend(peer: Peer): void {
+    if (peer.isReached || this.#closed) return;
+    if (peer.address === null) {
+      if (peer.connection === null && this.peers.get(peer.id) === peer) this.peers.delete(peer.id);
+      return;
+    }
+    if (peer.dialing !== null) return;
+    const dialing = new AbortController();
+    peer.dialing = dialing;
+    void keepDialing(() => this.#dial(peer, dialing.signal), this.#options, dialing.signal).then(() => {
+      if (peer.dialing !== dialing) return;
+      peer.dialing = null;
+      this.#tend(peer);
+    });
+  }
+
+  /** One attempt of `keepDialing`: dials and stays until the connection is over. */
+  async #dial(peer: Peer, signal: AbortSignal): Promise<'again' | 'stop'> {
+    if (peer.isReached || peer.address === null) return 'stop';
+    peer.dialedAt = performance.now();
+    const startedAt = peer.dialedAt;
+    const stream = this.#beginDial(peer.address, peer.id);
+    const connection = new Connection(stream, peer.id, this.#options, this);
+    peer.attempt = connection;
+    this.#connections.add(connection);
+    const patienceMs = this.#patienceWith(peer);
+    const bePatient = onDeadline(systemClock, patienceMs, () => {
+      if (stream.isUnanswered === true) connection.refuse('handshake-timeout', `no answer within ${patienceMs} ms`);
+    });
+    await untilClosed(connection, signal);
+    bePatient();
+    if (!signal.aborted && !connection.wasConnected) this.#unreachable(peer, connection.error);
+    if (peer.isReached) return 'stop';
+    const why = connection.error === null ? '' : ` (${reasonOf(connection.error)})`;
+    const where = `cannot connect to ${connection.remote}${why}; retrying`;
+    const error = new QuorateError('dial-failed', where, { cause: connection.error ?? undefined });
+    if (connection.error !== null && !signal.aborted) {
+      this.#noteProblem(connection, problemOfDial(connection.error, peer.address));
+      this.#tell(error, peer.id, error.code, true);
+    }
+    if (performance.now() - startedAt >= Math.min(patienceMs, this.#options.reconnectMaxMs)) return 'again';
+    throw error;
+  }
+
+  /** A platform that refuses a dial within the call will refuse the next one too, and no stream reports that. */
+  #beginDial(address: string, id: NodeId): ByteStream {
+    try {
+      return this.#edge.dial(address, id);
+    } catch (cause) {
+      const error = new QuorateError('dial-failed', `cannot dial ${id} (${reasonOf(cause)}); retrying`, { cause });
+      this.#tell(error, id, error.code, false);
+      throw error;
+    }
+  }
+
+  /**
+   * How long a dial may go unanswered. TCP greets again after a second, so that a peer which could be dialed in a moment before is
+   * found sooner after an outage by dialing it anew.
+   */
+  #patienceWith({ connectMs }: Peer): number {
+    const { handshakeTimeoutMs } = this.#options;
+    if (connectMs === null) return handshakeTimeoutMs;
+    return Math.min(handshakeTimeoutMs, Math.max(LEAST_PATIENCE_MS, Math.ceil(PATIENCE * connectMs)));
+  }
+
+  /** A peer of the first version that is silent says as much by whether it can be dialed. */
+  #unreachable({ connection }: Peer, error: (Error & { readonly code?: string }) | null): void {
+    if (connection === null || connection.knowsPing) return;
+    if (error?.code === 'ECONNREFUSED') connection.reached();
+    else connection.refuse('silent', 'it is silent, and cannot be reached again');
+  }
+
+  #carryOut(connection: Connection, verdict: Verdict): void {
+    if (connection.ended) return; // while a proof was computed
+    if (verdict.type === 'continue') for (const body of verdict.send) connection.sendControl(body);
+    else if (verdict.type === 'accepted') this.#decide(connection, verdict.hello);
+    else if (verdict.aloud) connection.refuseAloud(verdict.reason, verdict.detail);
+    else connection.refuse(verdict.reason, verdict.detail, verdict.cause);
+  }
+
+  /** The other side is who it says to be: takes the connection on, refuses it as one too many, or lets it wait. */
+  #decide(connection: Connection, hello: Hello): void {
+    const peer = this.peers.get(hello.id) ?? new Peer(hello.id);
+    if (peer.connection !== null && this.#keepsPresent(peer.connection, connection, hello)) {
+      this.#refuseDuplicate(connection);
+    } else if (peer.attempt === null || peer.attempt === connection) {
+      this.#adopt(peer, connection, hello);
+    } else if (whileDialing(this.#options.id, peer.id, peer.attempt.handshake.offered) === 'take') {
+      this.#adopt(peer, connection, hello);
+    } else {
+      if (peer.held !== null) this.#refuseDuplicate(peer.held.connection);
+      peer.held = { connection, hello };
+    }
+  }
+
+  /** Makes a connection the one of its peer; what else is there or under way with that peer ends. */
+  #adopt(peer: Peer, connection: Connection, hello: Hello): void {
+    const { attempt, held, connection: present } = peer;
+    peer.attempt = null;
+    peer.held = null;
+    peer.connection = null;
+    if (attempt !== connection) attempt?.destroy();
+    if (held !== null && held.connection !== connection) this.#refuseDuplicate(held.connection);
+    if (present !== null) this.#user.notify(peer.id, false); // what was under way on it is lost
+    present?.destroy();
+    this.peers.set(peer.id, peer);
+    this.#strangers.delete(connection);
+    peer.connection = connection;
+    peer.features = hello.features;
+    peer.connectedAs(hello.incarnation, performance.now());
+    peer.hasMoved = false;
+    connection.open(hello, performance.now());
+    if (connection.dialed === null) connection.sendControl(connection.handshake.acceptance());
+    this.#told.connected(hello.id);
+    this.#told.connected(connection.host);
+    this.#user.notify(peer.id, true);
+    this.#networkIsBack(peer);
+  }
+
+  /** Once for each outage, so that no peer is dialed more often because others come and go. */
+  #networkIsBack(reached: Peer): void {
+    this.#outOfReach.delete(reached);
+    for (const peer of this.#outOfReach) {
+      this.#outOfReach.delete(peer);
+      if (peer.attempt?.wasConnected !== true) this.#redial(peer);
+    }
+  }
+
+  #keepsPresent(present: Connection, next: Connection, hello: Hello): boolean {
+    const dialerOf = ({ dialed }: Connection): NodeId => (dialed === null ? hello.id : this.#options.id);
+    return keepsPresent(
+      { dialer: dialerOf(present), incarnation: present.hello!.incarnation },
+      { dialer: dialerOf(next), incarnation: hello.incarnation },
+      performance.now() - present.openedAt,
+      this.#options.handshakeTimeoutMs,
+    );
+  }
+
+  /** One that was dialed without a secret has this side's hello, and sees it hang up. */
+  #refuseDuplicate(connection: Connection): void {
+    const detail = 'both sides dialed at once, and the other connection is kept';
+    if (connection.dialed === null) connection.refuseAloud('duplicate', detail);
+    else connection.refuse('duplicate', detail);
+  }
+
+  #report(refusal: ConnectionRefusedError, who: string, isExpected: boolean): void {
+    this.refused.add(refusal.reason);
+    if (refusal.reason !== 'duplicate') this.#tell(refusal, who, refusal.reason, isExpected);
+  }
+
+  /** Tells what is news, so that a peer that dials again and again does not fill the log. */
+  #tell(error: QuorateError, who: string, reason: string, isExpected: boolean): void {
+    if (this.#told.isNews(who, reason)) this.#options.reportProblem(error, isExpected);
+  }
+}
+
+/** Resolves when the stream is closed, or when the signal aborts. That ends a connection at once, unless it is open. */
+function untilClosed(connection: Connection, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const unwatch = onAbort(signal, () => {
+      if (connection.hello === null) connection.destroy();
+      resolve();
+    });
+    void connection.closed.then(() => {
+      unwatch();
+      resolve();
+    });
+  });
+}

@@ -1,0 +1,147 @@
+import { ClosedError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { systemClock } from '../../../base/core/system.js';
+import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
+import { checkSignal, whileHeld } from '../../../base/waiting/index.js';
+import { Channels } from '../channels.js';
+import type { Port, PortHost } from '../port.js';
+import type { StreamEdge } from './byte-stream.js';
+import { ChannelNumbers, NumberedPort, type Inbound } from './channel-numbers.js';
+import { Links, type LinksUser } from './links.js';
+import type { CheckedStreamOptions } from './options.js';
+import type { Peer } from './peer.js';
+import { Waiters } from './waiters.js';
+
+/** A transport over connections that carry streams of bytes: one with each peer. */
+export interface StreamTransport extends Transport {
+  /** Where others dial this transport, with the port that it really got; `null` for a client. */
+  readonly address: string | null;
+  /**
+   * Resolves once the peer is connected, at once when it is. A peer without an address is waited for, too.
+   *
+   * @throws ClosedError when the transport is closed first; the reason of the signal when that aborts first
+   */
+  connected(id: NodeId, options?: { readonly signal?: AbortSignal }): Promise<void>;
+}
+
+/** The channels of one node, and what flows between them and its links. */
+export class StreamNode implements StreamTransport, PortHost, LinksUser {
+  readonly id: NodeId;
+  readonly address: string | null;
+  readonly channels: Channels<NumberedPort>;
+  readonly #numbers = new ChannelNumbers();
+  readonly #edge: StreamEdge;
+  readonly #links: Links;
+  readonly #waiters = new Waiters();
+  #closing: Promise<void> | null = null;
+
+  constructor(options: CheckedStreamOptions, edge: StreamEdge) {
+    this.id = options.id;
+    this.address = edge.address;
+    this.#edge = edge;
+    this.#links = new Links(options, edge, this);
+    const supports = { ordered: true, maxBytes: options.maxFrameBytes - 1 };
+    this.channels = new Channels(this.#links.refused, (name) => new NumberedPort(name, supports, this, options));
+    edge.listen(
+      (stream) => this.#links.accept(stream),
+      (error) => {
+        this.#links.refused.add('accept-failed'); // too many open files, say; it goes on
+        options.report(error);
+      },
+    );
+    for (const [id, target] of options.addresses) this.#links.setTarget(id, target);
+  }
+
+  channel(name: string, options: ChannelOptions = {}): Channel {
+    const port = this.channels.open(name, options);
+    port.suggest(options.codec);
+    return port;
+  }
+
+  setAddress(id: NodeId, address: string | null): void {
+    checkNodeId('id', id);
+    const target = address === null ? null : this.#edge.checkAddress('address', address);
+    if (this.#closing === null && id !== this.id) this.#links.setTarget(id, target);
+  }
+
+  async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkSignal(checkOptionKeys('connected', options, 'signal').signal);
+    if (this.#closing !== null) throw new ClosedError('the transport');
+    if (!this.#links.peers.get(id)?.connection) await this.#waiters.wait(id, options.signal);
+  }
+
+  status(): TransportStatus {
+    const { peers, refused } = this.#links;
+    const now = performance.now();
+    return {
+      address: this.#closing === null ? this.address : null,
+      peers: Array.from(peers.values(), (peer) => peer.status(now)),
+      refused: refused.toRecord(),
+    };
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= whileHeld(systemClock, this.#close());
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  // For the ports.
+
+  *connectedPeers(): Iterable<NodeId> {
+    for (const peer of this.#links.peers.values()) if (peer.connection !== null) yield peer.id;
+  }
+
+  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+    const peer = this.#links.peers.get(to);
+    let dropped: DropReason | null = this.#closing === null ? 'unreachable' : 'closed';
+    if (peer === undefined) return dropped;
+    if (peer.connection !== null) {
+      const body = (port as NumberedPort).encode(message);
+      dropped = peer.connection.send(this.#numbers.of(port as NumberedPort), port.name, body);
+      if (dropped === null) peer.sentBytes += body.length;
+    }
+    if (dropped === null) peer.sent++;
+    else peer.dropped++;
+    return dropped;
+  }
+
+  maxBytesTo(to: NodeId): number | undefined {
+    return this.#links.peers.get(to)?.connection?.maxMessageBytes ?? undefined;
+  }
+
+  // For the links.
+
+  message(peer: Peer, inbound: Inbound, body: Uint8Array): void {
+    const port = inbound.port?.hasListener === true ? inbound.port : this.channels.listening(inbound.name);
+    inbound.port = port;
+    if (port === null) return;
+    let message: unknown;
+    try {
+      message = port.codec.decode(body);
+    } catch (error) {
+      peer.connection?.refuse('malformed', `a message on channel ${inbound.name} is malformed`, error);
+      return;
+    }
+    peer.received++;
+    peer.receivedBytes += body.length;
+    port.deliver(peer.id, message);
+  }
+
+  notify(id: NodeId, up: boolean): void {
+    if (up) this.#waiters.release(id);
+    this.channels.notify(id, up);
+  }
+
+  async #close(): Promise<void> {
+    await Promise.resolve(); // so that `#closing` is set before anybody is told anything
+    const unbound = this.#edge.close();
+    await this.#links.close();
+    this.#waiters.rejectAll(new ClosedError('the transport'));
+    await unbound;
+  }
+}

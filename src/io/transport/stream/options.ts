@@ -1,0 +1,174 @@
+import type { Codec } from '../../../base/core/codec.js';
+import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptions } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import type { Codecs } from '../codec-port.js';
+import { checkAddresses, checkCodecs, checkConnectionReports, type Reports } from '../options.js';
+import type { StreamEdge } from './byte-stream.js';
+import { MAX_LABEL_LENGTH } from './hello.js';
+import { createProver, type Prover, type Secret } from './prover.js';
+
+/** What all transports over streams of bytes take. */
+export interface StreamTransportOptions extends ReportOptions {
+  /** The id of this node. */
+  readonly id: NodeId;
+  /** The name of the cluster, 1 to 256 characters. Nodes of different clusters refuse each other. */
+  readonly cluster: string;
+  /** Where others are reached, in the form of the transport. An entry for this node is ignored. */
+  readonly addresses?: Readonly<Record<NodeId, string>>;
+  /**
+   * Tells two runs of this node apart, so that peers give up the connection of the former one at once; a gpid fits.
+   *
+   * @defaultValue a random string, which is enough to tell runs apart
+   */
+  readonly incarnation?: string;
+  /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
+  readonly codec?: Codec;
+  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  readonly codecs?: Readonly<Record<string, Codec>>;
+  /**
+   * The largest frame accepted and sent, in bytes; a message may be one byte shorter.
+   *
+   * @defaultValue 8 MiB: room for large batches, little enough to gather in memory for each connection
+   */
+  readonly maxFrameBytes?: number;
+  /**
+   * How many bytes may wait for one peer. Beyond it messages are dropped and counted.
+   *
+   * @defaultValue 16 MiB: two frames of the largest size, about a tenth of a second of a fast network
+   */
+  readonly maxQueuedBytes?: number;
+  /**
+   * How many connections that others dialed there may be at once. At the limit the oldest one that has not said hello yet
+   * gives way to a new one. Those that this node dials do not count: their number is that of the addresses.
+   *
+   * @defaultValue 1024: below the usual limit on open files
+   */
+  readonly maxConnections?: number;
+  /**
+   * How long connecting and the hello may take, in milliseconds.
+   *
+   * @defaultValue 2000: one lost packet is sent again after one second
+   */
+  readonly handshakeTimeoutMs?: number;
+  /**
+   * How long a peer may say nothing after something was sent to it, in milliseconds, before the connection is given up. Peers that
+   * have nothing to say answer pings, so a silent one is out of reach, or busy without a pause. After a second it is dialled a
+   * second time, so that it is found at once when the network is back; one that is only busy goes on with the old connection.
+   *
+   * @defaultValue 5000: longer than programs are busy without a pause
+   */
+  readonly silenceTimeoutMs?: number;
+  /**
+   * How often the peers that this node has dialled are asked for a sign of life, in milliseconds; 0 for never. A few bytes, so that
+   * proxies between do not close connections on which nothing is said, and those that are lost are noticed and made anew.
+   *
+   * @defaultValue 25,000 over WebSockets: proxies usually wait for 30 s or longer. 0 over TCP, where the system asks (`keepAliveMs`)
+   */
+  readonly pingIntervalMs?: number;
+  /**
+   * The longest wait after the first failed dial, in milliseconds. It doubles with each failure, and jitter takes off
+   * up to half.
+   *
+   * @defaultValue 50: clients that fail over wait for it
+   */
+  readonly reconnectMinMs?: number;
+  /**
+   * The longest wait between dials, in milliseconds. One that took longer is followed by the next at once.
+   *
+   * @defaultValue 1000: a node that comes back is found within a second
+   */
+  readonly reconnectMaxMs?: number;
+  /**
+   * How long `close` tries to send what is queued, in milliseconds.
+   *
+   * @defaultValue 200: enough for a peer that reads, soon over for one that does not
+   */
+  readonly closeGraceMs?: number;
+  /**
+   * A secret that all nodes of the cluster share, of at least 16 bytes; draw 32 at random. Both sides of a connection
+   * prove that they hold it, by HMAC over fresh nonces; it is never sent. A node with a secret and one without refuse
+   * each other. It does not protect what is said once the connection is made: whoever can change what is on the network
+   * needs TLS against them. With a list of up to four, the first one signs and all are accepted, so that a secret can be
+   * replaced node by node. A byte-order mark before it and the end of a line behind it make no difference.
+   *
+   * @defaultValue none: whoever reaches the port is believed, unless TLS checks certificates
+   */
+  readonly secret?: Secret | readonly Secret[];
+  /**
+   * Told of refused connections and failed dials, for logs: once for each reason and peer until that peer was connected.
+   * Never for decisions: `status().refused` counts each.
+   *
+   * @defaultValue a peer that is set up wrongly is reported to `onError` or `log`. Peers that are down, and strangers,
+   * show only in `log`, at the level `debug`
+   */
+  readonly onConnectionProblem?: (error: QuorateError) => void;
+  /** @deprecated The former name of `onConnectionProblem`. */
+  readonly onRefused?: (error: QuorateError) => void;
+}
+
+/** The keys of {@link StreamTransportOptions}. */
+export const STREAM_KEYS = `id cluster addresses incarnation codec codecs maxFrameBytes maxQueuedBytes maxConnections
+  handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
+  onConnectionProblem onRefused onError log`;
+
+/** {@link StreamTransportOptions}, checked and complete. */
+export interface CheckedStreamOptions extends Codecs, Reports, Required<Pick<StreamTransportOptions, Plain>> {
+  readonly addresses: ReadonlyMap<NodeId, string>;
+  readonly prover: Prover | null;
+}
+
+/** The options that keep their form. */
+type Plain = 'id' | 'cluster' | 'incarnation' | Extract<keyof StreamTransportOptions, `max${string}` | `${string}Ms`>;
+
+const LONGEST_TIMER_MS = 0x7fff_ffff;
+
+/** @throws InvalidOptionError */
+export function checkStreamOptions(
+  options: StreamTransportOptions,
+  checkAddress: StreamEdge['checkAddress'],
+  pingIntervalMs = 0,
+): CheckedStreamOptions {
+  checkOptions('options', options, 'an object with an id and a cluster');
+  const maxFrameBytes = checkNumber('maxFrameBytes', options.maxFrameBytes ?? 8 << 20, { min: 64, max: 1 << 30 });
+  const reconnectMinMs = milliseconds('reconnectMinMs', options.reconnectMinMs ?? 50, 1);
+  const reconnectMaxMs = options.reconnectMaxMs ?? Math.max(1000, reconnectMinMs);
+  return {
+    id: checkNodeId('id', options.id),
+    cluster: checkLabel('cluster', options.cluster),
+    addresses: checkAddresses(options.id, options.addresses, checkAddress),
+    incarnation: checkLabel('incarnation', options.incarnation ?? randomLabel()),
+    ...checkCodecs(options),
+    maxFrameBytes,
+    // room for one frame of the largest size, its length and the name of its channel
+    maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? Math.max(16 << 20, 2 * maxFrameBytes), {
+      min: maxFrameBytes + 256,
+    }),
+    maxConnections: checkNumber('maxConnections', options.maxConnections ?? 1024, { min: 1 }),
+    handshakeTimeoutMs: milliseconds('handshakeTimeoutMs', options.handshakeTimeoutMs ?? 2000, 1),
+    reconnectMinMs,
+    reconnectMaxMs: milliseconds('reconnectMaxMs', reconnectMaxMs, reconnectMinMs),
+    silenceTimeoutMs: milliseconds('silenceTimeoutMs', options.silenceTimeoutMs ?? 5000, 1000),
+    pingIntervalMs: milliseconds('pingIntervalMs', options.pingIntervalMs ?? pingIntervalMs, 0),
+    closeGraceMs: milliseconds('closeGraceMs', options.closeGraceMs ?? 200, 0),
+    prover: createProver(options.secret),
+    ...checkConnectionReports(options),
+  };
+}
+
+/** A whole number of milliseconds that a timer can take. @throws InvalidOptionError */
+export function milliseconds(name: string, value: number, min: number): number {
+  return checkNumber(name, value, { min, max: LONGEST_TIMER_MS });
+}
+
+function checkLabel(name: string, value: unknown): string {
+  if (typeof value === 'string' && value.length > 0 && value.length <= MAX_LABEL_LENGTH) return value;
+  throw new InvalidOptionError(name, value, `a string of 1 to ${MAX_LABEL_LENGTH} characters`);
+}
+
+/** `crypto.randomUUID` is missing in pages that came over plain HTTP. */
+function randomLabel(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+}

@@ -1,0 +1,78 @@
+import { reasonOf } from '../../../base/core/reason.js';
+import type { PeerProblem, PeerProblemReason } from '../../../base/core/transport.js';
+import type { ConnectionRefusedError, RefusalReason } from './refusal.js';
+
+/** What to do about each problem. */
+const REMEDIES: Readonly<Record<PeerProblemReason, string>> = {
+  'not-listening': 'start it, or correct its address',
+  'no-answer': 'check that it runs, its address, and the firewalls between',
+  'unknown-host': 'correct the host name in its address',
+  unreachable: 'check that it runs, and its address',
+  'hung-up': 'check that it runs, and that all nodes have the option tls, or none',
+  'other-cluster': 'give all nodes and clients the same option cluster',
+  'other-secret': 'give all nodes the same option secret',
+  certificate: 'give each node a certificate for its id, signed by an authority in tls.ca of all others',
+  tls: 'give all nodes the option tls, or none',
+  'other-version': 'run versions of quorate that understand each other',
+  'other-program': 'correct its address',
+  'other-member': 'correct its address',
+  'same-id': 'give each node an id of its own',
+  refused: 'look at what onConnectionProblem reports there',
+};
+
+type Meaning = readonly [PeerProblemReason, string];
+
+/** Which problem a refusal is, and what is known of it when the other side refused and says no more than the reason. */
+const REFUSALS: ReadonlyMap<string, Meaning> = new Map<RefusalReason, Meaning>([
+  ['malformed', ['other-program', 'it does not understand this node']],
+  ['bad-frame-length', ['other-program', 'it does not understand this node']],
+  ['version', ['other-version', 'it speaks another version of the protocol']],
+  ['cluster', ['other-cluster', 'it belongs to another cluster']],
+  ['unauthenticated', ['other-secret', 'it has another secret, or only one of the two nodes has one']],
+  ['certificate', ['certificate', 'it does not accept the certificate of this node']],
+  ['tls', ['tls', 'only one of the two nodes uses TLS']],
+  ['own-id', ['same-id', 'the node there has the id of this one']],
+  ['unexpected-id', ['other-member', 'another node answers there']],
+  ['handshake-timeout', ['no-answer', 'it does not answer']],
+  ['silent', ['no-answer', 'it does not answer']],
+]);
+
+const SYSTEM_CODES: Readonly<Record<string, PeerProblemReason>> = {
+  ECONNREFUSED: 'not-listening',
+  ENOTFOUND: 'unknown-host',
+  EAI_AGAIN: 'unknown-host',
+  ECONNRESET: 'hung-up',
+  ETIMEDOUT: 'no-answer',
+  EHOSTUNREACH: 'no-answer',
+  ENETUNREACH: 'no-answer',
+};
+
+/** What a dial failed of. */
+export function problemOfDial(error: Error & { readonly code?: string }, address: string): PeerProblem {
+  const reason = SYSTEM_CODES[error.code ?? ''] ?? 'unreachable';
+  const message = reason === 'not-listening' ? `nothing listens at ${address}` : `${address}: ${reasonOf(error)}`;
+  return problem(reason, message);
+}
+
+/**
+ * What it means that a connection was refused; `null` when nothing is wrong.
+ *
+ * @param given - the reason that the other side gave, if it refused this node
+ */
+export function problemOfRefusal({ reason, detail }: ConnectionRefusedError, given: string | null): PeerProblem | null {
+  if ((given ?? reason) === 'duplicate') return null;
+  const [kind, meaning] = REFUSALS.get(given ?? reason) ?? ['refused', detail];
+  return problem(kind, given === null ? detail : meaning);
+}
+
+/** Whether a refusal shows that a peer is set up wrongly. One that is silent or full may be fine in a moment. */
+export function needsRepair(problem: PeerProblem | null): boolean {
+  return problem !== null && problem.reason !== 'no-answer' && problem.reason !== 'refused';
+}
+
+/** Two processes connect by turns under one id, and each takes the connection of the other. */
+export const SAME_ID: PeerProblem = problem('same-id', 'two processes connect with this id, by turns');
+
+function problem(reason: PeerProblemReason, message: string): PeerProblem {
+  return { reason, message, remedy: REMEDIES[reason] };
+}

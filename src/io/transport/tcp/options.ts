@@ -1,0 +1,64 @@
+import type { HostPort } from '../../../base/core/address.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import {
+  checkStreamOptions,
+  milliseconds,
+  STREAM_KEYS,
+  type CheckedStreamOptions,
+  type StreamTransportOptions,
+} from '../stream/options.js';
+import { checkAddress, checkListen } from './address.js';
+import { checkTls, type CheckedTls, type TlsOptions } from './tls-options.js';
+
+/** What `openTcpTransport` takes. */
+export interface TcpTransportOptions extends StreamTransportOptions {
+  /**
+   * Where to listen: `host` is the interface, which should be an address that others can dial, and port 0 takes a free
+   * port. `null` for a client, which only dials.
+   */
+  readonly listen: HostPort | null;
+  /** Where others are reached, as `host:port`, an IPv6 host in brackets. An entry for this node is ignored. */
+  readonly addresses?: Readonly<Record<NodeId, string>>;
+  /**
+   * How long a connection may be silent before the system probes it, in milliseconds, rounded up to whole seconds; 0 never
+   * probes. It finds peers that vanished while nothing was sent to them, some ten seconds after the first probe. See
+   * `silenceTimeoutMs` for those to which something was sent.
+   *
+   * @defaultValue 10,000
+   */
+  readonly keepAliveMs?: number;
+  /**
+   * Encrypts all connections, and lets certificates say who is at the other end. All nodes must have it.
+   *
+   * @defaultValue none: what is said can be read and changed on the way
+   */
+  readonly tls?: TlsOptions;
+}
+
+/** The keys of {@link TcpTransportOptions}. */
+export const TCP_KEYS = `${STREAM_KEYS} listen keepAliveMs tls` as const;
+
+/** {@link TcpTransportOptions}, checked and complete. */
+export interface CheckedTcpOptions {
+  readonly stream: CheckedStreamOptions;
+  readonly listen: HostPort | null;
+  readonly keepAliveMs: number;
+  readonly tls: CheckedTls | null;
+}
+
+/** @throws InvalidOptionError */
+export function checkTcpOptions(options: TcpTransportOptions): CheckedTcpOptions {
+  checkOptionKeys('openTcpTransport', options, TCP_KEYS);
+  const stream = checkStreamOptions(options, checkAddress);
+  const { id, tls } = options;
+  const allowed = '{ host, port }, or null for a client that only dials';
+  const where = checkOptionKeys('listen', options.listen ?? undefined, 'host port');
+  const listen = options.listen === null ? null : checkListen(where, allowed);
+  return {
+    stream,
+    listen,
+    tls: tls === undefined ? null : checkTls(id, tls, listen !== null),
+    keepAliveMs: milliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
+  };
+}

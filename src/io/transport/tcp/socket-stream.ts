@@ -1,0 +1,86 @@
+import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { formatAddress } from '../../../base/core/address.js';
+import type { ByteStream, ByteStreamListener, PeerCertificate } from '../stream/byte-stream.js';
+import { peerCertificate, refusalByTls } from './certificate.js';
+
+/** What all sockets that were dialed without TLS read into, one after the other. */
+let memory: Uint8Array | undefined;
+
+/** A socket, plain or with TLS, as a {@link ByteStream}. */
+export class SocketStream implements ByteStream {
+  readonly remote: string;
+  readonly host: string;
+  readonly #socket: Socket;
+  readonly #certified: boolean;
+  #certificate: PeerCertificate | null = null;
+  #listener: ByteStreamListener | null = null;
+
+  /**
+   * Dials without TLS. Such a socket can read into memory that is used again, which Node.js does not offer for those that were accepted: a frame
+   * that spans reads then takes new memory once, not twice.
+   */
+  static dial(where: TcpNetConnectOpts, keepAliveMs: number): SocketStream {
+    const buffer = (memory ??= new Uint8Array(65_536));
+    const callback = (length: number): boolean => {
+      stream.#listener?.data(buffer.subarray(0, length), true);
+      return true;
+    };
+    const stream = new SocketStream(connect({ ...where, onread: { buffer, callback } }), keepAliveMs, false);
+    return stream;
+  }
+
+  /**
+   * @param keepAliveMs - how long the socket may be silent before the system probes it; 0 never probes
+   * @param certified - whether the other side must show a certificate
+   */
+  constructor(socket: Socket, keepAliveMs: number, certified: boolean) {
+    this.#socket = socket;
+    this.#certified = certified;
+    this.host = socket.remoteAddress ?? 'unknown';
+    this.remote = formatAddress(this.host, socket.remotePort ?? 0);
+    socket.on('error', () => {}); // `close` follows, and tells what it was
+    socket.setNoDelay(true);
+    keepAlive(socket, keepAliveMs);
+  }
+
+  get isUnanswered(): boolean {
+    return this.#socket.connecting;
+  }
+
+  get certificate(): PeerCertificate | null {
+    // Read once: the side that dialed gets it from Node 20 the first time only.
+    if (this.#certified) this.#certificate ??= peerCertificate(this.#socket as TLSSocket);
+    return this.#certificate;
+  }
+
+  begin(listener: ByteStreamListener): void {
+    const socket = this.#socket;
+    this.#listener = listener;
+    socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => listener.connected());
+    socket.on('data', (chunk: Uint8Array) => listener.data(chunk, false));
+    socket.once('close', () => listener.closed(socket.errored, refusalByTls(socket.errored)));
+  }
+
+  write(bytes: Uint8Array, written: () => void): void {
+    if (!this.#socket.destroyed) this.#socket.write(bytes, written);
+  }
+
+  end(): void {
+    this.#socket.end();
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+}
+
+/** Lets the system probe a silent socket; 0 never probes. Rounds up, since Node.js rounds down to whole seconds. */
+export function keepAlive(socket: Socket, keepAliveMs: number): void {
+  if (keepAliveMs > 0) socket.setKeepAlive(true, Math.ceil(keepAliveMs / 1000) * 1000);
+}
+
+/** How long Node tries one address of a name: a quarter of a dial, since its 250 ms are too short for far peers. */
+export function patienceFor(handshakeTimeoutMs: number): { autoSelectFamilyAttemptTimeout: number } {
+  return { autoSelectFamilyAttemptTimeout: Math.max(250, Math.floor(handshakeTimeoutMs / 4)) };
+}

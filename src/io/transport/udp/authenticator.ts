@@ -1,0 +1,61 @@
+import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
+import { systemNow } from '../../../base/core/system.js';
+import { otherForms } from '../secrets.js';
+import { TAG_BYTES } from './datagram.js';
+
+/** Makes the key for this purpose only: no tag here proves anything to a protocol that is given the same secret. */
+const PURPOSE = 'quorate/transport/udp 1';
+
+/** How long after other forms of the secrets were tried in vain they are tried again: a flood must not cost much. */
+const TRY_AGAIN_MS = 1000;
+
+/**
+ * Tags datagrams with HMAC-SHA256 (RFC 2104) over all bytes before the tag, cut to 16 bytes. Half of the output is what
+ * section 5 asks for at least, and enough: a tag cannot be tried out offline, and each guess sent has a chance of one in
+ * 2^128. The bytes saved are bytes of the message. The first secret signs, and each one verifies.
+ */
+export class Authenticator {
+  readonly #keys: [KeyObject, ...KeyObject[]];
+  /** Those that no datagram had so far. */
+  readonly #others: KeyObject[];
+  readonly #now: () => number;
+  #tryAt = Number.NEGATIVE_INFINITY;
+
+  /** @param now - monotonic milliseconds */
+  constructor(secrets: readonly [Uint8Array, ...Uint8Array[]], now: () => number = systemNow) {
+    const [first, ...others] = secrets;
+    this.#keys = [keyOf(first), ...others.map(keyOf)];
+    this.#others = secrets.flatMap(otherForms).map(keyOf);
+    this.#now = now;
+  }
+
+  /** Fills in the tag at the end of a datagram. */
+  sign(datagram: Uint8Array): void {
+    const end = datagram.length - TAG_BYTES;
+    datagram.set(tagOf(this.#keys[0], datagram.subarray(0, end)), end);
+  }
+
+  /** Whether the tag at the end is right. Each comparison takes the same time wherever the tags differ. */
+  verify(datagram: Uint8Array): boolean {
+    const end = datagram.length - TAG_BYTES;
+    const [content, tag] = [datagram.subarray(0, end), datagram.subarray(end)];
+    const fits = (key: KeyObject): boolean => timingSafeEqual(tagOf(key, content), tag);
+    return this.#keys.some(fits) || this.#tryOthers(fits);
+  }
+
+  #tryOthers(fits: (key: KeyObject) => boolean): boolean {
+    if (this.#now() < this.#tryAt) return false;
+    const found = this.#others.findIndex(fits);
+    if (found < 0) this.#tryAt = this.#now() + TRY_AGAIN_MS;
+    else this.#keys.push(...this.#others.splice(found, 1));
+    return found >= 0;
+  }
+}
+
+function keyOf(secret: Uint8Array): KeyObject {
+  return createSecretKey(createHmac('sha256', secret).update(PURPOSE).digest());
+}
+
+function tagOf(key: KeyObject, bytes: Uint8Array): Uint8Array {
+  return createHmac('sha256', key).update(bytes).digest().subarray(0, TAG_BYTES);
+}

@@ -1,0 +1,141 @@
+import type { RemoteInfo, Socket } from 'node:dgram';
+import { parseAddress } from '../../../base/core/address.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import type { Channel, ChannelOptions, DropReason, Transport, TransportStatus } from '../../../base/core/transport.js';
+import { Channels } from '../channels.js';
+import type { CodecPort } from '../codec-port.js';
+import { Counters } from '../counters.js';
+import type { Port, PortHost } from '../port.js';
+import type { Addressed } from './datagram.js';
+import type { CheckedOptions } from './options.js';
+import { PeerTable, type UdpPeer } from './peers.js';
+import type { BoundSocket } from './socket.js';
+import type { Endpoint, Resolving } from './target.js';
+
+/** What the UDP and the gossip transport share: the channels and peers of one node, and a socket for datagrams. */
+export abstract class DatagramNode<NodePort extends CodecPort> implements Transport, PortHost {
+  readonly id: NodeId;
+  readonly address: string;
+  readonly channels: Channels<NodePort>;
+  protected readonly refused = new Counters();
+  readonly #options: Omit<CheckedOptions, 'secrets'>;
+  readonly #socket: Socket;
+  readonly #resolving: Resolving;
+  readonly #peers: PeerTable;
+  /** Bytes that the system was given and has not sent yet. */
+  #queuedBytes = 0;
+  #closing: Promise<void> | null = null;
+
+  constructor(options: Omit<CheckedOptions, 'secrets'>, { socket, address, resolving }: BoundSocket) {
+    this.id = options.id;
+    this.address = address;
+    this.#options = options;
+    this.#socket = socket;
+    this.#resolving = resolving;
+    this.channels = new Channels(this.refused, (name) => this.makePort(name));
+    this.#peers = new PeerTable(options.maxLearnedPeers, () => this.refused.add('peer-evicted'));
+    socket.on('message', (bytes, from) => this.isOpen && this.receive(bytes, from));
+    socket.on('error', (error) => {
+      this.refused.add('receive-failed'); // of one datagram; the socket goes on
+      options.report(error);
+    });
+    for (const [peer, told] of options.addresses) this.#peers.tellAddress(peer, told, resolving);
+  }
+
+  channel(name: string, options?: ChannelOptions): Channel {
+    return this.channels.open(name, options);
+  }
+
+  setAddress(id: NodeId, address: string | null): void {
+    checkNodeId('id', id);
+    const told = address === null ? null : parseAddress('address', address);
+    if (this.isOpen && id !== this.id) this.#peers.tellAddress(id, told, this.#resolving);
+  }
+
+  status(): TransportStatus {
+    const heardSince = performance.now() - this.#options.heardWithinMs;
+    return {
+      address: this.isOpen ? this.address : null,
+      peers: Array.from(this.#peers, (peer) => peer.status(heardSince)),
+      refused: this.refused.toRecord(),
+    };
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.release());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  // For the ports.
+
+  /** None: without lasting connections it notices nobody come or go. */
+  connectedPeers(): Iterable<NodeId> {
+    return [];
+  }
+
+  trySend(port: Port, to: NodeId, message: unknown): DropReason | null {
+    const peer = this.#peers.get(to);
+    if (peer === undefined) return this.isOpen ? 'unreachable' : 'closed';
+    const dropped = this.isOpen ? this.send(port as NodePort, peer, message) : 'closed';
+    if (dropped !== null) peer.dropped++;
+    return dropped;
+  }
+
+  /** The same for all: nobody tells what a peer takes. */
+  maxBytesTo(to: NodeId, port: Port): number | undefined {
+    const known = this.isOpen && (this.#peers.get(to)?.endpoint() ?? null) !== null;
+    return known ? port.supports.maxBytes : undefined;
+  }
+
+  // For the two transports.
+
+  protected abstract makePort(name: string): NodePort;
+  protected abstract send(port: NodePort, peer: UdpPeer, message: unknown): DropReason | null;
+  /** Must never answer what it refuses: a forged source would receive the answer. */
+  protected abstract receive(bytes: Buffer, from: RemoteInfo): void;
+
+  protected get isOpen(): boolean {
+    return this.#closing === null;
+  }
+
+  protected release(): Promise<void> {
+    return new Promise((resolve) => this.#socket.close(resolve));
+  }
+
+  /** Sends a datagram to a peer, and counts it there. Returns why it did not; `null` when it did. */
+  protected post(peer: UdpPeer, { address, port }: Endpoint, bytes: Uint8Array): DropReason | null {
+    const { length } = bytes;
+    if (this.#queuedBytes + length > this.#options.maxQueuedBytes) return 'queue-full';
+    peer.sent++;
+    peer.sentBytes += length;
+    peer.queuedBytes += length;
+    this.#queuedBytes += length;
+    this.#socket.send(bytes, port, address, (error) => {
+      peer.queuedBytes -= length;
+      this.#queuedBytes -= length;
+      if (error === null) return;
+      peer.sent--; // the system did not take it: no route, or too large for the interface
+      peer.dropped++;
+    });
+    return null;
+  }
+
+  /** Decodes a message and hands it to its channel. @param source - where it came from, if it was a datagram */
+  protected accept({ from, channel, body }: Addressed, source: Endpoint | null): void {
+    const peer = this.#peers.heard(from, source, performance.now());
+    const port = this.channels.listening(channel);
+    if (port === null) return;
+    let message: unknown;
+    try {
+      message = port.codec.decode(body);
+    } catch {
+      return this.refused.add('malformed');
+    }
+    peer.received++;
+    peer.receivedBytes += body.length;
+    port.deliver(peer.id, message);
+  }
+}

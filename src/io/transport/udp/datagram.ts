@@ -1,0 +1,107 @@
+import { isUtf8 } from 'node:buffer';
+import { isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
+import { isChannelName, MAX_CHANNEL_NAME_LENGTH } from '../port.js';
+
+/** The first byte of each datagram. Another one says that nothing is known of the bytes that follow. */
+const DATAGRAM_VERSION = 1;
+
+/** The length of the tag that ends a datagram when there is a secret. */
+export const TAG_BYTES = 16;
+
+/** The lengths of four names. */
+const LENGTHS_BYTES = 4;
+
+/** The only flag: a tag ends the datagram. */
+const TAGGED = 1;
+
+/** Whom a datagram, or a packet of gossip, is from and for. */
+export interface Names {
+  readonly cluster: string;
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly channel: string;
+}
+
+/** Names, and the encoded message: a view of what arrived. */
+export interface Addressed extends Names {
+  readonly body: Uint8Array;
+}
+
+/** What a datagram says besides its body. */
+export interface Header extends Names {
+  /** Whether the last {@link TAG_BYTES} bytes are a tag. */
+  readonly tagged: boolean;
+}
+
+/** A datagram taken apart. */
+export type Datagram = Header & Addressed;
+
+/** How many bytes names take, with their lengths. */
+export function namesBytes({ cluster, from, to, channel }: Names): number {
+  return LENGTHS_BYTES + Buffer.byteLength(cluster) + from.length + to.length + channel.length;
+}
+
+/** How many bytes of a datagram are not body: version, flags, names and tag. */
+export function overhead(header: Header): number {
+  return 2 + namesBytes(header) + (header.tagged ? TAG_BYTES : 0);
+}
+
+/**
+ * Puts a datagram together, in memory of its own, with zeros where the tag belongs:
+ *
+ * | bytes | what |
+ * |---|---|
+ * | 1 | version |
+ * | 1 | flags: 1 when a tag ends the datagram, else 0 |
+ * | 4 | lengths of the names that follow, one byte each |
+ * | ... | cluster (UTF-8), sender, receiver, channel (ASCII) |
+ * | ... | body |
+ * | 0 or 16 | tag |
+ */
+export function encodeDatagram(header: Header, body: Uint8Array): Buffer {
+  const bytes = Buffer.allocUnsafe(overhead(header) + body.length);
+  bytes[0] = DATAGRAM_VERSION;
+  bytes[1] = header.tagged ? TAGGED : 0;
+  writeAddressed(bytes, 2, header, body);
+  return header.tagged ? bytes.fill(0, bytes.length - TAG_BYTES) : bytes;
+}
+
+/** Takes a datagram apart, or says why it is none. Never throws, whatever the bytes are. */
+export function parseDatagram(bytes: Buffer): Datagram | 'version' | 'malformed' {
+  if (bytes.length === 0) return 'malformed';
+  if (bytes[0] !== DATAGRAM_VERSION) return 'version';
+  const tagged = bytes[1] === TAGGED;
+  const read = tagged || bytes[1] === 0 ? readAddressed(bytes, 2, bytes.length - (tagged ? TAG_BYTES : 0)) : null;
+  if (read === null || !isNodeId(read.to) || !isChannelName(read.channel)) return 'malformed';
+  return { cluster: read.cluster, from: read.from, to: read.to, channel: read.channel, tagged, body: read.body };
+}
+
+/** Writes the lengths of the names, the names and the body, from `start` on. */
+export function writeAddressed(bytes: Buffer, start: number, names: Names, body: Uint8Array): void {
+  let at = start + LENGTHS_BYTES;
+  at += bytes[start] = bytes.write(names.cluster, at, 'utf8');
+  at += bytes[start + 1] = bytes.write(names.from, at, 'latin1');
+  at += bytes[start + 2] = bytes.write(names.to, at, 'latin1');
+  at += bytes[start + 3] = bytes.write(names.channel, at, 'latin1');
+  bytes.set(body, at);
+}
+
+/** Lengths are checked before anything is read by them. The caller checks the names of receiver and channel. */
+export function readAddressed(bytes: Buffer, start: number, end: number): Addressed | null {
+  const clusterAt = start + LENGTHS_BYTES;
+  if (clusterAt > end) return null;
+  const fromAt = clusterAt + bytes[start]!;
+  const toAt = fromAt + bytes[start + 1]!;
+  const channelAt = toAt + bytes[start + 2]!;
+  const bodyAt = channelAt + bytes[start + 3]!;
+  if (toAt - fromAt > MAX_NODE_ID_LENGTH || channelAt - toAt > MAX_NODE_ID_LENGTH) return null;
+  if (fromAt === clusterAt || bodyAt - channelAt > MAX_CHANNEL_NAME_LENGTH) return null;
+  if (bodyAt > end || !isUtf8(bytes.subarray(clusterAt, fromAt))) return null;
+  const from = bytes.toString('latin1', fromAt, toAt);
+  if (!isNodeId(from)) return null;
+  const to = bytes.toString('latin1', toAt, channelAt);
+  const channel = bytes.toString('latin1', channelAt, bodyAt);
+  // a view of type Uint8Array and not Buffer, so that decoded bytes are what the codec promises
+  const body = new Uint8Array(bytes.buffer, bytes.byteOffset + bodyAt, end - bodyAt);
+  return { cluster: bytes.toString('utf8', clusterAt, fromAt), from, to, channel, body };
+}

@@ -1,0 +1,55 @@
+import { createSocket, type Socket } from 'node:dgram';
+import { lookup } from 'node:dns/promises';
+import { once } from 'node:events';
+import { isIPv6 } from 'node:net';
+import { formatAddress } from '../../../base/core/address.js';
+import { listenError } from '../tcp/address.js';
+import type { CheckedOptions } from './options.js';
+import type { Resolving } from './target.js';
+
+/** A socket that receives. */
+export interface BoundSocket {
+  readonly socket: Socket;
+  /** Where, as `host:port`. */
+  readonly address: string;
+  /** How it reaches others. */
+  readonly resolving: Resolving;
+}
+
+/**
+ * Makes a socket that receives.
+ *
+ * @throws QuorateError with code `address-in-use` or `address-unavailable`
+ */
+export async function bindSocket(options: Omit<CheckedOptions, 'secrets'>): Promise<BoundSocket> {
+  const { listen, receiveBufferBytes, resolveEveryMs, reportProblem: failed } = options;
+  const { address: host } = await lookup(listen.host).catch((error: unknown) =>
+    Promise.reject(listenError(error, listen)),
+  );
+  const ipv6 = isIPv6(host);
+  const socket = createSocket({
+    type: ipv6 ? 'udp6' : 'udp4',
+    lookup: (address, _options, done) => done(null, address, ipv6 ? 6 : 4), // only addresses come here, never names
+    ...(receiveBufferBytes === null ? {} : { recvBufferSize: receiveBufferBytes }),
+  });
+  const listening = once(socket, 'listening');
+  socket.bind({ address: host, port: listen.port, exclusive: true });
+  await listening.catch((error: unknown) => {
+    socket.close();
+    throw listenError(error, listen);
+  });
+  const { address, port } = socket.address();
+  const resolving = {
+    ipv6,
+    mapped: address === '::',
+    lookup: addressesOf,
+    now: () => performance.now(),
+    resolveEveryMs,
+    failed,
+  };
+  return { socket, address: formatAddress(address, port), resolving };
+}
+
+async function addressesOf(name: string): Promise<string[]> {
+  return (await lookup(name, { all: true })).map(({ address }) => address);
+}

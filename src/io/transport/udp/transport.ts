@@ -1,0 +1,87 @@
+import type { RemoteInfo } from 'node:dgram';
+import type { DropReason, Transport } from '../../../base/core/transport.js';
+import { CodecPort } from '../codec-port.js';
+import { Authenticator } from './authenticator.js';
+import { DatagramNode } from './datagram-node.js';
+import { encodeDatagram, parseDatagram, type Datagram } from './datagram.js';
+import { largestOverhead, type CheckedOptions } from './options.js';
+import type { UdpPeer } from './peers.js';
+import type { BoundSocket } from './socket.js';
+
+/** A transport over UDP, made by `openUdpTransport`. */
+export interface UdpTransport extends Transport {
+  /** `host:port` where this transport receives, with the port that it really got. */
+  readonly address: string;
+}
+
+/** Why a datagram was dropped on arrival. Counted in `status().refused` under this name. */
+export type DatagramRefusal =
+  /** Its first byte names another version of the format. */
+  | 'version'
+  /** It is no datagram of this format, or its body is no message. */
+  | 'malformed'
+  /** It is larger than `maxDatagramBytes`. */
+  | 'too-large'
+  /** It is for another cluster. */
+  | 'cluster'
+  /** It is for another node. */
+  | 'receiver'
+  /** It claims to be from this node. */
+  | 'own-id'
+  /** Its tag is missing or wrong; or it has one, and this node has no secret to check it with. */
+  | 'unauthenticated'
+  /** Its source port is 0, where nothing can be sent. */
+  | 'source'
+  /** It is for a channel that nobody made here. */
+  | 'unknown-channel'
+  /** It is for a channel that nobody listens to. */
+  | 'no-listener';
+
+/** Sends each message as one datagram. */
+export class UdpNode extends DatagramNode<CodecPort> implements UdpTransport {
+  readonly #options: CheckedOptions;
+  readonly #authenticator: Authenticator | null;
+
+  constructor(options: CheckedOptions, bound: BoundSocket) {
+    super(options, bound);
+    this.#options = options;
+    this.#authenticator = options.secrets === null ? null : new Authenticator(options.secrets);
+  }
+
+  protected makePort(name: string): CodecPort {
+    const { id, cluster, secrets, maxDatagramBytes } = this.#options;
+    const maxBytes = maxDatagramBytes - largestOverhead(cluster, id, name, secrets !== null);
+    return new CodecPort(name, { ordered: false, maxBytes }, this, this.#options);
+  }
+
+  protected send(port: CodecPort, peer: UdpPeer, message: unknown): DropReason | null {
+    const endpoint = peer.endpoint();
+    if (endpoint === null) return 'unreachable';
+    const body = port.encode(message);
+    if (body.length > port.supports.maxBytes) return 'too-large';
+    const { id, cluster } = this.#options;
+    const tagged = this.#authenticator !== null;
+    const bytes = encodeDatagram({ cluster, from: id, to: peer.id, channel: port.name, tagged }, body);
+    this.#authenticator?.sign(bytes);
+    return this.post(peer, endpoint, bytes);
+  }
+
+  protected receive(bytes: Buffer, from: RemoteInfo): void {
+    const datagram = parseDatagram(bytes);
+    const refusal = typeof datagram === 'string' ? datagram : this.#findRefusal(bytes, datagram, from);
+    if (refusal === null) this.accept(datagram as Datagram, from);
+    else this.refused.add(refusal);
+  }
+
+  /** What is cheap to see comes first, so that a flood costs little. */
+  #findRefusal(bytes: Buffer, datagram: Datagram, { port }: RemoteInfo): DatagramRefusal | null {
+    const { id, cluster, maxDatagramBytes } = this.#options;
+    if (bytes.length > maxDatagramBytes) return 'too-large';
+    if (datagram.cluster !== cluster) return 'cluster';
+    if (datagram.to !== id) return 'receiver';
+    if (datagram.from === id) return 'own-id';
+    if (port === 0) return 'source';
+    if (datagram.tagged !== (this.#authenticator !== null)) return 'unauthenticated';
+    return this.#authenticator?.verify(bytes) === false ? 'unauthenticated' : null;
+  }
+}

@@ -1,0 +1,41 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptionKeys } from '../../base/core/options.js';
+import { StreamNode, type StreamTransport } from './stream/node.js';
+import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.js';
+import { checkUrl, PING_INTERVAL_MS } from './websocket/address.js';
+import { dialPlatform, type WebSocketConstructor } from './websocket/platform-stream.js';
+
+/** What {@link openWebSocketTransport} takes. */
+export interface WebSocketTransportOptions extends StreamTransportOptions {
+  /**
+   * Dials with this in place of the platform's own.
+   *
+   * @defaultValue `globalThis.WebSocket`, which browsers, Deno, Bun, and Node from 22 on have
+   */
+  readonly WebSocket?: WebSocketConstructor;
+}
+
+/**
+ * Opens a transport and begins to dial the peers that have an address, a URL `ws://host:port/path` or `wss://...`.
+ * Nothing listens. `close` may leave the platform to finish closing a WebSocket whose other side does not answer: there
+ * is no way to insist.
+ *
+ * @throws InvalidOptionError
+ */
+export async function openWebSocketTransport(options: WebSocketTransportOptions): Promise<StreamTransport> {
+  checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket`);
+  const checked = checkStreamOptions(options, checkUrl, PING_INTERVAL_MS);
+  const WebSocket = options.WebSocket ?? (globalThis as Pick<WebSocketTransportOptions, 'WebSocket'>).WebSocket;
+  if (typeof WebSocket !== 'function') {
+    const remedy =
+      'a class, since this platform has none; on Node.js import from quorate/transport/websocket/node instead';
+    throw new InvalidOptionError('WebSocket', options.WebSocket, remedy);
+  }
+  return new StreamNode(checked, {
+    address: null,
+    checkAddress: checkUrl,
+    dial: (url) => dialPlatform(WebSocket, url),
+    listen: () => {},
+    close: async () => {},
+  });
+}

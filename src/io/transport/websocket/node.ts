@@ -1,0 +1,19 @@
+import { Acceptor } from './node/acceptor.js';
+import { WebSocketEdge } from './node/edge.js';
+import { loadWs } from './node/load-ws.js';
+import { checkWebSocketOptions, type WebSocketNodeTransportOptions } from './node/options.js';
+import { WebSocketNode, type WebSocketTransport } from './node/transport.js';
+
+/**
+ * Opens a transport: listens, unless it is a client, and begins to dial the peers that have an address, a URL
+ * `ws://host:port/path` or `wss://...`. Resolves as soon as it listens; see `connected` to wait for a peer.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `missing-package` when `ws` is not installed, `address-in-use` when another program
+ * listens there, `address-unavailable` when this machine cannot listen there
+ */
+export async function openWebSocketTransport(options: WebSocketNodeTransportOptions): Promise<WebSocketTransport> {
+  const checked = checkWebSocketOptions(options);
+  const ws = await loadWs();
+  return new WebSocketNode(checked, new WebSocketEdge(checked, ws, await Acceptor.open(checked, ws)));
+}

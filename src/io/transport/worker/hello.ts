@@ -1,0 +1,60 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { MalformedError } from '../../../base/core/errors.js';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { isClusterName } from '../cluster-name.js';
+import type { StreamRefusal } from '../stream/byte-stream.js';
+import { areFeatures, findForeigner, isWhole, MAX_HELLO_BYTES } from '../stream/hello.js';
+
+/** The version of what is said through a port. */
+export const PROTOCOL_VERSION = 1;
+
+/**
+ * What each side says of itself before anything else. Both say it when they begin to listen; what was said while the
+ * other one did not listen yet may be lost (workers of browsers drop it), so the first hello that is heard is answered
+ * by another one.
+ */
+export interface Hello {
+  readonly version: number;
+  readonly cluster: string;
+  readonly id: NodeId;
+  /** Whom the speaker believes to be at the other end. */
+  readonly to: NodeId;
+  /** The largest message that the speaker accepts, in bytes. */
+  readonly maxMessageBytes: number;
+  /** Whether the speaker has heard the other one's hello. */
+  readonly answer: boolean;
+  /** What the speaker can do beyond the first version, whose hellos have no such field and ignore it. */
+  readonly features: readonly string[];
+}
+
+const codec = messagePackCodec({ maxDepth: 4, maxValues: 64 });
+
+export function encodeHello(hello: Hello): Uint8Array {
+  return codec.encode(hello);
+}
+
+/** @throws MalformedError */
+export function parseHello(bytes: Uint8Array): Hello {
+  if (bytes.length > MAX_HELLO_BYTES) throw new MalformedError(`a hello has at most ${MAX_HELLO_BYTES} bytes`);
+  const value = codec.decode(bytes);
+  if (typeof value !== 'object' || value === null) throw new MalformedError('a hello must be an object');
+  const { version, cluster, id, to, maxMessageBytes, answer, features = [] } = value as Record<string, unknown>;
+  const named = isWhole(version) && isClusterName(cluster) && isNodeId(id) && isNodeId(to);
+  if (!named || !isWhole(maxMessageBytes) || typeof answer !== 'boolean' || !areFeatures(features)) {
+    throw new MalformedError('a field of the hello is missing or has a wrong form');
+  }
+  return { version, cluster, id, to, maxMessageBytes, answer, features };
+}
+
+/** Compares the hello of the other side with this side's: why it must be refused, or `null`. */
+export function findMismatch(mine: Hello, theirs: Hello): StreamRefusal | null {
+  const foreigner = findForeigner(mine, theirs);
+  if (foreigner !== null) return foreigner;
+  if (theirs.id !== mine.to) {
+    return { reason: 'unexpected-id', detail: `${mine.to} was expected at the other end, and it is ${theirs.id}` };
+  }
+  if (theirs.to !== mine.id) {
+    return { reason: 'unexpected-id', detail: `${theirs.id} expected ${theirs.to} here, and this is ${mine.id}` };
+  }
+  return null;
+}

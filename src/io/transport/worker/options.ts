@@ -1,0 +1,81 @@
+import type { Codec } from '../../../base/core/codec.js';
+import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import { checkClusterName } from '../cluster-name.js';
+import type { Codecs } from '../codec-port.js';
+import { checkCodecs, checkConnectionReports, type Reports } from '../options.js';
+import { checkPort, type MessagePortLike } from './message-port.js';
+
+/** What `openPortTransport` takes. */
+export interface PortTransportOptions extends ReportOptions {
+  /** The id of this node. */
+  readonly id: NodeId;
+  /** The name of the cluster, 1 to 255 bytes as UTF-8. Nodes of different clusters refuse each other. */
+  readonly cluster: string;
+  /** A port for each peer, whose other end that peer has. See `connect` of {@link PortTransport}. @defaultValue none */
+  readonly ports?: Readonly<Record<NodeId, MessagePortLike>>;
+  /** Turns messages into bytes. Both sides must use the same. @defaultValue `messagePackCodec()` */
+  readonly codec?: Codec;
+  /** Codecs of single channels, by name, where the general one is too slow. @defaultValue none */
+  readonly codecs?: Readonly<Record<string, Codec>>;
+  /**
+   * The largest message accepted and sent, encoded, in bytes.
+   *
+   * @defaultValue 8 MiB: as over TCP, so that a protocol has the same room
+   */
+  readonly maxMessageBytes?: number;
+  /**
+   * How many bytes may wait for one peer, here and in the port, until it has taken them out. Beyond it messages are
+   * dropped and counted: a port itself queues without a limit.
+   *
+   * @defaultValue 16 MiB, or twice `maxMessageBytes`: as over TCP
+   */
+  readonly maxQueuedBytes?: number;
+  /** Told of each port that was refused, for logs. Never for decisions. @defaultValue `onError` or `log` gets it */
+  readonly onConnectionProblem?: (error: QuorateError) => void;
+  /** @deprecated The former name of `onConnectionProblem`. */
+  readonly onRefused?: (error: QuorateError) => void;
+}
+
+const KEYS = 'id cluster ports codec codecs maxMessageBytes maxQueuedBytes onConnectionProblem onRefused onError log';
+
+/** {@link PortTransportOptions}, checked and complete. */
+export interface CheckedOptions extends Codecs, Reports {
+  readonly id: NodeId;
+  readonly cluster: string;
+  readonly ports: ReadonlyMap<NodeId, MessagePortLike>;
+  readonly maxMessageBytes: number;
+  readonly maxQueuedBytes: number;
+}
+
+/** @throws InvalidOptionError */
+export function checkPortOptions(options: PortTransportOptions): CheckedOptions {
+  checkOptions('options', options, 'an object with an id and a cluster');
+  checkOptionKeys('openPortTransport', options, KEYS);
+  const id = checkNodeId('id', options.id);
+  const maxMessageBytes = checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, { min: 64, max: 1 << 30 });
+  return {
+    id,
+    cluster: checkClusterName(options.cluster),
+    ports: checkPorts(id, options.ports ?? {}),
+    ...checkCodecs(options),
+    maxMessageBytes,
+    // room for one message of the largest size with the name of its channel
+    maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? Math.max(16 << 20, 2 * maxMessageBytes), {
+      min: maxMessageBytes + 256,
+    }),
+    ...checkConnectionReports(options),
+  };
+}
+
+function checkPorts(own: NodeId, ports: Readonly<Record<NodeId, MessagePortLike>>): Map<NodeId, MessagePortLike> {
+  const checked = new Map<NodeId, MessagePortLike>();
+  for (const [id, port] of checkRecord('ports', ports, 'a record of ports by the ids of nodes')) {
+    if (checkNodeId('ports', id) === own)
+      throw new InvalidOptionError(`ports.${id}`, port, 'left out: it is this node');
+    checked.set(id, checkPort(`ports.${id}`, port));
+  }
+  return checked;
+}

@@ -1,0 +1,285 @@
+import { mergeVectors, pruneVector, type VersionVector } from '../../base/clock/vector.js';
+import { BaseMachine } from '../../base/core/base-machine.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkNumber, checkOptions } from '../../base/core/options.js';
+import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.js';
+import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.js';
+
+/** How many values are sent again at once. Who lacks more asks again. */
+const MAX_RESENT = 100;
+
+/** Of how many former members the last number is remembered, so that their old values are not delivered again when they return. */
+const MAX_FORMER = 1000;
+
+/** No run has a greater number, so that there is room for its values: a microsecond in the year 2112. */
+const LAST_RUN = 2 ** 52;
+
+/** Options of a {@link CausalBroadcastMachine}. */
+export interface BroadcastOptions {
+  /**
+   * How often members tell each other what they have seen, and ask for what they lack, in milliseconds. Silent while nobody lacks
+   * anything. @defaultValue 200: a lost message is there again within half a second
+   */
+  readonly exchangeEveryMs?: number;
+  /**
+   * After how many milliseconds a value that no member sends again is given up, with the event `lost`. Later ones wait so long.
+   * @defaultValue 10000: a member that is cut off for less misses nothing
+   */
+  readonly giveUpAfterMs?: number;
+  /**
+   * How many values of each sender are kept for members that lack them, and as many that arrived too early. A member that falls further
+   * behind loses the oldest. @defaultValue 1000
+   */
+  readonly maxKept?: number;
+}
+
+/**
+ * Causal broadcast as a machine (Birman, Schiper and Stephenson, 1991): each member sends values to all others, and none gets an answer before
+ * what it answers. Values whose senders did not know of each other's come in any order.
+ *
+ * Members keep a value until all have it. So what a member sent to some before it died reaches the others, too.
+ */
+export class CausalBroadcastMachine extends BaseMachine<
+  BroadcastMessage,
+  BroadcastCommand,
+  BroadcastOutput,
+  never,
+  BroadcastState
+> {
+  readonly #options: Required<BroadcastOptions>;
+
+  /** @throws InvalidOptionError */
+  constructor(options: BroadcastOptions, state: BroadcastState) {
+    super(state);
+    const { exchangeEveryMs = 200, giveUpAfterMs = 10_000, maxKept = 1000 } = checkOptions('options', options);
+    this.#options = {
+      exchangeEveryMs: checkNumber('exchangeEveryMs', exchangeEveryMs, { min: 1, integer: false }),
+      giveUpAfterMs: checkNumber('giveUpAfterMs', giveUpAfterMs, { min: exchangeEveryMs, integer: false }),
+      maxKept: checkNumber('maxKept', maxKept, { min: 1 }),
+    };
+  }
+
+  protected override onCommand(command: BroadcastCommand, now: number): void {
+    if (command.type === 'send') this.#broadcast(command.value);
+    else this.#setMembers(command.members);
+    this.#arm(now);
+  }
+
+  protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
+    if (this.state().peers[from] === undefined) return;
+    if (message.type === 'missing') return this.#sendAgain(from, message);
+    if (message.type === 'seen') this.#hear(from, message);
+    else this.#receive(message);
+    this.#deliver();
+    this.#arm(now);
+  }
+
+  protected override onWake(now: number): void {
+    const { peers, timers } = this.state();
+    timers.exchange = Infinity;
+    for (const peer in peers) {
+      if (this.#isBehind(peer)) this.#tellSeen(peer, true);
+      this.#askForMissing(peer, now);
+    }
+    this.#deliver();
+    this.#arm(now);
+  }
+
+  /** The next exchange comes while anybody lacks anything. */
+  #arm(now: number): void {
+    const { peers, timers } = this.state();
+    if (timers.exchange !== Infinity) return;
+    const isNeeded = Object.keys(peers).some((peer) => this.#isBehind(peer) || this.#missing(peer) > 0);
+    timers.exchange = isNeeded ? now + this.#options.exchangeEveryMs : Infinity;
+  }
+
+  #broadcast(value: unknown): void {
+    const { id, peers, seen } = this.state();
+    const after = Object.fromEntries(Object.entries(seen).filter(([sender]) => peers[sender] !== undefined));
+    const message = { type: 'value', sender: id, number: ++seen[id]!, after, value } as const;
+    this.#keep(message);
+    for (const peer in peers) this.send(peer, message);
+  }
+
+  #setMembers(members: readonly NodeId[]): void {
+    const { id, peers, seen } = this.state();
+    for (const peer in peers) if (!members.includes(peer)) this.#remove(peer);
+    for (const peer of members) {
+      if (peer === id || peers[peer] !== undefined) continue;
+      peers[peer] = { run: null, known: {}, first: seen[id]! + 1 };
+      this.#tellSeen(peer, true);
+    }
+    this.#forgetKept();
+    this.#deliver(); // what waited for those that are gone
+  }
+
+  #remove(peer: NodeId): void {
+    const { id, peers, seen, early, kept, gaps } = this.state();
+    const count = this.#missing(peer);
+    if (count > 0) this.output({ type: 'lost', sender: peer, count });
+    for (const table of [peers, early, kept, gaps]) delete table[peer];
+    const former = Object.keys(seen).filter((sender) => sender !== id && peers[sender] === undefined);
+    if (former.length > MAX_FORMER) delete seen[former[0]!];
+  }
+
+  #tellSeen(to: NodeId, asks: boolean): void {
+    const { run, peers, seen } = this.state();
+    const { run: knows, first } = peers[to]!;
+    this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks });
+  }
+
+  #hear(from: NodeId, { seen, run, knows, first, asks }: BroadcastSeen): void {
+    const state = this.state();
+    const peer = state.peers[from]!;
+    // From before its restart, or from after it with a clock that was set back: then it learns that here.
+    if (run < (peer.run ?? 0)) return this.#tellSeen(from, false);
+    const isRestarted = peer.run !== null && run > peer.run;
+    if (isRestarted) Object.assign(peer, { known: {}, first: state.seen[state.id]! + 1 });
+    peer.run = run;
+    peer.known = pruneVector(mergeVectors(peer.known, seen), [state.id, ...Object.keys(state.peers)]);
+    if (this.#outrun(Math.max(knows ?? 0, seen[state.id] ?? 0))) return;
+    this.#forgetKept();
+    const isKnown = knows === state.run;
+    if (isKnown) this.#beginAt(from, first);
+    if (asks || !isKnown) this.#tellSeen(from, !isKnown);
+  }
+
+  /**
+   * A member knows a number that this run has not reached: it is of an earlier run, and the clock was set back since. Others take nothing
+   * from this run until its numbers are beyond that. Returns whether it was so: then all are told.
+   */
+  #outrun(number: number): boolean {
+    const state = this.state();
+    const { id, peers, seen, kept } = state;
+    if (number <= seen[id]! || number >= LAST_RUN) return false;
+    state.run = seen[id] = number + 1;
+    delete kept[id];
+    for (const peer in peers) {
+      peers[peer]!.first = seen[id] + 1;
+      this.#tellSeen(peer, true);
+    }
+    return true;
+  }
+
+  /** A member says from which of its values on this one gets them. */
+  #beginAt(sender: NodeId, first: number): void {
+    const { seen } = this.state();
+    const last = seen[sender];
+    if (last !== undefined && first <= last + 1) return;
+    seen[sender] = first - 1;
+    if (last !== undefined) this.output({ type: 'resumed', sender });
+  }
+
+  #receive(message: BroadcastValue): void {
+    const { peers, seen, early } = this.state();
+    const { sender, number } = message;
+    if (peers[sender] === undefined || number <= (seen[sender] ?? 0)) return;
+    const waiting = (early[sender] ??= []);
+    const at = waiting.findLastIndex((other) => other.number <= number) + 1;
+    if (waiting[at - 1]?.number === number) return;
+    waiting.splice(at, 0, message);
+    if (waiting.length > this.#options.maxKept) waiting.pop(); // it is asked for when its turn comes
+  }
+
+  /** Delivers everything whose turn has come. */
+  #deliver(): void {
+    const { peers, seen, early } = this.state();
+    for (let isDone = false; !isDone;) {
+      isDone = true;
+      for (const sender in early) {
+        const waiting = early[sender]!;
+        while (waiting.length > 0 && waiting[0]!.number <= (seen[sender] ?? 0)) waiting.shift(); // passed over
+        while (waiting.length > 0 && this.#isNext(waiting[0]!)) {
+          const message = waiting.shift()!;
+          seen[sender] = message.number;
+          if (Object.keys(peers).length > 1) this.#keep(message);
+          this.output({ type: 'delivered', sender, value: message.value });
+          isDone = false;
+        }
+        if (waiting.length === 0) delete early[sender];
+      }
+    }
+  }
+
+  #isNext({ sender, number, after }: BroadcastValue): boolean {
+    const { peers, seen } = this.state();
+    if (number !== seen[sender]! + 1) return false;
+    for (const peer in peers) if (peer !== sender && (after[peer] ?? 0) > (seen[peer] ?? 0)) return false;
+    return true;
+  }
+
+  #keep(message: BroadcastValue): void {
+    const kept = (this.state().kept[message.sender] ??= []);
+    kept.push(message);
+    if (kept.length > this.#options.maxKept) kept.shift();
+  }
+
+  /** Lets go of the values that all members have. */
+  #forgetKept(): void {
+    const { peers, kept } = this.state();
+    for (const sender in kept) {
+      let seenByAll = Infinity;
+      for (const peer in peers) {
+        if (peer !== sender) seenByAll = Math.min(seenByAll, peers[peer]!.known[sender] ?? 0);
+      }
+      const values = kept[sender]!;
+      while (values.length > 0 && values[0]!.number <= seenByAll) values.shift();
+      if (values.length === 0) delete kept[sender];
+    }
+  }
+
+  #sendAgain(to: NodeId, { sender, first, last }: BroadcastMissing): void {
+    const values = this.state().kept[sender] ?? [];
+    const missing = values.filter(({ number }) => number >= first && number <= last);
+    for (const message of missing.slice(0, MAX_RESENT)) this.send(to, message);
+  }
+
+  /** Whether a member may lack something that this one has, as far as it said. */
+  #isBehind(peer: NodeId): boolean {
+    const { peers, seen } = this.state();
+    const { known, run } = peers[peer]!;
+    if (run === null || seen[peer] === undefined) return true; // they do not know each other yet
+    for (const sender in seen) {
+      const isOther = sender !== peer && (peers[sender] !== undefined || sender === this.state().id);
+      if (isOther && seen[sender]! > (known[sender] ?? 0)) return true;
+    }
+    return false;
+  }
+
+  /** How many values of a sender are missing before the next one that is here, or the last one that anybody spoke of. */
+  #missing(sender: NodeId): number {
+    const { peers, seen, early } = this.state();
+    const last = seen[sender];
+    if (last === undefined) return 0;
+    const next = early[sender]?.[0];
+    if (next !== undefined) return next.number - last - 1;
+    let newest = last;
+    const look = (vector: VersionVector): void => void (newest = Math.max(newest, vector[sender] ?? 0));
+    for (const peer in peers) look(peers[peer]!.known);
+    for (const other in early) for (const { after } of early[other]!) look(after);
+    return newest - last;
+  }
+
+  /** Asks one member after the other for what is missing of a sender, and gives it up in the end. */
+  #askForMissing(sender: NodeId, now: number): void {
+    const { peers, seen, gaps } = this.state();
+    const count = this.#missing(sender);
+    if (count === 0) return void delete gaps[sender];
+    const last = seen[sender]!;
+    if (gaps[sender]?.after !== last) gaps[sender] = { after: last, since: now, next: 0 };
+    const gap = gaps[sender];
+    if (now - gap.since >= this.#options.giveUpAfterMs) {
+      seen[sender] = last + count;
+      delete gaps[sender];
+      return this.output({ type: 'lost', sender, count });
+    }
+    const asked = [sender, ...Object.keys(peers).filter((peer) => peer !== sender)];
+    this.send(asked[gap.next]!, { type: 'missing', sender, first: last + 1, last: last + count });
+    gap.next = (gap.next + 1) % asked.length;
+  }
+}
+
+/** A machine that goes on from a state. @throws InvalidOptionError */
+export function create(options: BroadcastOptions, state: BroadcastState): CausalBroadcastMachine {
+  return new CausalBroadcastMachine(options, state);
+}

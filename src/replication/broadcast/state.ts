@@ -1,0 +1,83 @@
+import type { VersionVector } from '../../base/clock/vector.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { BroadcastValue } from './messages.js';
+
+/** What the host asks of a {@link CausalBroadcastMachine}. */
+export type BroadcastCommand =
+  /** Send a value to all members. */
+  | { readonly type: 'send'; readonly value: unknown }
+  /** These are the members from now on. */
+  | { readonly type: 'members'; readonly members: readonly NodeId[] };
+
+/** A value of another member has arrived, and all that came before it. */
+export interface Delivered {
+  readonly type: 'delivered';
+  readonly sender: NodeId;
+  readonly value: unknown;
+}
+
+/** Values of a sender that will not be delivered here: no member that answers still has them. */
+export interface Lost {
+  readonly type: 'lost';
+  readonly sender: NodeId;
+  /** How many. */
+  readonly count: number;
+}
+
+/** A member was restarted, or had removed this one for a while. What it sent before, and had not arrived, is not delivered. */
+export interface Resumed {
+  readonly type: 'resumed';
+  readonly sender: NodeId;
+}
+
+/** What a {@link CausalBroadcastMachine} tells its host. */
+export type BroadcastOutput = Delivered | Lost | Resumed;
+
+/** Values that a member waits for. */
+export interface Gap {
+  /** The number of the last value before it. */
+  after: number;
+  /** When it was noticed. */
+  since: number;
+  /** Which member is asked next. */
+  next: number;
+}
+
+/** What a member knows of another one. */
+export interface BroadcastPeer {
+  /** Its run; `null` before the first contact. */
+  run: number | null;
+  /** What it said that it has seen of the members. */
+  known: VersionVector;
+  /** The number of the first value of this member that it is to get. */
+  first: number;
+}
+
+/** All that a {@link CausalBroadcastMachine} knows. Plain data. */
+export interface BroadcastState {
+  readonly id: NodeId;
+  run: number;
+  /** The other members. */
+  peers: Record<NodeId, BroadcastPeer>;
+  /** By sender, the number of the last value that was delivered, or sent by this member itself. A sender is missing before the first contact. */
+  seen: Record<NodeId, number>;
+  /** By sender, what arrived too early, in order. */
+  early: Record<NodeId, BroadcastValue[]>;
+  /** By sender, what some member may lack, in order. */
+  kept: Record<NodeId, BroadcastValue[]>;
+  /** By sender, what is missing of its values. */
+  gaps: Record<NodeId, Gap>;
+  timers: { exchange: number };
+}
+
+/**
+ * The state of a member that starts.
+ *
+ * @param run - more than any number that an earlier run of this member gave to itself or to a value, such as the time in microseconds.
+ * Values are numbered from there on. 0 for a member that never ran before. If it is less, others say so, and the member takes a greater one: what it
+ * sent until then does not arrive
+ */
+export function initialState(id: NodeId, run = 0): BroadcastState {
+  const timers = { exchange: -Infinity };
+  return { id, run, peers: {}, seen: { [id]: run }, early: {}, kept: {}, gaps: {}, timers };
+}

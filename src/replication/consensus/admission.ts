@@ -1,0 +1,55 @@
+import type { NodeId } from '../../base/core/node-id.js';
+
+/*
+ * A member that lost its journal has forgotten what it promised, voted for and acknowledged, and must not take part as if it were
+ * new. It cannot know this by itself: a lost journal looks like that of a new member. So each journal has an identity, which a
+ * founding member tells to the others, and each of them durably keeps the first one that it was told. A member takes part once
+ * enough others have confirmed the identity of its journal. One that comes back with another journal is refused.
+ */
+
+/** A founding member says which journal it has, before it takes part. */
+export interface Introduction {
+  readonly type: 'introduction';
+  readonly identity: string;
+}
+
+/** Answers an {@link Introduction}: what the sender has durably noted of that member's journal. */
+export interface IntroductionReply {
+  readonly type: 'introductionReply';
+  /** The identity in the introduction. */
+  readonly identity: string;
+  /** The identity in the first introduction that the sender of this ever had from that member. */
+  readonly known: string;
+}
+
+/** What a member knows of journals: its own, and those of the others. */
+export interface Identities {
+  /** Which journal this member runs on; `null` when it was not made by founding. Persistent. */
+  identity: string | null;
+  /** Whether it takes part. Persistent. */
+  admitted: boolean;
+  /** Who answered its introduction: whether they knew no other journal of it. */
+  introductions: Record<NodeId, boolean>;
+  /** The identities of the journals of others. Persistent. */
+  acquaintances: Record<NodeId, string>;
+}
+
+/** By which journal a member is known: the first one that it told, which `note` makes durable. */
+export function knownJournal(
+  { acquaintances }: Identities,
+  member: NodeId,
+  identity: string,
+  note: () => void,
+): string {
+  const known = acquaintances[member];
+  if (known !== undefined) return known;
+  acquaintances[member] = identity;
+  note();
+  return identity;
+}
+
+/** Another member says by which journal it knows this one. Returns whether it is this one; `null` when that is no news. */
+export function noteAnswer(state: Identities, from: NodeId, answer: Omit<IntroductionReply, 'type'>): boolean | null {
+  if (answer.identity !== state.identity || state.introductions[from] !== undefined) return null;
+  return (state.introductions[from] = answer.known === answer.identity);
+}

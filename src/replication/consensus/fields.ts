@@ -1,0 +1,58 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { isNodeId, type NodeId } from '../../base/core/node-id.js';
+import { isCount, isIdentity } from '../../base/core/parsing.js';
+
+/** Checks a value from outside. Returns it, objects as copies of their known fields; `undefined` when it is not valid. */
+export type Parse<Value> = (value: unknown) => Value | undefined;
+
+/** What the fields of a value must be, but for its type. */
+export type Fields<Value> = { readonly [Name in Exclude<keyof Value, 'type'>]: Parse<Value[Name]> };
+
+/** The fields that each kind of value has, by its type. */
+export type Kinds<Value extends { readonly type: string }> = {
+  readonly [Kind in Value as Kind['type']]: Fields<Kind>;
+};
+
+export const count: Parse<number> = (value) => (isCount(value) ? value : undefined);
+export const truth: Parse<boolean> = (value) => (typeof value === 'boolean' ? value : undefined);
+export const bytes: Parse<Uint8Array> = (value) => (isBytes(value) ? value : undefined);
+export const nodeId: Parse<NodeId> = (value) => (isNodeId(value) ? value : undefined);
+export const identity: Parse<string> = (value) => (isIdentity(value) ? value : undefined);
+
+/** Copies these fields of an object and leaves out all others; `undefined` when one is missing or not valid. */
+export function parseFields<Value>(value: unknown, fields: Fields<Value>): Value | undefined {
+  return addFields({}, value, fields) as Value | undefined;
+}
+
+/** As {@link parseFields}, where the type says which fields there are. */
+export function parseKind<Value extends { readonly type: string }>(
+  value: unknown,
+  kinds: Kinds<Value>,
+): Value | undefined {
+  const { type } = Object(value) as { readonly type: unknown };
+  if (typeof type !== 'string' || !Object.hasOwn(kinds, type)) return undefined;
+  return addFields({ type }, value, kinds[type as keyof typeof kinds]) as Value | undefined;
+}
+
+function addFields(made: Record<string, unknown>, value: unknown, fields: unknown): object | undefined {
+  const given = Object(value) as Readonly<Record<string, unknown>>;
+  const parsers = fields as Readonly<Record<string, Parse<unknown>>>;
+  for (const name in parsers) {
+    const field = parsers[name]!(given[name]);
+    if (field === undefined) return undefined;
+    made[name] = field;
+  }
+  return made;
+}
+
+/** A list of such items, of at most so many. */
+export function parseList<Item>(value: unknown, parse: Parse<Item>, most = Infinity): Item[] | undefined {
+  if (!Array.isArray(value) || value.length > most) return undefined;
+  const items: Item[] = [];
+  for (const one of value as unknown[]) {
+    const item = parse(one);
+    if (item === undefined) return undefined;
+    items.push(item);
+  }
+  return items;
+}

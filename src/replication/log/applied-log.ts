@@ -1,0 +1,258 @@
+import { checkBytes, compactBytes } from '../../base/core/bytes.js';
+import type { Clock } from '../../base/core/clock.js';
+import type { QuorateError } from '../../base/core/errors.js';
+import { soon } from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { trace, traced } from '../../io/requests/traced.js';
+import { applyError, tooLargeError } from './log-errors.js';
+import type { LogMachineCommand } from './log-machine.js';
+import { PendingReads } from './pending-reads.js';
+import { PendingRequests, type ChangeCommand } from './pending-requests.js';
+import { Proposals } from './proposals.js';
+import { Serial } from './serial.js';
+import { applyTo, checkBy, requireResults, type CommittedCommand, type StateMachine } from './state-machine.js';
+
+/** How many entries the state machine gets at a time: a batch of small ones may have ten thousand. */
+const MOST_ENTRIES = 1000;
+
+/** With so many bytes it gets no more entries: each may hold many commands. */
+const MOST_BYTES = 128 * 1024;
+
+/** After so much work of the state machine the event loop has a turn. */
+const REST_AFTER_MS = 10;
+
+/** Commands up to this size fit whatever others take: it saves finding that out for most. */
+const SMALL_BYTES = 1024;
+
+/** What an {@link AppliedLog} tells the machine of any protocol. */
+export type LogCommand = Extract<LogMachineCommand<never>, { type: 'propose' | 'read' | 'applied' }> | ChangeCommand;
+
+/** An entry of any protocol: a command with its bytes, or what only the protocol understands. */
+export interface AnyEntry {
+  readonly type: string;
+  readonly index: number;
+  readonly data: unknown;
+}
+
+/** What an {@link AppliedLog} is made with. */
+export interface AppliedLogOptions<Command, Entry, Result> {
+  readonly stateMachine: StateMachine<Result>;
+  readonly clock: Clock;
+  readonly callTimeoutMs: number;
+  /** What the state machine has applied already. */
+  readonly appliedIndex: number;
+  /** @deprecated has no effect */
+  readonly committedIndex?: () => number;
+  readonly maxPendingReads: number;
+  /** What the proposals of one turn of the event loop may count for. */
+  readonly maxProposedBytes: number;
+  /** The largest command that fits into a message. */
+  readonly maxCommandBytes: number;
+  /** The largest command that all members take now. Default: as much as this one. */
+  readonly takenByAll?: () => number;
+  /** What a command does not fit into that is larger than that, for the error. Default: a message. */
+  readonly smallestMessage?: () => string;
+  /** What the entry of a payload counts for. */
+  readonly bytesOf: (payload: Uint8Array) => number;
+  /** The term of a command, if it may have been proposed here: what tells it from another one at its index. */
+  readonly termOf: (entry: Entry) => number | null;
+  /** A proposal or a read is refused since too many wait. Default: nobody wants to know. */
+  readonly overloaded?: () => void;
+  /** Tells the machine. */
+  readonly submit: (command: Command | LogCommand) => void;
+  /** Entries were applied, with so many bytes of commands; whoever proposed them has been answered. */
+  readonly applied: (entries: readonly Entry[], bytes: number) => void;
+  /** The state machine is broken, and the node with it. */
+  readonly failed: (error: unknown) => void;
+}
+
+/**
+ * The log as its users see it, whatever protocol agrees on it: takes their proposals, reads and changes of members in, runs the
+ * state machine over what is committed, and answers.
+ */
+export class AppliedLog<Command, Entry extends AnyEntry, Result> {
+  readonly proposals: Proposals<Result>;
+  readonly reads: PendingReads;
+  /** Changes of members, and what else the protocol is asked for. */
+  readonly requests: PendingRequests<Command>;
+  readonly #options: AppliedLogOptions<Command, Entry, Result>;
+  readonly #stateMachine: Serial;
+  readonly #maxCommandBytes: number;
+  #index: number;
+  #hasCommands: boolean;
+  #lastRequest = 0;
+  /** How long the state machine has worked since it last rested. */
+  #busyMs = 0;
+
+  constructor(options: AppliedLogOptions<Command, Entry, Result>) {
+    this.#options = options;
+    this.#index = options.appliedIndex;
+    this.#hasCommands = options.appliedIndex > 0; // in a snapshot
+    const { maxProposedBytes, submit, callTimeoutMs: timeoutMs } = options;
+    const nextId = (): number => ++this.#lastRequest;
+    const asking = { ...options, timeoutMs, nextId };
+    this.#maxCommandBytes = Math.min(options.maxCommandBytes, maxProposedBytes);
+    this.#stateMachine = new Serial(options.failed);
+    this.proposals = new Proposals({
+      ...asking,
+      maxBytes: maxProposedBytes,
+      submit: (id, payloads) => submit({ type: 'propose', id, payloads }),
+    });
+    this.reads = new PendingReads({ ...asking, submit: (id) => submit({ type: 'read', id }) });
+    this.requests = new PendingRequests<Command>(nextId, submit);
+  }
+
+  /** The last index that the state machine has applied. */
+  get index(): number {
+    return this.#index;
+  }
+
+  /** What a snapshot would cover: 0 while no command was applied, since there would be nothing in it, and the log is new yet. */
+  get snapshotIndex(): number {
+    return this.#hasCommands ? this.#index : 0;
+  }
+
+  /**
+   * @throws InvalidOptionError when it is no Uint8Array
+   * @throws QuorateError with code `too-large`
+   * @throws what the state machine throws for commands that it does not want
+   */
+  checkCommand(command: Uint8Array): void {
+    checkBytes('command', command);
+    let most = this.#maxCommandBytes;
+    if (command.length > SMALL_BYTES) most = Math.min(most, this.#options.takenByAll?.() ?? most);
+    if (command.length > most) throw tooLargeError(command.length, most, this.#placeOf(most));
+    checkBy(this.#options.stateMachine, command);
+  }
+
+  /** What takes no more than so many bytes. */
+  #placeOf(most: number): string {
+    const { maxProposedBytes, smallestMessage } = this.#options;
+    if (most < maxProposedBytes) return smallestMessage?.() ?? 'a message';
+    return 'the queue of proposals (maxUncommittedBytes, in Multi-Paxos maxOpenBytes)';
+  }
+
+  /** Proposes a command, which is checked first; resolves with what the state machine returned for it. */
+  propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    this.checkCommand(command);
+    if (traced.proposal?.hasSubscribers !== true) return this.proposals.propose(command, options);
+    return trace(traced.proposal, { bytes: command.length }, () => this.proposals.propose(command, options));
+  }
+
+  /** The machine refused what was asked under this id. */
+  refused(id: number, reason: () => QuorateError): void {
+    this.proposals.refused(id, reason);
+    this.reads.refused(id, reason);
+    this.requests.reject(id, reason);
+  }
+
+  /** The machine refused a proposal or a read, since too many wait. */
+  overloaded(id: number): void {
+    this.proposals.refused(id, () => this.proposals.overloaded());
+    this.reads.refused(id, () => this.reads.overloaded());
+  }
+
+  /** A read is linearizable once the state machine has applied everything up to `index`. */
+  readable(id: number, index: number): void {
+    this.reads.readable(id, index, this.#index);
+  }
+
+  /** Resolves when the state machine has applied everything up to `index`. */
+  reached(index: number, options?: CallOptions): Promise<void> {
+    return this.reads.reached(index, this.#index, options);
+  }
+
+  /** Applies entries, after all that came before. Other work has its turn in between, or a leader that replays its log loses its office. */
+  apply(entries: readonly Entry[]): void {
+    for (let at = 0, end = 0; at < entries.length; at = end) {
+      end = endOfStep(entries, at);
+      const step = at === 0 && end === entries.length ? entries : entries.slice(at, end);
+      this.run(() => this.#rest());
+      this.run(() => this.#apply(step));
+    }
+  }
+
+  /** Waits for a turn of the event loop when the state machine was busy for long. */
+  #rest(): void | Promise<void> {
+    if (this.#busyMs < REST_AFTER_MS) return;
+    this.#busyMs = 0;
+    return new Promise((resolve) => soon(this.#options.clock, resolve));
+  }
+
+  /** Runs a job after those that the state machine is busy with. */
+  run(job: () => void | Promise<void>): void {
+    this.#stateMachine.run(job);
+  }
+
+  #apply(entries: readonly Entry[]): void | Promise<void> {
+    const commands = entries
+      .filter((entry): entry is Entry & CommittedCommand => entry.type === 'command')
+      .map(compact);
+    const begunAt = this.#options.clock.now();
+    const results = commands.length === 0 ? [] : this.#resultsOf(commands);
+    this.#busyMs += this.#options.clock.now() - begunAt;
+    if (results instanceof Promise) return results.then((settled) => this.#applied(entries, commands, settled));
+    this.#applied(entries, commands, results);
+  }
+
+  /** Says where the state machine failed, if it does: whoever corrects it must know. */
+  #resultsOf(commands: readonly CommittedCommand[]): readonly Result[] | Promise<readonly Result[]> {
+    const fail = (error: unknown): never => {
+      throw applyError(error, commands);
+    };
+    try {
+      const results = applyTo(this.#options.stateMachine, commands);
+      return results instanceof Promise ? results.catch(fail) : results;
+    } catch (error) {
+      return fail(error);
+    }
+  }
+
+  #applied(entries: readonly Entry[], commands: readonly CommittedCommand[], results: readonly Result[]): void {
+    requireResults(results, commands);
+    const now = this.#options.clock.now();
+    let next = 0;
+    for (const entry of entries) {
+      if (entry.type !== 'command') this.proposals.applied(entry.index, null, undefined, now);
+      else this.proposals.applied(entry.index, this.#options.termOf(entry), results[next++], now);
+    }
+    this.#index = entries.at(-1)!.index;
+    this.#hasCommands ||= commands.length > 0;
+    this.reads.applied(this.#index);
+    this.#options.submit({ type: 'applied', index: this.#index });
+    const bytes = commands.reduce((sum, { data }) => sum + data.length, 0);
+    this.#options.applied(entries, bytes);
+  }
+
+  /** The state machine was restored from a snapshot as of `index`. */
+  installed(index: number): void {
+    this.#index = index;
+    this.#hasCommands = true;
+    this.proposals.overtaken(index);
+    this.reads.applied(index);
+  }
+
+  /** The node is over: rejects what is open. */
+  close(reason: Error): void {
+    this.#stateMachine.close();
+    this.proposals.close(reason);
+    this.reads.close(reason);
+    this.requests.close(reason);
+  }
+}
+
+/** Where the entries end that the state machine gets together. */
+function endOfStep(entries: readonly AnyEntry[], start: number): number {
+  let end = start;
+  for (let bytes = 0; end < entries.length && end - start < MOST_ENTRIES && bytes < MOST_BYTES; end++) {
+    const { type, data } = entries[end]!;
+    if (type === 'command') bytes += (data as Uint8Array).length;
+  }
+  return end;
+}
+
+/** A state machine may keep a command for long, and must not keep the message in which it came. */
+function compact(command: CommittedCommand): CommittedCommand {
+  const data = compactBytes(command.data);
+  return data === command.data ? command : { index: command.index, data };
+}

@@ -1,0 +1,122 @@
+import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { MAX_MEMBERS } from '../../io/driver/members.js';
+import type { Refusal } from './log-machine.js';
+import type { MemberProblem } from './problems.js';
+import type { CommittedCommand } from './state-machine.js';
+
+/** Another node leads, or none does. Code `not-leader`. Nothing of the request happened: ask `leader`. */
+export class NotLeaderError extends QuorateError {
+  static override get name(): string {
+    return 'NotLeaderError';
+  }
+
+  /** Who leads, as far as this node knows. */
+  readonly leader: NodeId | null;
+
+  constructor(leader: NodeId | null, options: QuorateErrorOptions = {}) {
+    super(
+      'not-leader',
+      leader === null
+        ? 'no leader is known now; try again soon, or see why in status().problems'
+        : `this node does not lead; ${leader} does`,
+      options,
+    );
+    this.leader = leader;
+  }
+
+  /** What a client on the other side of a request gets to know: the leader. */
+  get details(): { readonly leader: NodeId | null } {
+    return { leader: this.leader };
+  }
+}
+
+/** A command is larger than `place`, a message or the queue of proposals, can take. Code `too-large`. */
+export function tooLargeError(bytes: number, limit: number, place: string): QuorateError {
+  const found = `the command has ${bytes} bytes; at most ${limit} fit into ${place}`;
+  return new QuorateError('too-large', `${found}; split it into several`);
+}
+
+/** Another leader's entry was committed in the place of this proposal. Code `replaced`: it was not and will not be applied. */
+export function replacedError(): QuorateError {
+  return new QuorateError('replaced', 'a new leader replaced the proposal before it was committed; propose it again');
+}
+
+/** The node lost sight of a proposal. Code `proposal-lost`, outcome `unknown`. */
+export function lostError(): QuorateError {
+  return lost('the proposal', 'read the state machine to find out');
+}
+
+/** The node lost sight of a change of members. Code `proposal-lost`, outcome `unknown`. */
+export function lostChangeError(): QuorateError {
+  return lost('the change of members', 'look at the members in status()');
+}
+
+function lost(what: string, advice: string): QuorateError {
+  const message = `it is unknown whether ${what} took effect; ${advice}`;
+  return new QuorateError('proposal-lost', message, { outcome: 'unknown' });
+}
+
+/** Another change of members is under way. Code `change-in-progress`. */
+export function changingError(): QuorateError {
+  return new QuorateError('change-in-progress', 'another change of members is under way; wait until it ends');
+}
+
+/** The requested list of members is invalid. Code `invalid-change`. */
+export function invalidChangeError(): QuorateError {
+  return new QuorateError(
+    'invalid-change',
+    `a cluster has 1 to ${MAX_MEMBERS} members, each named once, and at least one of them votes`,
+  );
+}
+
+/** What the caller is told of something that a machine refused, for another reason than that too much waits. */
+export function refusedError(reason: Exclude<Refusal, 'overloaded'>, leader: NodeId | null): QuorateError {
+  switch (reason) {
+    case 'notLeader':
+      return new NotLeaderError(leader);
+    case 'transferring':
+      return new QuorateError('transferring', 'leadership is being handed over; ask the next leader in a moment');
+    case 'changing':
+      return changingError();
+    case 'invalidChange':
+      return invalidChangeError();
+    case 'noSuccessor':
+      return new QuorateError('no-successor', 'no voter can take over: name one that is up, or start one');
+    case 'timeout':
+      return new QuorateError(
+        'transfer-timeout',
+        'no new leader appeared in time; the successor may still become one',
+        {
+          outcome: 'unknown',
+        },
+      );
+  }
+}
+
+/** The state machine threw, or rejected, where it must have a result. Code `state-machine`. */
+export function applyError(cause: unknown, commands: readonly CommittedCommand[]): QuorateError {
+  const [first, last] = [commands[0]!.index, commands.at(-1)!.index];
+  const place = first === last ? `entry ${first}` : `one of the entries ${first} to ${last}`;
+  const found = `the state machine threw while applying ${place}: ${cause instanceof Error ? cause.message : String(cause)}`;
+  if (isQuorateError(cause)) return new QuorateError('state-machine', found, { cause }); // which has a remedy of its own
+  const remedy = 'every member will fail there: fix the state machine, then restart the servers';
+  return new QuorateError('state-machine', `${found}; ${remedy}`, { cause });
+}
+
+/** Another member knows this one with another journal. Code `journal-lost`. */
+export function journalLostError(id: NodeId, by: NodeId): QuorateError {
+  const found = `${id} has a new journal, but ${by} knows it by another one`;
+  const why = 'that one holds its votes and acknowledgements, and the member must not forget them';
+  const remedy = 'give it that journal back; if it is lost, leave the member down, or replace it by a new member';
+  return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`);
+}
+
+/** A new voter does not answer. Code `timeout`, outcome `unknown`. */
+export function silentError(id: NodeId, timeoutMs: number, problems: readonly MemberProblem[]): QuorateError {
+  const problem = problems.find(({ member }) => member === id);
+  const why = problem === undefined ? '' : ` (${problem.message})`;
+  const remedy = 'it stays a learner: start it and make the change again, or remove it';
+  const message = `the change of members was given up, since ${id} did not answer for ${timeoutMs} ms${why}; ${remedy}`;
+  return new QuorateError('timeout', message, { outcome: 'unknown' });
+}

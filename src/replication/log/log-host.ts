@@ -1,0 +1,427 @@
+import { checkBytes, copyBytes } from '../../base/core/bytes.js';
+import { QuorateError } from '../../base/core/errors.js';
+import type { JournalRecord } from '../../base/core/journal.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkNumber, checkOptions } from '../../base/core/options.js';
+import { reporter, type Report } from '../../base/core/report.js';
+import { trySend } from '../../base/core/transport.js';
+import {
+  checkSignal,
+  linkAbort,
+  onDeadline,
+  pauseInBackground,
+  watchLimit,
+  whileHeld,
+} from '../../base/waiting/index.js';
+import { appendRecords } from '../../io/driver/append-records.js';
+import { ChannelDriver, type ChannelDriverOptions } from '../../io/driver/channel-driver.js';
+import { checkpointChunks } from '../../io/driver/checkpoint.js';
+import { maxPayloadBytes, smallestMessage } from '../../io/driver/group.js';
+import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import { idsOf, type Member } from '../../io/driver/members.js';
+import { isRoutine, tell } from '../../io/driver/node-events.js';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import { AppliedLog, type AnyEntry, type AppliedLogOptions } from './applied-log.js';
+import { CommitNotices, type CommitRole } from './commit-notices.js';
+import { journalLostError, lostChangeError, refusedError, silentError } from './log-errors.js';
+import type { LogMachineCommand, LogMachineOutput } from './log-machine.js';
+import type { ResolvedLogNodeOptions } from './log-options.js';
+import { checkChange, targetOf } from './membership.js';
+import {
+  failureProblem,
+  findProblems,
+  type Acquaintance,
+  type MemberProblem,
+  type ProtocolStanding,
+} from './problems.js';
+import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from './ready.js';
+import type { LogLimits, LogNodeMetrics, LogNodeStatus, MembershipRequest } from './replicated-log.js';
+import { RoundTrips, type RoundsOf } from './round-trips.js';
+import { openSnapshot } from './snapshot-header.js';
+import { SnapshotTaking, type SnapshotTakingOptions, type StoredSnapshot } from './snapshot-taking.js';
+import { restoreFrom } from './state-machine.js';
+
+/** How often the silence of a new voter is looked at, within the time that it may last. */
+const LOOKS = 10;
+
+/** What of its status the host of a log knows, and not the machine. */
+export type HostStatus = Pick<
+  LogNodeStatus,
+  | 'failed'
+  | 'problems'
+  | 'malformed'
+  | 'droppedMessages'
+  | 'appliedIndex'
+  | 'lastSnapshot'
+  | 'snapshotFailure'
+  | 'metrics'
+  | 'limits'
+>;
+
+type CallQueues = Readonly<Record<'proposals' | 'reads', number>>;
+
+interface Emitter {
+  emit(event: 'tooLarge', entry: { readonly member: NodeId; readonly index: number }): boolean;
+  emit(event: 'snapshot' | 'installed', index: number): boolean;
+  emit(event: 'snapshotFailed' | 'failed', error: unknown): boolean;
+}
+
+/** What every machine of a replicated log has in its state. */
+interface LogState extends Acquaintance {
+  readonly lastApplied: number;
+  readonly log: { readonly snapshotIndex: number };
+}
+
+/** What a {@link LogHost} is made with: the options of a node, what its protocol does in its own way, and what the node adds. */
+export interface LogHostOptions<Message, Command, Output, Write, State, Entry, Result>
+  extends
+    ResolvedLogNodeOptions<Result>,
+    Pick<
+      ChannelDriverOptions<Message, NoInfer<Command> | LogMachineCommand<Entry>, Output, Write, State>,
+      'channel' | 'machine' | 'parse' | 'dropped' | 'deliver'
+    >,
+    Pick<
+      AppliedLogOptions<Command, Entry, Result>,
+      'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
+    >,
+    Pick<SnapshotTakingOptions, 'maxTrailingEntries' | 'isSending'> {
+  readonly electionTimeoutMs: number;
+  readonly heartbeatIntervalMs: number;
+  readonly stalledWriteMs: number;
+  /** What the protocol knows of the reasons why nothing happens. Leaders: who was silent for so long. */
+  readonly standing: (silentMs: number) => ProtocolStanding;
+  readonly encode: (group: string, writes: readonly Write[]) => readonly JournalRecord[];
+  readonly decodeEntry: (record: JournalRecord) => Entry;
+  /** Tells heartbeats and their answers from other messages. */
+  readonly roundsOf: RoundsOf<Message>;
+  /** Tells notices of the commit index, and the messages that make them needless. */
+  readonly commitRoleOf: (message: Message) => CommitRole;
+  /** Who the members are now. */
+  readonly currentMembers: () => readonly Member[];
+  /** Whether no command was ever in the log. */
+  readonly isNew: () => boolean;
+  /** Entries were applied. Default: nobody wants to know. */
+  readonly applied?: (entries: readonly Entry[]) => void;
+  /** The node, whose events those of {@link LogNodeEvents} are. */
+  readonly events: Emitter;
+  /** The node is over. Default: nobody wants to know. */
+  readonly ended?: (reason: Error) => void;
+}
+
+/**
+ * Runs the machine of a replicated log for its node, whatever protocol agrees on it: applies what is committed, answers calls,
+ * takes snapshots, reads the log from the journal, and has the transport reach the members.
+ */
+export class LogHost<Message, Command, Output, Write, State extends LogState, Entry extends AnyEntry, Result> {
+  readonly driver: ChannelDriver<Message, Command | LogMachineCommand<Entry>, Output, Write, State>;
+  readonly log: AppliedLog<Command, Entry, Result>;
+  readonly snapshots: SnapshotTaking;
+  readonly addresses: MemberAddresses;
+  #leader: NodeId | null = null;
+  #leaderChanges = 0;
+  readonly #roundTrips: RoundTrips<Message>;
+  readonly #notices: CommitNotices<Message>;
+  readonly #options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>;
+  readonly #firstCommand: Uint8Array | null;
+  readonly #over = new AbortController();
+  readonly #limits: LogLimits;
+  readonly #report: Report;
+  /** Callers of `snapshot`, who learn of a failure themselves. */
+  #snapshotCalls = 0;
+
+  /** @throws what the transport throws: then the node does not take part */
+  constructor(options: LogHostOptions<Message, Command, Output, Write, State, Entry, Result>) {
+    const { machine, journal, group, channel, transport, stateMachine, encode, events } = options;
+    const state = machine.state();
+    this.#options = options;
+    this.#report = reporter(options, `a task of the log ${group} failed`);
+    this.#limits = { reads: options.maxPendingReads, proposedBytes: options.maxProposedBytes };
+    const memberIds = (): NodeId[] => options.currentMembers().map(({ id }) => id);
+    this.log = new AppliedLog<Command, Entry, Result>({
+      ...options,
+      appliedIndex: state.lastApplied,
+      maxCommandBytes: maxPayloadBytes(channel),
+      takenByAll: () => maxPayloadBytes(channel, memberIds()),
+      smallestMessage: () => smallestMessage(channel, memberIds()),
+      submit: (command) => this.driver.command(command),
+      applied: (entries, bytes) => {
+        options.applied?.(entries);
+        this.snapshots.applied(bytes);
+      },
+      failed: (error) => this.driver.fail(error),
+    });
+    const first = stateMachine.firstCommand?.();
+    if (first !== undefined) this.log.checkCommand(checkBytes('what firstCommand returned', first));
+    this.#firstCommand = first === undefined ? null : copyBytes(first);
+    this.snapshots = new SnapshotTaking({
+      ...options,
+      appliedIndex: () => this.log.snapshotIndex,
+      snapshotIndex: () => state.log.snapshotIndex,
+      isOver: () => this.driver.over !== null,
+      run: (job) => this.log.run(job),
+      submit: (index) => this.driver.command({ type: 'snapshot', index }),
+      failed: (error) => tell(() => events.emit('snapshotFailed', error) || this.unheard(error)),
+      fail: (error) => this.driver.fail(error),
+    });
+    const { clock, commitRoleOf: roleOf } = options;
+    const roundTrips = (this.#roundTrips = new RoundTrips(clock, options.roundsOf));
+    this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
+    this.driver = new ChannelDriver({
+      ...options,
+      holds: (to, message) => this.#notices.holds(to, message),
+      sent: (to, message) => roundTrips.sent(to, message),
+      received: (from, message) => roundTrips.received(from, message),
+      store: (writes, stored) => appendRecords(journal, encode(group, writes), stored),
+      peerChanged: () => this.#offerFirstCommand(),
+      ended: (reason) => this.#ended(reason),
+      failed: (error) => tell(() => events.emit('failed', error) || this.unheard(error)),
+    });
+    this.addresses = new MemberAddresses(transport);
+    try {
+      this.addresses.add(options.currentMembers());
+      this.#offerFirstCommand();
+    } catch (error) {
+      this.driver.close(); // nobody would have the node that takes part
+      throw error;
+    }
+  }
+
+  /**
+   * Tells the machine what a new log begins with: when the node starts, and when somebody came or went. With nothing, while a
+   * member is connected whose version does not know such commands.
+   */
+  #offerFirstCommand(): void {
+    const { isNew, currentMembers, transport } = this.#options;
+    if (this.#firstCommand === null || !isNew()) return;
+    const members = idsOf(currentMembers());
+    const isOld = transport.status().peers.some(({ id, connected, features }) => {
+      return connected && members.includes(id) && features?.includes('first-command') === false;
+    });
+    this.driver.command({ type: 'firstCommand', data: isOld ? null : this.#firstCommand });
+  }
+
+  /** The log, for a call. @throws ClosedError once the node is over */
+  requireOpen(): AppliedLog<Command, Entry, Result> {
+    this.driver.requireOpen();
+    return this.log;
+  }
+
+  /** Does what machines of all protocols ask for. */
+  deliver(output: LogMachineOutput<Entry>): void {
+    switch (output.type) {
+      case 'apply':
+        return this.log.apply(output.entries);
+      case 'readable':
+        return this.log.readable(output.id, output.index);
+      case 'membersChanged':
+        return this.log.requests.resolve(output.id, output.index);
+      case 'lost':
+        return this.log.requests.reject(output.id, lostChangeError);
+      case 'refused': {
+        const { id, reason, leader } = output;
+        return reason === 'overloaded'
+          ? this.log.overloaded(id)
+          : this.log.refused(id, () => refusedError(reason, leader));
+      }
+      case 'readLog':
+        return this.#readLog(output);
+      case 'tooLarge':
+        return this.#tooLarge(output);
+      case 'snapshotNeeded':
+        return void this.snapshots.take().catch(() => this.#snapshotNotTaken());
+      case 'denied':
+        return this.driver.fail(journalLostError(this.#options.transport.id, output.by));
+    }
+  }
+
+  #tooLarge({ peer: member, index }: LogMachineOutput<Entry> & { type: 'tooLarge' }): void {
+    const remedy = 'it gets a snapshot instead; give all members the same maxFrameBytes';
+    const message = `entry ${index} does not fit into a message to ${member}, so ${remedy}`;
+    const error = new QuorateError('too-large', message);
+    tell(() => this.#options.events.emit('tooLarge', { member, index }) || this.#report(error));
+  }
+
+  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. */
+  unheard(error: unknown): void {
+    if (this.driver.failed !== null && this.#options.onError === undefined) throw error;
+    if (this.driver.failed !== null || this.#snapshotCalls === 0) this.#report(error);
+  }
+
+  /** Notes who leads. Returns whether that is news. */
+  noteLeader(leader: NodeId | null): boolean {
+    if (leader === this.#leader) return false;
+    this.#leader = leader;
+    if (leader !== null) this.#leaderChanges++;
+    return true;
+  }
+
+  /** Takes a snapshot for a caller. */
+  async snapshot(): Promise<number> {
+    this.driver.requireOpen();
+    this.#snapshotCalls++;
+    return whileHeld(this.#options.clock, this.snapshots.take()).finally(() => this.#snapshotCalls--);
+  }
+
+  /** The snapshot of another member did not arrive, or was not stored. The machine asks for it again. */
+  installFailed(error: unknown): void {
+    if (this.driver.over === null && !isRoutine(error)) this.#report(error);
+    this.snapshots.checkJournal();
+  }
+
+  /** An event has said why. The machine will ask for another one, but not without a pause. */
+  async #snapshotNotTaken(): Promise<void> {
+    await this.heartbeat();
+    this.driver.command({ type: 'snapshotNotTaken' });
+  }
+
+  #readLog({ reader, from, to, maxBytes }: LogMachineOutput<Entry> & { type: 'readLog' }): void {
+    const { journal, group, decodeEntry } = this.#options;
+    journal
+      .read(group, from, to, { maxBytes })
+      .then(async (records) => {
+        // A checkpoint has just cut these off, and the machine hears of it in a moment: until then it would ask without end.
+        if (records[0]?.index !== from) await this.heartbeat();
+        this.driver.command({ type: 'logRead', reader, entries: records.map(decodeEntry) });
+      })
+      .catch((error: unknown) => this.driver.fail(error));
+  }
+
+  /** Resolves after the time from one heartbeat to the next, or as soon as the signal aborts; default when the node ends. */
+  heartbeat(signal = this.#over.signal): Promise<void> {
+    return pauseInBackground(this.#options.clock, this.#options.heartbeatIntervalMs, signal);
+  }
+
+  /** Stores the snapshot that was taken, with the log from `firstIndex` on behind it. */
+  storeSnapshot(snapshot: Omit<StoredSnapshot, 'carry'>, firstIndex: number, carry: readonly Write[]): void {
+    const { encode, group, events } = this.#options;
+    this.snapshots.store({ ...snapshot, carry: encode(group, carry) }, ({ index }) => {
+      this.driver.command({ type: 'compacted', index, firstIndex });
+      tell(() => events.emit('snapshot', index));
+    });
+  }
+
+  /** The checkpoint of another member is durable here: restores the state machine from it, then calls `installed`. */
+  install(index: number, installed: () => void): void {
+    const { journal, group, stateMachine, events } = this.#options;
+    this.log.run(async () => {
+      const { rest } = await openSnapshot(checkpointChunks(journal, group));
+      await restoreFrom(stateMachine, rest);
+      if (this.driver.over !== null) return;
+      this.snapshots.installed(index);
+      this.log.installed(index);
+      tell(() => events.emit('installed', index));
+      installed();
+    });
+  }
+
+  /** Resolves when a linearizable read succeeded here. @throws NotReadyError, ClosedError, and the reason of the signal */
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
+    if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+    checkCallOptions('ready', options, 'signal timeoutMs');
+    const signal = checkSignal(options.signal);
+    const { transport, clock, standing, electionTimeoutMs } = this.#options;
+    const isMember = (): boolean => standing(electionTimeoutMs).isMember; // those that were removed can read for a while
+    const end = new AbortController();
+    const giveUp = (): void => end.abort();
+    const unwatch = watchLimit({ clock, timeoutMs, signal }, giveUp, giveUp);
+    try {
+      while (!end.signal.aborted) {
+        if (await this.log.reads.read({ signal: end.signal }).then(isMember, () => false)) return;
+        const cause = this.driver.failed;
+        if (cause !== null) throw new NotReadyError(`${transport.id} is over`, this.#problems(), { cause });
+        this.driver.requireOpen();
+        await this.heartbeat(end.signal);
+      }
+      signal?.throwIfAborted();
+      throw new NotReadyError(`${transport.id} is not ready after ${timeoutMs} ms`, this.#problems());
+    } finally {
+      unwatch();
+    }
+  }
+
+  /** Catching up may take long, and is waited for. A new voter that is silent for `callTimeoutMs` never will catch up. */
+  async changeMembers(request: MembershipRequest, options: CallOptions = {}): Promise<void> {
+    checkCallOptions('changeMembers', options);
+    const { requests } = this.requireOpen();
+    const { clock, transport, callTimeoutMs: timeoutMs, standing } = this.#options;
+    const change = checkChange(request, transport);
+    const wanted = idsOf(targetOf({ voters: [], learners: [] }, change).voters);
+    const end = new AbortController();
+    const unlink = linkAbort(end, [checkSignal(options.signal)]);
+    const look = (): void => {
+      const { voters, silent } = standing(timeoutMs);
+      const absent = silent.find((id) => wanted.includes(id) && !voters.includes(id));
+      if (absent === undefined) cancel = onDeadline(clock, timeoutMs / LOOKS, look);
+      else end.abort(silentError(absent, timeoutMs, this.#problems()));
+    };
+    let cancel = onDeadline(clock, timeoutMs, look);
+    try {
+      await whileHeld(clock, requests.change(change, { signal: end.signal }));
+    } finally {
+      cancel();
+      unlink();
+    }
+  }
+
+  #problems(): MemberProblem[] {
+    const { transport, machine, currentMembers, standing, stalledWriteMs, electionTimeoutMs } = this.#options;
+    const { id } = transport;
+    if (this.driver.failed !== null) return [failureProblem(id, this.driver.failed)];
+    if (this.driver.over !== null) return [];
+    const { diskSilentMs } = this.driver;
+    return findProblems({
+      ...standing(electionTimeoutMs),
+      id,
+      state: machine.state(),
+      members: currentMembers(),
+      diskSilentMs: diskSilentMs >= stalledWriteMs ? diskSilentMs : 0,
+      transport: transport.status(),
+    });
+  }
+
+  /** The status of the node, of what its machine does and how much waits there. A node that is over leads nobody. */
+  status<Machine, Queues>(
+    machine: Machine,
+    queues: Queues,
+  ): Machine & HostStatus & { readonly queues: Queues & CallQueues } {
+    const findNow = (): MemberProblem[] => this.#problems();
+    const readMetrics = (): LogNodeMetrics => this.#metrics();
+    return {
+      ...machine,
+      ...(this.driver.over !== null && { role: 'follower' as const, leader: null, peers: [] }),
+      ...this.driver.status,
+      // Looked for when somebody asks: that takes longer than all the rest, and programs ask for who leads at each call.
+      get problems() {
+        return findNow();
+      },
+      get metrics() {
+        return readMetrics();
+      },
+      appliedIndex: this.log.index,
+      lastSnapshot: this.snapshots.last,
+      snapshotFailure: this.snapshots.failure,
+      limits: this.#limits,
+      queues: { proposals: this.log.proposals.size, reads: this.log.reads.size, ...queues },
+    };
+  }
+
+  #metrics(): LogNodeMetrics {
+    const { proposals } = this.log;
+    return {
+      leaderChanges: this.#leaderChanges,
+      failedProposals: proposals.failed,
+      proposalSeconds: proposals.seconds.status(),
+      roundTripSeconds: this.#roundTrips.status(idsOf(this.#options.currentMembers())),
+    };
+  }
+
+  #ended(reason: Error): void {
+    this.#notices.flush();
+    this.#over.abort();
+    this.log.close(reason);
+    this.snapshots.close(reason);
+    this.addresses.close();
+    this.#options.ended?.(reason);
+  }
+}

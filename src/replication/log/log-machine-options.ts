@@ -1,0 +1,134 @@
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkBoolean, checkNumber, type NumberRange } from '../../base/core/options.js';
+import { ELECTION_TIMEOUT_MS } from './log-options.js';
+
+/** What the machine of any replicated log is made with. */
+export interface LogMachineOptions {
+  /** This member. */
+  readonly id: NodeId;
+  /**
+   * How long a member hears nothing from a leader before it wants to lead: at least this, at most twice this, drawn anew each
+   * time so that two of them do not tie for ever.
+   * @defaultValue 1000: ten heartbeats, far above the round trip and the pauses of a garbage collector
+   */
+  readonly electionTimeoutMs?: number;
+  /**
+   * How often a leader shows that it is alive.
+   * @defaultValue a tenth of `electionTimeoutMs`, so that a few may be lost
+   */
+  readonly heartbeatIntervalMs?: number;
+  /**
+   * Whether a leader answers reads without asking the others while it holds a lease: while a quorum has answered a heartbeat
+   * that was sent so recently that nobody helps another one into office yet (Ongaro's thesis, section 6.4.1). Saves a round
+   * trip, and costs a guarantee that nothing else here needs: the clocks of all members must run at the same rate, but for
+   * `maxClockDrift`, and must go on while a machine is suspended. Else a read may show an old state. The same on all members,
+   * as `electionTimeoutMs`.
+   * @defaultValue `false`: a read waits for a round of heartbeats, and is right whatever the clocks do
+   */
+  readonly leaseReads?: boolean;
+  /**
+   * By how much the clock of one member may run faster than that of another, as a fraction. Shortens leases.
+   * @defaultValue 0.1: far above what clocks of computers do, and a lease still outlasts many heartbeats
+   */
+  readonly maxClockDrift?: number;
+  /**
+   * The most bytes of entries handed to the state machine at once.
+   * @defaultValue 1 MiB: one batch does not stall the event loop
+   */
+  readonly maxApplyBytes?: number;
+  /**
+   * How many reads may wait for confirmation; more are refused.
+   * @defaultValue 10000
+   */
+  readonly maxPendingReads?: number;
+  /**
+   * How many bytes of committed and durable entries stay in memory for members that lack them; older ones are read from the
+   * journal. What all have does not stay.
+   * @defaultValue 64 MiB
+   */
+  readonly logMemoryBytes?: number;
+  /**
+   * How many entries behind a snapshot stay in the journal all the same, for members that are a little behind.
+   * @defaultValue 10000
+   */
+  readonly trailingEntries?: number;
+  /**
+   * How many entries behind a snapshot stay at most for the sake of a member that answers and needs them: sending it the
+   * snapshot would take longer, and would never end where the log grows faster than a snapshot travels.
+   * @defaultValue ten times `trailingEntries`, but at least 100000: a busy log grows by so many in seconds
+   */
+  readonly maxTrailingEntries?: number;
+  /**
+   * How long entries may wait, in milliseconds, for a disk that finishes nothing before a leader steps down: a leader whose disk
+   * hangs must not keep the others from one whose disk works. One that is only slow, and goes on, may lead.
+   * @defaultValue `electionTimeoutMs`: the others wait no longer for a leader that is gone
+   */
+  readonly stalledWriteMs?: number;
+  /**
+   * Seeds the election timeouts; each member of a cluster may have the same.
+   * @defaultValue 0; a node draws one
+   */
+  readonly seed?: number;
+  /**
+   * Another number for each run of the member, so that an answer to a question of an earlier run is not taken for one of this.
+   * @defaultValue 0, which is for tests; a node draws one
+   */
+  readonly incarnation?: number;
+}
+
+/** Limits of numbers by option. Other numbers are whole, and at least 1. */
+export type Limits<Options> = { readonly [Name in keyof Options]?: NumberRange };
+
+/** Limits of a fraction, and of a whole number that may be 0. */
+export const FRACTION: NumberRange = { min: 0, max: 1, integer: false };
+const ANY: NumberRange = { min: 0 };
+const TRAILING_ENTRIES = 10_000;
+
+/**
+ * Checks the options of a machine and fills in the defaults.
+ *
+ * @param own - the defaults of what only this protocol has, and its limits
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function resolveLogMachineOptions<Options extends LogMachineOptions>(
+  options: Options,
+  own: Required<Omit<Options, keyof LogMachineOptions>>,
+  ownLimits: Limits<Options>,
+): Required<Options> {
+  const { electionTimeoutMs = ELECTION_TIMEOUT_MS, trailingEntries = TRAILING_ENTRIES } = options;
+  // The types of the defaults say how each value is checked.
+  const values = {
+    electionTimeoutMs: ELECTION_TIMEOUT_MS,
+    heartbeatIntervalMs: electionTimeoutMs / 10,
+    leaseReads: false,
+    maxClockDrift: 0.1,
+    maxApplyBytes: 1024 * 1024,
+    maxPendingReads: 10_000,
+    logMemoryBytes: 64 * 1024 * 1024,
+    trailingEntries: TRAILING_ENTRIES,
+    maxTrailingEntries: Math.max(10 * trailingEntries, 100_000),
+    stalledWriteMs: electionTimeoutMs,
+    seed: 0,
+    incarnation: 0,
+    ...own,
+  } as unknown as Record<string, unknown>;
+  const limits: Readonly<Record<string, NumberRange>> = {
+    electionTimeoutMs: { min: 1, max: 3_600_000, integer: false },
+    heartbeatIntervalMs: { min: 1e-3, max: electionTimeoutMs / 2, integer: false },
+    maxClockDrift: FRACTION,
+    logMemoryBytes: ANY,
+    trailingEntries: ANY,
+    maxTrailingEntries: { min: trailingEntries },
+    stalledWriteMs: { min: 1, integer: false },
+    seed: ANY,
+    incarnation: ANY,
+    ...ownLimits,
+  };
+  for (const name of Object.keys(values)) {
+    const value = (options as unknown as Record<string, unknown>)[name] ?? values[name];
+    if (typeof values[name] === 'number') checkNumber(name, value, limits[name] ?? { min: 1 });
+    if (typeof values[name] === 'boolean') checkBoolean(name, value);
+    values[name] = value;
+  }
+  return { id: checkNodeId('id', options.id), ...values } as unknown as Required<Options>;
+}

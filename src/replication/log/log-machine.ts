@@ -1,0 +1,86 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import type { MembershipChange } from './replicated-log.js';
+
+/**
+ * What the machine of any replicated log is asked by its host, and the host's answers to outputs that asked for help.
+ *
+ * @typeParam Entry - what the log consists of
+ */
+export type LogMachineCommand<Entry> =
+  /** Replicate payloads, each as one entry, in this order. Answered by `accepted` or `refused` with the same id. */
+  | { readonly type: 'propose'; readonly id: number; readonly payloads: readonly Uint8Array[] }
+  /** Find an index from which a read is linearizable. Answered by `readable` or `refused` with the same id. */
+  | { readonly type: 'read'; readonly id: number }
+  /**
+   * Change who the members are. Answered by `membersChanged` when the last step of the change is committed, or by `refused` or
+   * `lost`, with the same id.
+   */
+  | { readonly type: 'changeMembers'; readonly id: number; readonly change: MembershipChange }
+  /** Give a change up that still waits; one that has begun may take place all the same. Answered by `lost`. */
+  | { readonly type: 'cancelChange'; readonly id: number }
+  /** What a log begins with in which no command ever was, should this node be the first to lead; `null` for nothing. */
+  | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
+  /** The entries of a message to another member may have so many bytes: what was dropped may have had more. */
+  | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
+  /** Answers `apply`: the state machine has applied everything up to `index`. */
+  | { readonly type: 'applied'; readonly index: number }
+  /** Answers `readLog`: what the journal has; empty when it has none of it. */
+  | { readonly type: 'logRead'; readonly reader: NodeId; readonly entries: readonly Entry[] }
+  /** The host took a snapshot of the state machine at `index` and asks how to store it: answered by `checkpoint`. */
+  | { readonly type: 'snapshot'; readonly index: number }
+  /** Answers `snapshotNeeded`: it failed, a heartbeat interval ago. */
+  | { readonly type: 'snapshotNotTaken' }
+  /** Answers `checkpoint`: it is durable. */
+  | { readonly type: 'compacted'; readonly index: number; readonly firstIndex: number };
+
+/** Why the machine of a replicated log refuses something. Nothing of it has happened or will happen, but for `timeout`. */
+export type Refusal =
+  /** Another node leads, or none does. */
+  | 'notLeader'
+  /** A limit on what may be pending is reached. */
+  | 'overloaded'
+  /** The leader is handing over. */
+  | 'transferring'
+  /** Another change of members is under way. */
+  | 'changing'
+  /** The change would leave no voter, or more members than there may be, or it names one twice, or quorums would not meet. */
+  | 'invalidChange'
+  /** There is no such voter to hand over to, or none that answers. */
+  | 'noSuccessor'
+  /** Nobody is known to lead instead after an election timeout; the successor may, or may yet. A leader takes proposals again. */
+  | 'timeout';
+
+/**
+ * What the machine of any replicated log decides, and what it needs of its host.
+ *
+ * @typeParam Entry - what the log consists of
+ * @typeParam Reason - why the protocol may refuse something
+ */
+export type LogMachineOutput<Entry, Reason extends Refusal = Refusal> =
+  /** A proposal, a read or another request was refused; `leader` is who leads as far as is known. */
+  | { readonly type: 'refused'; readonly id: number; readonly reason: Reason; readonly leader: NodeId | null }
+  /** What was asked under this id may have happened, in part too, or may happen yet: it cannot be told here. */
+  | { readonly type: 'lost'; readonly id: number }
+  /** A change of members is committed, with its last step at `index`. */
+  | { readonly type: 'membersChanged'; readonly id: number; readonly index: number }
+  /** A read is linearizable once everything up to `index` is applied. */
+  | { readonly type: 'readable'; readonly id: number; readonly index: number }
+  /** Apply these committed entries, in order. Answer `applied`; the next come after that. */
+  | { readonly type: 'apply'; readonly entries: readonly Entry[] }
+  /** An entry fits into no message to a member that lacks it: that gets a snapshot, once there is one that covers the entry. */
+  | { readonly type: 'tooLarge'; readonly peer: NodeId; readonly index: number }
+  /** Take a snapshot of the state machine as it is: a member needs one. Answer `snapshot` or `snapshotNotTaken`. */
+  | { readonly type: 'snapshotNeeded' }
+  /** Read the records with these indexes from the journal, as many as `maxBytes` allows, at least one. Answer `logRead`. */
+  | {
+      readonly type: 'readLog';
+      readonly reader: NodeId;
+      readonly from: number;
+      readonly to: number;
+      readonly maxBytes: number;
+    }
+  /**
+   * Another member has known this one with another journal, so that this one lacks what it promised. It takes part in
+   * nothing from here on.
+   */
+  | { readonly type: 'denied'; readonly by: NodeId };

@@ -1,0 +1,101 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkBoolean, checkNumber } from '../../base/core/options.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import { checkStateMachine } from '../../io/driver/check-methods.js';
+import { newIdentity } from '../../io/driver/group.js';
+import type { Member } from '../../io/driver/members.js';
+import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.js';
+import type { StateMachine } from './state-machine.js';
+
+/** The default of `electionTimeoutMs` in every protocol: call timeouts, heartbeats and the limit for disks follow it. */
+export const ELECTION_TIMEOUT_MS = 1000;
+
+/** What every node of a replicated log is opened with. */
+export interface LogNodeOptions<Result = unknown> extends NodeOptions, ReportOptions {
+  /** What the log drives. */
+  readonly stateMachine: StateMachine<Result>;
+  /**
+   * The founding members, by id, with the addresses at which the others reach them (`null` when the transport knows
+   * them already). The same on each of them. Counts only while the journal is blank: afterwards the members are those
+   * in the log, and the option may stay as it is.
+   * @defaultValue none: a blank node then waits for a leader that has it as a member
+   */
+  readonly members?: Readonly<Record<NodeId, string | null>>;
+  /**
+   * Whether this is the first start of a cluster of which no member has ever run. Founding members with a blank journal
+   * ask the others before they take part: one that lost its journal has forgotten what the others count on, and must not
+   * come back as if it were new. For that more than a majority must be up once: all members of three. With `true` they do
+   * not wait for that, and a majority is enough to begin. Use it on the first start only, where not all members can be up;
+   * whoever sets it answers for it that nothing was lost.
+   * @defaultValue `false`
+   */
+  readonly newCluster?: boolean;
+  /**
+   * How long a proposal or read may stay undecided before it is given up with outcome `unknown`, and how
+   * long a new voter may say nothing before a change of members is.
+   * @defaultValue ten election timeouts: time for several elections
+   */
+  readonly callTimeoutMs?: number;
+  /**
+   * After how many applied entries a snapshot is taken and the log before it dropped; 0 for never.
+   * @defaultValue 100000: replaying so many takes a fraction of a second
+   */
+  readonly snapshotEveryEntries?: number;
+  /**
+   * After how many bytes of applied commands a snapshot is taken, if their number has not led to one before; 0 for never. No
+   * more than that stays in the journal behind a snapshot.
+   * @defaultValue 256 MiB: a restart reads so much in a second or two
+   */
+  readonly snapshotEveryBytes?: number;
+}
+
+/** The options of a log that replicas and members pass on to their node. */
+export const LOG_TUNING_KEYS = `members newCluster snapshotEveryEntries snapshotEveryBytes electionTimeoutMs
+  heartbeatIntervalMs leaseReads maxClockDrift maxApplyBytes maxPendingReads logMemoryBytes trailingEntries
+  maxTrailingEntries stalledWriteMs seed`;
+
+/** The other options of the node of any log. */
+export const LOG_NODE_KEYS = 'transport journal stateMachine clock group callTimeoutMs incarnation onError log';
+
+/** {@link LogNodeOptions}, checked and complete. */
+export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, ReportOptions {
+  readonly members: readonly Member[];
+  readonly stateMachine: StateMachine<Result>;
+  readonly newCluster: boolean;
+  /** The identity of the journal, should it have to be founded. */
+  readonly identity: string;
+  readonly callTimeoutMs: number;
+  readonly snapshotEveryEntries: number;
+  readonly snapshotEveryBytes: number;
+}
+
+/** What makes a blank node a founding member. */
+export type Founding = Pick<ResolvedLogNodeOptions<unknown>, 'members' | 'identity' | 'newCluster'>;
+
+/**
+ * Checks options and fills in the defaults.
+ *
+ * @param protocol - the group by default
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function resolveLogNodeOptions<Result>(
+  options: LogNodeOptions<Result> & { readonly electionTimeoutMs?: number },
+  protocol: string,
+): ResolvedLogNodeOptions<Result> {
+  const node = resolveNodeOptions(options, protocol);
+  const { stateMachine } = options;
+  checkStateMachine(stateMachine);
+  const time = { min: 1, integer: false };
+  const hour = { ...time, max: 3_600_000 };
+  const electionTimeoutMs = checkNumber('electionTimeoutMs', options.electionTimeoutMs ?? ELECTION_TIMEOUT_MS, hour);
+  return {
+    ...node,
+    ...checkReporting(options),
+    stateMachine,
+    newCluster: checkBoolean('newCluster', options.newCluster ?? false),
+    identity: newIdentity(node.transport.id),
+    callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 10 * electionTimeoutMs, time),
+    snapshotEveryEntries: checkNumber('snapshotEveryEntries', options.snapshotEveryEntries ?? 100_000, { min: 0 }),
+    snapshotEveryBytes: checkNumber('snapshotEveryBytes', options.snapshotEveryBytes ?? 256 * 1024 * 1024, { min: 0 }),
+  };
+}

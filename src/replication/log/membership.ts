@@ -1,0 +1,121 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkList, checkOptions } from '../../base/core/options.js';
+import type { Transport } from '../../base/core/transport.js';
+import {
+  checkMember,
+  idsOf,
+  inOrder,
+  MAX_MEMBERS,
+  parseMembers,
+  sameMembers,
+  type Member,
+} from '../../io/driver/members.js';
+import type { MembershipChange, MembershipRequest } from './replicated-log.js';
+
+/** Who is to vote and who is to learn only, each in ascending order of id. */
+export interface Membership {
+  readonly voters: readonly Member[];
+  readonly learners: readonly Member[];
+}
+
+/** Where a change leads that is made to what is there. */
+export function targetOf({ voters, learners }: Membership, change: MembershipChange): Membership {
+  if (change.type === 'set') {
+    const named = idsOf(change.voters);
+    const others = change.learners.filter(({ id }) => !named.includes(id));
+    return { voters: inOrder(change.voters), learners: inOrder(others) };
+  }
+  const changed = change.type === 'add' ? change.member.id : change.member;
+  const target = {
+    voters: voters.filter(({ id }) => id !== changed),
+    learners: learners.filter(({ id }) => id !== changed),
+  };
+  if (change.type === 'add') target[`${change.as}s`].push(change.member);
+  return { voters: inOrder(target.voters), learners: inOrder(target.learners) };
+}
+
+/**
+ * Whether a change can lead from the present members to others: somebody votes, nobody votes and learns, and on the way, where
+ * there are both, they are not too many for the others to take the step.
+ */
+export function isReachable(present: readonly NodeId[], { voters, learners }: Membership): boolean {
+  const named = idsOf(voters, learners);
+  const most = new Set([...present, ...named]).size;
+  return voters.length > 0 && named.length === voters.length + learners.length && most <= MAX_MEMBERS;
+}
+
+/**
+ * The first step on the way to other members: the present ones, and as learners those that are new; `null` when none is. A
+ * learner at a new address counts as new, or it might never be reached.
+ */
+export function withStrangers(current: Membership, target: Membership): Membership | null {
+  const voters = idsOf(current.voters);
+  const isKnown = ({ id, address }: Member): boolean =>
+    voters.includes(id) || current.learners.some((learner) => learner.id === id && learner.address === address);
+  const strangers = [...target.voters, ...target.learners].filter((member) => !isKnown(member));
+  if (strangers.length === 0) return null;
+  const others = current.learners.filter(({ id }) => !idsOf(strangers).includes(id));
+  return { voters: current.voters, learners: inOrder([...others, ...strangers]) };
+}
+
+/**
+ * The next step on the way to other members: they get the log first, as learners, and vote once they have caught up. `reached` when
+ * there is nothing left to do, `later` while a voter to be has not caught up.
+ */
+export function nextMembers(
+  current: Membership,
+  target: Membership,
+  hasCaughtUp: (id: NodeId) => boolean,
+): Membership | 'reached' | 'later' {
+  const joined = withStrangers(current, target);
+  if (joined !== null) return joined;
+  const voters = idsOf(current.voters);
+  if (!target.voters.every(({ id }) => voters.includes(id) || hasCaughtUp(id))) return 'later';
+  const isReached = sameMembers(current.voters, target.voters) && sameMembers(current.learners, target.learners);
+  return isReached ? 'reached' : { voters: target.voters, learners: target.learners };
+}
+
+/** Who the members are, in a value from outside; `undefined` when it does not say so. */
+export function parseMembership(value: unknown): Membership | undefined {
+  const given = Object(value) as Record<string, unknown>;
+  const voters = parseMembers(given.voters);
+  const learners = parseMembers(given.learners);
+  if (voters === undefined || learners === undefined) return undefined;
+  return learners.some(({ id }) => voters.some((voter) => voter.id === id)) ? undefined : { voters, learners };
+}
+
+/**
+ * A change of members, checked before it is written down for good.
+ *
+ * @param transport - what is to reach the members
+ * @throws InvalidOptionError
+ */
+export function checkChange(change: MembershipRequest, transport: Transport): MembershipChange {
+  checkOptions('change', change, "an object such as { type: 'remove', member: 'c' }");
+  switch (change.type) {
+    case 'set': {
+      const check = (option: 'voters' | 'learners'): Member[] =>
+        checkList(option, change[option], 'members').map((member) => checkMember(option, member, transport));
+      const [voters, learners] = [check('voters'), check('learners')];
+      requireDistinct('voters', voters);
+      requireDistinct('learners', learners);
+      return { type: 'set', voters, learners };
+    }
+    case 'add': {
+      const member = checkMember('member', change.member, transport);
+      const { role, as = role ?? 'voter' } = change as { readonly role?: 'voter'; readonly as?: 'voter' };
+      if (as !== 'voter' && as !== 'learner') throw new InvalidOptionError('role', as, "'voter' or 'learner'");
+      return { type: 'add', member, as };
+    }
+    case 'remove':
+      return { type: 'remove', member: checkNodeId('member', change.member) };
+    default:
+      throw new InvalidOptionError('type', (change as { type: unknown }).type, "'set', 'add' or 'remove'");
+  }
+}
+
+function requireDistinct(option: string, members: readonly Member[]): void {
+  const ids = members.map(({ id }) => id);
+  if (new Set(ids).size < ids.length) throw new InvalidOptionError(option, ids.join(), 'each member once');
+}

@@ -1,0 +1,93 @@
+import { EventQueue } from '../../base/collections/event-queue.js';
+import type { Clock } from '../../base/core/clock.js';
+import { OverloadedError, type QuorateError } from '../../base/core/errors.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
+
+/** What {@link PendingReads} are made with. */
+export interface PendingReadsOptions {
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  readonly maxPendingReads: number;
+  /** A read is refused since too many wait. */
+  readonly overloaded?: () => void;
+  /** Numbers what the machine is asked. */
+  readonly nextId: () => number;
+  /** Asks the machine; answered by {@link PendingReads.readable} or {@link PendingReads.refused}. */
+  readonly submit: (id: number) => void;
+}
+
+/** The reads of a node: first confirmed by the machine, then held until the state machine is far enough. */
+export class PendingReads {
+  readonly #options: PendingReadsOptions;
+  readonly #open: OpenCalls<number, OpenCall<void>>;
+  /** The reads that are confirmed at an index which is not applied yet, by that index. */
+  readonly #unapplied = new EventQueue<number>();
+
+  constructor(options: PendingReadsOptions) {
+    this.#options = options;
+    this.#open = new OpenCalls(options.clock, 'the read', options.timeoutMs);
+  }
+
+  /** How many wait for an answer. */
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /** Resolves when a read of the state machine is linearizable. */
+  read(options?: CallOptions): Promise<void> {
+    const begin = (call: OpenCall<void>): void => {
+      if (this.#open.size >= this.#options.maxPendingReads) throw this.overloaded();
+      const id = this.#options.nextId();
+      this.#open.add(id, call);
+      this.#options.submit(id);
+    };
+    return openCall(this.#open.deadline(), options, begin, this.#options.clock);
+  }
+
+  /** Resolves when the state machine has applied everything up to `index`. */
+  reached(index: number, appliedIndex: number, options?: CallOptions): Promise<void> {
+    const begin = (call: OpenCall<void>): void => {
+      if (index <= appliedIndex) return call.resolve();
+      const id = this.#options.nextId();
+      this.#open.add(id, call);
+      this.#holdBack(id, index);
+    };
+    return openCall(this.#open.deadline(), options, begin, this.#options.clock);
+  }
+
+  /** The machine confirmed a read at an index, of which `appliedIndex` is applied. */
+  readable(id: number, index: number, appliedIndex: number): void {
+    if (index <= appliedIndex) this.#open.take(id)?.resolve();
+    else this.#holdBack(id, index);
+  }
+
+  /** The machine cannot confirm a read. Does nothing for what others asked. */
+  refused(id: number, reason: () => QuorateError): void {
+    this.#open.take(id)?.reject(reason());
+  }
+
+  /** The read waits for the state machine. Those that were given up meanwhile must not pile up. */
+  #holdBack(id: number, index: number): void {
+    if (this.#unapplied.size >= 2 * this.#options.maxPendingReads)
+      this.#unapplied.retain((read) => this.#open.has(read));
+    this.#unapplied.add(index, id);
+  }
+
+  /** Why no more is taken: for a read that is refused now. */
+  overloaded(): OverloadedError {
+    this.#options.overloaded?.();
+    return new OverloadedError('pending reads', this.#options.maxPendingReads);
+  }
+
+  /** The state machine has applied everything up to `appliedIndex`. */
+  applied(appliedIndex: number): void {
+    while (this.#unapplied.nextAt <= appliedIndex) this.#open.take(this.#unapplied.take()!)?.resolve();
+  }
+
+  /** Rejects what is open. */
+  close(reason: unknown): void {
+    this.#open.rejectAll(reason);
+    this.#open.close();
+  }
+}

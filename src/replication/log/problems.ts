@@ -1,0 +1,188 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { PeerProblemReason, PeerStatus, TransportStatus } from '../../base/core/transport.js';
+import type { Member } from '../../io/driver/members.js';
+
+/**
+ * Why a node of a replicated log does not do its work, or another member does not. What transports notice, see
+ * {@link PeerProblemReason}; besides:
+ *
+ * - `never-up`: the member was never up since the cluster was founded;
+ * - `no-address`, `invalid-address`: none is known for the member, or the transport cannot use it;
+ * - `not-answering`: the transport reaches the member, and its node does not answer;
+ * - `no-majority`: too few members are reached to decide anything;
+ * - `no-leader`: enough are reached, and none of them leads (yet);
+ * - `not-a-member`: this node was removed, or waits to be added;
+ * - `journal-lost`: the others know this node with another journal;
+ * - `disk-stalled`: the disk of this node finishes no write;
+ * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;
+ * - `state-differs`: a command had a different effect there; only members of a state compare, in development;
+ * - `failed`: this node is over, for another reason.
+ */
+export type MemberProblemReason =
+  | PeerProblemReason
+  | 'never-up'
+  | 'no-address'
+  | 'invalid-address'
+  | 'not-answering'
+  | 'no-majority'
+  | 'no-leader'
+  | 'not-a-member'
+  | 'journal-lost'
+  | 'disk-stalled'
+  | 'clock-differs'
+  | 'state-differs'
+  | 'failed';
+
+/** Something that keeps a member, or the whole cluster, from its work. Plain data, for people; programs compare `reason`. */
+export interface MemberProblem {
+  /** Whom it is about. This node itself, where it is about the cluster as this node sees it. */
+  readonly member: NodeId;
+  readonly reason: MemberProblemReason;
+  /** What is wrong. */
+  readonly message: string;
+  /** What to do about it. */
+  readonly remedy: string;
+}
+
+/** What the state of every machine of a replicated log says of members and their journals. */
+export interface Acquaintance {
+  readonly leader: NodeId | null;
+  /** Whether this node takes part. */
+  readonly admitted: boolean;
+  /** Whether enough of the others know its journal: until then the cluster is being founded. */
+  readonly introduced: boolean;
+  /** Who answered this node since it started. */
+  readonly introductions: Readonly<Record<NodeId, boolean>>;
+  /** Whose journals this node knows. */
+  readonly acquaintances: Readonly<Record<NodeId, string>>;
+}
+
+/** What a node of a replicated log knows of itself and the others. */
+export interface Standing {
+  readonly id: NodeId;
+  readonly state: Acquaintance;
+  readonly members: readonly Member[];
+  /** Whether this node is one of them, as far as it knows. */
+  readonly isMember: boolean;
+  /** How many members must have been up before a new cluster begins. */
+  readonly foundersNeeded: number;
+  /** Whether these members are enough to elect a leader and to decide. */
+  readonly isQuorum: (ids: readonly NodeId[]) => boolean;
+  /** The members that vote. */
+  readonly voters: readonly NodeId[];
+  /** Members that were asked something by the leader, or by this node as a candidate, and have not answered. */
+  readonly silent: readonly NodeId[];
+  /** How long the disk has finished nothing, if that is too long; else 0. */
+  readonly diskSilentMs: number;
+  readonly transport: TransportStatus;
+}
+
+/** What only the protocol knows of it. */
+export type ProtocolStanding = Pick<Standing, 'isMember' | 'foundersNeeded' | 'isQuorum' | 'voters' | 'silent'>;
+
+/** What keeps a node from its work, and what it notices of the others: that of the whole cluster first. Empty when all is well. */
+export function findProblems(standing: Standing): MemberProblem[] {
+  const { id, members, isMember, diskSilentMs } = standing;
+  if (!isMember) return [notAMember(id, members)];
+  const problems: MemberProblem[] = [];
+  if (diskSilentMs > 0) {
+    const message = `the disk of ${id} has finished no write for ${Math.round(diskSilentMs)} ms`;
+    problems.push({ member: id, reason: 'disk-stalled', message, remedy: 'make room on it, or replace it' });
+  }
+  const others = members.filter((member) => member.id !== id);
+  const reached = others.filter((member) => peerOf(standing, member.id)?.connected === true);
+  const cluster = clusterProblem(standing, [id, ...reached.map((member) => member.id)]);
+  if (cluster !== null) problems.push(cluster);
+  return [...problems, ...others.flatMap((member) => memberProblem(standing, member) ?? [])];
+}
+
+function notAMember(id: NodeId, members: readonly Member[]): MemberProblem {
+  const found = members.length === 0 ? `${id} knows no members and waits to be added` : `${id} is not a member`;
+  const remedy =
+    members.length === 0
+      ? 'add it with changeMembers on the leader; the members of a new cluster need the option members'
+      : 'if it was removed, start a new member under another id; if it is new, add it with changeMembers on the leader';
+  return { member: id, reason: 'not-a-member', message: found, remedy };
+}
+
+function clusterProblem(standing: Standing, reached: readonly NodeId[]): MemberProblem | null {
+  const { id, state, members, isQuorum } = standing;
+  if (!state.admitted) return null; // it waits for others, and says for whom
+  if (isFollowing(standing)) return null;
+  if (!isQuorum(reached)) {
+    const message = `${id} reaches ${reached.length} of ${members.length} members, too few to decide anything`;
+    return { member: id, reason: 'no-majority', message, remedy: 'start or repair those that it cannot reach' };
+  }
+  if (state.leader !== null) return null;
+  const remedy = 'an election takes a few seconds; if it lasts, look at the status of the other members';
+  return { member: id, reason: 'no-leader', message: 'no member leads', remedy };
+}
+
+/** Followers need only their leader, and some transports know only of peers that they hear. */
+function isFollowing({ id, state }: Standing): boolean {
+  return state.leader !== null && state.leader !== id;
+}
+
+function memberProblem(standing: Standing, { id, address }: Member): MemberProblem | null {
+  const { introduced, introductions, acquaintances } = standing.state;
+  const hasAnswered = introductions[id] !== undefined;
+  const peer = peerOf(standing, id);
+  if (peer?.connected === true) {
+    return connectedProblem(id, peer, introduced ? standing.silent.includes(id) : !hasAnswered);
+  }
+  if (peer?.problem === undefined && isFollowing(standing)) return null;
+  const cause = peer?.problem ?? addressProblem(standing, address, peer);
+  const isAway = cause === null || cause.reason === 'not-listening' || cause.reason === 'unreachable';
+  if (isAway && !introduced && !hasAnswered && acquaintances[id] === undefined) {
+    const message = `${id} has never been up${cause === null ? '' : ` (${cause.message})`}`;
+    return { member: id, reason: 'never-up', message, remedy: beginning(standing) };
+  }
+  if (cause !== null) return { member: id, ...cause, message: `${id} cannot be reached: ${cause.message}` };
+  return { member: id, reason: 'unreachable', message: `${id} is not connected`, remedy: 'check that it runs' };
+}
+
+function connectedProblem(member: NodeId, { problem }: PeerStatus, isSilent: boolean): MemberProblem | null {
+  if (problem !== undefined) return { member, ...problem, message: `${member}: ${problem.message}` };
+  if (!isSilent) return null;
+  const message = `${member} is connected, but its node does not answer`;
+  const remedy = 'look at its status: it may not be open yet, have failed, or have another option group';
+  return { member, reason: 'not-answering', message, remedy };
+}
+
+/** What is wrong with the address of a member that the transport does not dial. */
+function addressProblem(
+  { id, transport }: Standing,
+  address: string | null,
+  peer: PeerStatus | undefined,
+): Omit<MemberProblem, 'member'> | null {
+  const isReachedById = transport.address === id; // as in memory: there are no addresses
+  if (isReachedById || typeof peer?.address === 'string') return null;
+  if (address !== null) {
+    const message = `this transport cannot use its address, ${JSON.stringify(address)}`;
+    return { reason: 'invalid-address', message, remedy: 'give it another one with changeMembers' };
+  }
+  const remedy = 'give it in the option members or by setAddress, or have the member connect';
+  return { reason: 'no-address', message: 'no address is known for it here, and it has not connected', remedy };
+}
+
+function beginning({ state, members, foundersNeeded }: Standing): string {
+  if (state.admitted) return 'start it';
+  const all =
+    foundersNeeded === members.length ? 'all its members' : `${foundersNeeded} of its ${members.length} members`;
+  return `a new cluster begins once ${all} were up once, or with newCluster: true`;
+}
+
+function peerOf({ transport }: Standing, id: NodeId): PeerStatus | undefined {
+  return transport.peers.find((peer) => peer.id === id);
+}
+
+/** Why a node is over. */
+export function failureProblem(member: NodeId, { message, cause }: Error): MemberProblem {
+  if (!isQuorateError(cause, 'journal-lost')) {
+    return { member, reason: 'failed', message, remedy: 'mend what failed, then restart this server' };
+  }
+  const found = `the others know ${member} with another journal than it has`;
+  const remedy = `give it its own journal back, or remove the member and add a new one; if two processes run as ${member}, stop one`;
+  return { member, reason: 'journal-lost', message: found, remedy };
+}

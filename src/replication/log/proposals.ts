@@ -1,0 +1,155 @@
+import { copyBytes } from '../../base/core/bytes.js';
+import type { Clock } from '../../base/core/clock.js';
+import { OverloadedError, type QuorateError } from '../../base/core/errors.js';
+import { Histogram } from '../../base/core/histogram.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { openCall, OpenCalls, type OpenCall } from '../../io/requests/open-calls.js';
+import { lostError, replacedError } from './log-errors.js';
+import { LIMITS_SECONDS } from './round-trips.js';
+
+interface Proposal<Result> extends OpenCall<Result> {
+  /** The term of its entry, or the round of its ballot: what tells it from what another leader puts in its place. */
+  term: number;
+}
+
+/** Proposals of one turn of the event loop. */
+interface Gathering<Result> {
+  readonly payloads: Uint8Array[];
+  readonly proposals: Proposal<Result>[];
+  bytes: number;
+}
+
+/** What a {@link Proposals} is made with. */
+export interface ProposalsOptions {
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  /** What the proposals of one turn may count for. */
+  readonly maxBytes: number;
+  /** What a payload counts for. */
+  readonly bytesOf: (payload: Uint8Array) => number;
+  /** A proposal is refused since too much waits. */
+  readonly overloaded?: () => void;
+  /** Numbers what the machine is asked. */
+  readonly nextId: () => number;
+  /** Asks the machine; answered by {@link Proposals.accepted} or {@link Proposals.refused}. */
+  readonly submit: (id: number, payloads: readonly Uint8Array[]) => void;
+}
+
+/**
+ * The proposals of a node of a replicated log from the call to the answer. Those of one turn of the event loop go to the
+ * machine as one command; then each waits, by its log index, for whatever is applied there.
+ */
+export class Proposals<Result> {
+  readonly #options: ProposalsOptions;
+  readonly #waiting: OpenCalls<number, Proposal<Result>>;
+  readonly #batches = new Map<number, readonly Proposal<Result>[]>();
+  #gathering: Gathering<Result> | null = null;
+  /** How long those took that came to a good end. */
+  readonly seconds = new Histogram(LIMITS_SECONDS);
+  #begun = 0;
+
+  constructor(options: ProposalsOptions) {
+    this.#options = options;
+    this.#waiting = new OpenCalls(options.clock, 'the proposal', options.timeoutMs);
+  }
+
+  /** How many wait for an answer. */
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /** How many are not answered, with those that the machine has not accepted yet. */
+  get open(): number {
+    const asking = [...this.#batches.values(), this.#gathering?.proposals ?? []];
+    return asking.reduce((sum, { length }) => sum + length, this.size);
+  }
+
+  /** How many were rejected. */
+  get failed(): number {
+    return this.#begun - this.open - this.seconds.status().count;
+  }
+
+  /** Proposes a payload. */
+  propose(payload: Uint8Array, options?: CallOptions): Promise<Result> {
+    const gather = (call: OpenCall<Result>): void => this.#gather(payload, call as Proposal<Result>);
+    return openCall(this.#waiting.deadline(), options, gather, this.#options.clock);
+  }
+
+  #gather(payload: Uint8Array, proposal: Proposal<Result>): void {
+    this.#begun++;
+    const gathering = this.#gathering ?? this.#startGathering();
+    const bytes = gathering.bytes + this.#options.bytesOf(payload);
+    if (bytes > this.#options.maxBytes && gathering.payloads.length > 0) throw this.overloaded();
+    gathering.bytes = bytes;
+    gathering.payloads.push(copyBytes(payload)); // the log keeps it for those that are behind
+    proposal.term = 0;
+    gathering.proposals.push(proposal);
+  }
+
+  #startGathering(): Gathering<Result> {
+    const gathering: Gathering<Result> = { payloads: [], proposals: [], bytes: 0 };
+    this.#gathering = gathering;
+    queueMicrotask(() => {
+      if (this.#gathering !== gathering) return;
+      this.#gathering = null;
+      const id = this.#options.nextId();
+      this.#batches.set(id, gathering.proposals);
+      this.#options.submit(id, gathering.payloads);
+    });
+    return gathering;
+  }
+
+  /** The machine has put a batch into its log. */
+  accepted(id: number, index: number, term: number): void {
+    const batch = this.#batches.get(id);
+    this.#batches.delete(id);
+    batch?.forEach((proposal, i) => {
+      // An older proposal of ours stood there. Another server may still have that entry, and may yet commit it.
+      this.#waiting.take(index + i)?.reject(lostError());
+      proposal.term = term;
+      this.#waiting.add(index + i, proposal);
+    });
+  }
+
+  /** The machine did not take a batch. Does nothing for what others asked. */
+  refused(id: number, reason: () => QuorateError): void {
+    const batch = this.#batches.get(id);
+    this.#batches.delete(id);
+    for (const proposal of batch ?? []) proposal.reject(reason());
+  }
+
+  /** Why no more is taken: for a proposal that is refused now. */
+  overloaded(): OverloadedError {
+    this.#options.overloaded?.();
+    return new OverloadedError('bytes of uncommitted proposals', this.#options.maxBytes);
+  }
+
+  /**
+   * An entry was applied: whoever waits for its index learns what became of it.
+   *
+   * @param term - of a command; `null` for an entry that is none
+   * @param now - on the clock; without it the time that the proposal took is not counted
+   */
+  applied(index: number, term: number | null, result: Result | undefined, now?: number): void {
+    const proposal = this.#waiting.take(index);
+    if (proposal === undefined) return;
+    if (proposal.term !== term) return proposal.reject(replacedError());
+    if (now !== undefined) this.seconds.add((now - proposal.deadline + this.#options.timeoutMs) / 1000);
+    proposal.resolve(result as Result);
+  }
+
+  /** A snapshot replaced the log up to `index`: what was applied there cannot be told. */
+  overtaken(index: number): void {
+    this.#waiting.rejectAll(lostError(), (waiting) => waiting <= index);
+  }
+
+  /** Rejects what is open; `reason` must say that the outcome is unknown. */
+  close(reason: unknown): void {
+    const gathered = this.#gathering?.proposals ?? [];
+    this.#gathering = null;
+    for (const batch of [gathered, ...this.#batches.values()]) for (const proposal of batch) proposal.reject(reason);
+    this.#batches.clear();
+    this.#waiting.rejectAll(reason);
+    this.#waiting.close();
+  }
+}

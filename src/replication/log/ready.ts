@@ -1,0 +1,41 @@
+import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import type { MemberProblem } from './problems.js';
+
+/** Members that are started together are up within seconds of each other, and an election takes two more. */
+export const READY_TIMEOUT_MS = 30_000;
+
+/** How to wait for a node of a replicated log. */
+export interface ReadyOptions extends CallOptions {
+  /**
+   * How long to wait, in milliseconds; `Infinity` for as long as it takes.
+   * @defaultValue 30,000: time to start all members by hand, and for an election
+   */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * A node does not take part in a working cluster. Code `not-ready`. The message says why nothing happens and what to do, and
+ * `problems` has the same for programs.
+ */
+export class NotReadyError extends QuorateError {
+  static override get name(): string {
+    return 'NotReadyError';
+  }
+
+  /** What keeps the node from its work, as in its status. */
+  readonly problems: readonly MemberProblem[];
+
+  constructor(what: string, problems: readonly MemberProblem[], options: QuorateErrorOptions = {}) {
+    super('not-ready', `${what}: ${explain(problems)}`, options);
+    this.problems = problems;
+  }
+}
+
+/** Each remedy once, behind all that it is for. */
+function explain(problems: readonly MemberProblem[]): string {
+  if (problems.length === 0) return 'nothing is known to be wrong; try again';
+  const messages = new Map<string, string[]>();
+  for (const { message, remedy } of problems) messages.set(remedy, [...(messages.get(remedy) ?? []), message]);
+  return Array.from(messages, ([remedy, wrong]) => `${wrong.join(', ')}; ${remedy}`).join('. ');
+}

@@ -1,0 +1,157 @@
+import type { HistogramStatus } from '../../base/core/histogram.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { NodeStatus } from '../../io/driver/channel-driver.js';
+import type { Member } from '../../io/driver/members.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import type { MemberProblem } from './problems.js';
+import type { ReadyOptions } from './ready.js';
+import type { LastSnapshot, SnapshotFailure } from './snapshot-taking.js';
+
+/** How the members of a cluster are to change. Who is a voter anew gets the log first, without a vote. */
+export type MembershipChange =
+  /** From any set to any other. Who is in both is a voter. */
+  | { readonly type: 'set'; readonly voters: readonly Member[]; readonly learners: readonly Member[] }
+  /** A new member; or one that is there gets another role or address. */
+  | { readonly type: 'add'; readonly member: Member; readonly as: 'voter' | 'learner' }
+  | { readonly type: 'remove'; readonly member: NodeId };
+
+/** What nodes take as a {@link MembershipChange}: one that adds a member may name its `role`, or leave it out for a voter. */
+export type MembershipRequest =
+  MembershipChange | { readonly type: 'add'; readonly member: Member; readonly role?: 'voter' | 'learner' };
+
+/**
+ * A node of a replicated log: what was proposed on any of them is applied by all of them, in one order. What is built on
+ * this runs on every consensus protocol that offers it.
+ *
+ * @typeParam Result - what the state machine returns for a command
+ */
+export interface ReplicatedLog<Result = unknown> extends AsyncDisposable {
+  /**
+   * Resolves when this node takes part in a working cluster: it knows a leader, and a linearizable read succeeded here. Tries until
+   * then. May be left out by logs of your own.
+   *
+   * @throws NotReadyError with code `not-ready` when the time is up or the node fails: says why nothing happens and what to do
+   * @throws ClosedError when the node is closed
+   */
+  ready?(options?: ReadyOptions): Promise<void>;
+  /**
+   * Replicates a command, as it is at the call, and resolves with the result of applying it here.
+   *
+   * @throws QuorateError whose `outcome` tells whether the command may still be applied: `failed` for no, `unknown` for
+   * perhaps. The codes are those of the protocol, such as at `RaftNode.propose`
+   */
+  propose(command: Uint8Array, options?: CallOptions): Promise<Result>;
+  /**
+   * Resolves once the state machine here shows everything that was acknowledged anywhere before this call: reading the
+   * state machine then is a linearizable read.
+   *
+   * @throws QuorateError; it may be asked again
+   */
+  read(options?: CallOptions): Promise<void>;
+  /**
+   * Changes who the members are, and resolves once the change is complete. A new voter counts after it has caught up,
+   * which may take long: the signal ends the wait. One that does not answer at all ends it after `callTimeoutMs`.
+   *
+   * @throws QuorateError with an `outcome`, as of {@link ReplicatedLog.propose}
+   */
+  changeMembers(change: MembershipChange, options?: CallOptions): Promise<void>;
+  /** Where this node stands, as of now. */
+  status(): ReplicatedLogStatus;
+  /**
+   * Takes a snapshot of the state machine, so that the log before it can go. Resolves with the index that it covers once
+   * it is durable.
+   *
+   * @throws QuorateError with code `closed` or `node-failed`
+   */
+  snapshot(): Promise<number>;
+  /** Stops taking part. Calls under way reject. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** Where a {@link ReplicatedLog} stands. */
+export interface ReplicatedLogStatus {
+  readonly id: NodeId;
+  /** Why this node is over, when its journal or its state machine failed: open it anew. `null` while it runs or is closed. */
+  readonly failed: Error | null;
+  /** What keeps this node or another member from its work; empty when all is well. May be left out by logs of your own. */
+  readonly problems?: readonly MemberProblem[];
+  /** Who leads, as far as this node knows; `null` once it is over. */
+  readonly leader: NodeId | null;
+  /** The members that vote. */
+  readonly members: readonly NodeId[];
+  /** The members that get the log and do not vote. */
+  readonly learners: readonly NodeId[];
+  /**
+   * Where each member is reached, by id, in the form the transport uses: what a server tells its clients. `null` where addresses
+   * are set by other means. It names all members: learners too, and voters that a change under way is replacing.
+   */
+  readonly addresses: Readonly<Record<NodeId, string | null>>;
+  /** The highest index known to be committed. */
+  readonly commitIndex: number;
+  /** The highest index that the state machine here has applied. */
+  readonly appliedIndex: number;
+  /** The last index of the log here. */
+  readonly lastIndex: number;
+  /** The index that the last snapshot covers; 0 for none. */
+  readonly snapshotIndex: number;
+}
+
+/** What the node of any replicated log tells, with the arguments of its listeners. */
+export interface LogNodeEvents {
+  /**
+   * Leaders: an entry is too large for a message to a member that lacks it, since that takes smaller ones than others did. The
+   * member lags until it gets a snapshot that covers the entry, which is taken at once. Without a listener it is
+   * reported: see `onError`.
+   */
+  tooLarge: [entry: { readonly member: NodeId; readonly index: number }];
+  /** A snapshot of this node is durable; the log before it may be gone. */
+  snapshot: [index: number];
+  /**
+   * A snapshot of this node failed: its state machine threw, or the journal had no room for it. The log before it stays, and the
+   * next one is taken when it would have been due in any case. Without a listener or a caller it is reported.
+   */
+  snapshotFailed: [error: unknown];
+  /** A snapshot of another member replaced the state machine's state. */
+  installed: [index: number];
+  /**
+   * The node has stopped: its journal or its state machine failed. Open it again. Without a listener `onError` gets the
+   * error, and without that it is uncaught.
+   */
+  failed: [error: unknown];
+}
+
+/** Where the node of any replicated log stands. */
+export interface LogNodeStatus extends NodeStatus, ReplicatedLogStatus {
+  /** What keeps this node or another member from its work; empty when all is well, and when the node was closed. */
+  readonly problems: readonly MemberProblem[];
+  /** On leaders: whether a change of members waits or is under way. */
+  readonly changing: boolean;
+  /** The last snapshot that this run took or got. */
+  readonly lastSnapshot: LastSnapshot | null;
+  /** Why the last attempt at a snapshot failed, so that the log goes on growing; `null` when it did not. */
+  readonly snapshotFailure: SnapshotFailure | null;
+  /** How much may wait here, before calls are refused as `overloaded`. */
+  readonly limits: LogLimits;
+  /** What this node counted and timed since it was opened. */
+  readonly metrics: LogNodeMetrics;
+}
+
+/** What the node of a replicated log counted and timed since it was opened. */
+export interface LogNodeMetrics {
+  /** How often a member began to lead, as far as this node noticed. */
+  readonly leaderChanges: number;
+  /** Proposals of callers here that were rejected, for whatever reason. */
+  readonly failedProposals: number;
+  /** How long the others took, from the call to the answer, in seconds. */
+  readonly proposalSeconds: HistogramStatus;
+  /** How long heartbeats of this node and their answers took, in seconds, by member. */
+  readonly roundTripSeconds: Readonly<Record<NodeId, HistogramStatus>>;
+}
+
+/** Limits of the queues of a {@link LogNodeStatus}. */
+export interface LogLimits {
+  /** Reads that are not answered: the option `maxPendingReads`. */
+  readonly reads: number;
+  /** On leaders: bytes of proposals that are not done: the option `maxUncommittedBytes`, of Multi-Paxos `maxOpenBytes`. */
+  readonly proposedBytes: number;
+}

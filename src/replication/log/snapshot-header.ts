@@ -1,0 +1,115 @@
+import { messagePackCodec } from '../../base/codec/messagepack.js';
+import { joinBytes } from '../../base/core/bytes.js';
+import { MalformedError } from '../../base/core/errors.js';
+import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { encodeBlock } from '../../io/driver/blocks.js';
+import { replayGroup } from '../../io/driver/replay-group.js';
+import { restoreFrom, type StateMachine } from './state-machine.js';
+
+/** The largest header of a snapshot that is believed, in bytes. */
+const MAX_HEADER_BYTES = 1024 * 1024;
+
+const LENGTH_BYTES = 4;
+
+/** What a stored snapshot begins with: the length of the header in four bytes, and the header. */
+export function encodeHeader(header: Uint8Array): Uint8Array {
+  return encodeBlock(header);
+}
+
+/**
+ * The header at the beginning of a snapshot; `undefined` while it is incomplete.
+ *
+ * @throws MalformedError when it claims to be larger than any is
+ */
+export function headerOf(bytes: Uint8Array): Uint8Array | undefined {
+  if (bytes.length < LENGTH_BYTES) return undefined;
+  const length = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(0);
+  if (length > MAX_HEADER_BYTES) throw new MalformedError(`the snapshot's header claims ${length} bytes`);
+  return bytes.length < LENGTH_BYTES + length ? undefined : bytes.subarray(LENGTH_BYTES, LENGTH_BYTES + length);
+}
+
+/**
+ * Takes a snapshot apart: its header, and the bytes of the state machine behind it.
+ *
+ * @throws MalformedError when it does not begin with a header
+ */
+export async function openSnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<{ readonly header: Uint8Array; readonly rest: AsyncIterable<Uint8Array> }> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  let bytes: Uint8Array = new Uint8Array(0);
+  let header: Uint8Array | undefined;
+  while (header === undefined) {
+    const next = await iterator.next();
+    if (next.done === true) throw new MalformedError('the snapshot ends before its header does');
+    bytes = bytes.length === 0 ? next.value : joinBytes([bytes, next.value]);
+    header = headerOf(bytes);
+  }
+  return { header, rest: prepend(bytes.subarray(LENGTH_BYTES + header.length), iterator) };
+}
+
+/** The bytes that were taken off an iterator and not used, then its rest. */
+export async function* prepend(first: Uint8Array, rest: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
+  if (first.length > 0) yield first;
+  for (let next = await rest.next(); next.done !== true; next = await rest.next()) yield next.value;
+}
+
+const codec = /* @__PURE__ */ messagePackCodec();
+
+/** What the snapshots of a protocol begin with, as MessagePack. */
+export class HeaderCodec<Header> {
+  readonly #protocol: string;
+  readonly #parse: (value: unknown) => Header | undefined;
+
+  /** @param protocol - for messages */
+  constructor(protocol: string, parse: (value: unknown) => Header | undefined) {
+    this.#protocol = protocol;
+    this.#parse = parse;
+  }
+
+  encode(header: Header): Uint8Array {
+    return encodeHeader(codec.encode(header));
+  }
+
+  /** The header at the beginning of a snapshot; `undefined` while it is incomplete. @throws MalformedError when it is none */
+  decode(bytes: Uint8Array): Header | undefined {
+    const header = headerOf(bytes);
+    return header && this.#read(header);
+  }
+
+  /** As {@link openSnapshot}, with the header decoded. */
+  async open(chunks: AsyncIterable<Uint8Array>): Promise<{ header: Header; rest: AsyncIterable<Uint8Array> }> {
+    const { header, rest } = await openSnapshot(chunks);
+    return { header: this.#read(header), rest };
+  }
+
+  #read(bytes: Uint8Array): Header {
+    const header = this.#parse(codec.decode(bytes));
+    if (header !== undefined) return header;
+    throw new MalformedError(`the snapshot does not begin with a header of ${this.#protocol}`);
+  }
+}
+
+/** What a log is brought back from, and into. */
+export interface RecoveryOptions<Header> {
+  readonly journal: Journal;
+  readonly group: string;
+  readonly stateMachine: StateMachine;
+  readonly headers: HeaderCodec<Header>;
+  /** Folds the header of the checkpoint in, which comes before the records. */
+  readonly replaySnapshot: (header: Header) => void;
+  readonly replay: (record: JournalRecord) => void;
+}
+
+/**
+ * Replays what the journal holds of a log, and brings the state machine to where the checkpoint was taken; what follows in the log
+ * is applied once it is known to be committed.
+ */
+export async function recoverLog<Header>(options: RecoveryOptions<Header>): Promise<void> {
+  const { journal, group, stateMachine, headers, replaySnapshot, replay } = options;
+  await replayGroup(journal, group, replay, async (chunks) => {
+    const { header, rest } = await headers.open(chunks);
+    replaySnapshot(header);
+    await restoreFrom(stateMachine, rest);
+  });
+}

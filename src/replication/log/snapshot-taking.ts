@@ -1,0 +1,247 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { Journal, JournalRecord } from '../../base/core/journal.js';
+import { deferred, Interruptible } from '../../base/waiting/index.js';
+import { checkpoint, checkpointUnderWay } from '../../io/driver/checkpoint.js';
+import { requireChunk, snapshotOf, type StateMachine } from './state-machine.js';
+
+/** What {@link SnapshotTaking} needs of its node. */
+export interface SnapshotTakingOptions {
+  readonly stateMachine: StateMachine;
+  readonly journal: Journal;
+  readonly group: string;
+  readonly clock: Clock;
+  /** After how many applied entries one is due; 0 for never. */
+  readonly snapshotEveryEntries: number;
+  /** After how many bytes of applied commands one is due; 0 for never. */
+  readonly snapshotEveryBytes: number;
+  /** The index up to which the state machine has applied. */
+  appliedIndex(): number;
+  /** The index of the snapshot that the log begins with, as far as the machine has heard of it. */
+  snapshotIndex(): number;
+  /** Whether another member is getting the one that is stored. */
+  isSending(): boolean;
+  /** How many entries more than are due are waited for meanwhile. */
+  readonly maxTrailingEntries: number;
+  /** Whether the node is closed or has failed: nothing is to be said then. */
+  isOver(): boolean;
+  /** Runs a job after those that the state machine is busy with. */
+  run(job: () => void): void;
+  /** Asks the machine how to store a snapshot at an index; answered by {@link SnapshotTaking.store}. */
+  submit(index: number): void;
+  /** A snapshot failed, and the node goes on. Default: nobody wants to know. */
+  failed?(error: unknown): void;
+  /** The journal is over, and the node with it. */
+  fail(error: unknown): void;
+}
+
+/** How a snapshot is stored. */
+export interface StoredSnapshot {
+  readonly index: number;
+  /** What stands before the bytes of the state machine. */
+  readonly header: Uint8Array;
+  /** As of `Journal.checkpoint`. */
+  readonly keepFrom: number;
+  /** As of `Journal.checkpoint`. */
+  readonly carry: readonly JournalRecord[];
+}
+
+/** The last snapshot of a node. */
+export interface LastSnapshot {
+  /** What it covers. */
+  readonly index: number;
+  /** What the state machine gave, in bytes; `null` for one that came from another node, or from an earlier run. */
+  readonly bytes: number | null;
+  /** When it was durable, on the node's clock. */
+  readonly at: number;
+}
+
+/** Why a node has no newer snapshot. */
+export interface SnapshotFailure {
+  /** What the state machine threw, or the journal. */
+  readonly error: unknown;
+  /** When it failed, on the node's clock. */
+  readonly at: number;
+}
+
+/** The snapshots that a node of a replicated log takes of its own state machine, one at a time. */
+export class SnapshotTaking {
+  /** The last one of this run, or from another node; `null` before there was one. */
+  last: LastSnapshot | null = null;
+  /** Of the last attempt; `null` when it succeeded, or another node's snapshot came since. */
+  failure: SnapshotFailure | null = null;
+  readonly #options: SnapshotTakingOptions;
+  #taking: OwnSnapshot | null = null;
+  /** Applied since the last snapshot of this run was begun. */
+  #bytesSince = 0;
+  /** What the last snapshot of this run covers: it is durable before the machine hears of it. */
+  #durable = 0;
+  /** What the last one covers that was begun. The next one is not due sooner after one that failed than after another. */
+  #begun = 0;
+  /** What an entry took that the last one covers, on average, in bytes. */
+  #bytesEach = 0;
+
+  constructor(options: SnapshotTakingOptions) {
+    this.#options = options;
+  }
+
+  /** Takes a snapshot, or joins the one that is being taken; resolves with its index. */
+  take(): Promise<number> {
+    return (this.#taking ?? this.#take()).done;
+  }
+
+  /** Commands of so many bytes were applied: takes a snapshot when it is time for one. */
+  applied(bytes: number): void {
+    this.#bytesSince += bytes;
+    if (this.#taking === null && this.#isDue()) this.#take();
+  }
+
+  /**
+   * A new snapshot would make the one begin anew that is being sent to another member, and where snapshots travel slowly none
+   * would ever arrive. So it waits, as long as the log may grow for the sake of others.
+   */
+  #isDue(): boolean {
+    const { snapshotEveryEntries, snapshotEveryBytes, maxTrailingEntries } = this.#options;
+    const [entries, bytes] = [this.#entriesSince(), this.#bytesSince];
+    if (entries === 0 || !(isDue(entries, snapshotEveryEntries) || isDue(bytes, snapshotEveryBytes))) return false;
+    const isOverdue = entries >= snapshotEveryEntries + maxTrailingEntries || isDue(bytes, 2 * snapshotEveryBytes);
+    return isOverdue || !this.#options.isSending();
+  }
+
+  /** How many entries were applied since a snapshot was begun. */
+  #entriesSince(): number {
+    return this.#options.appliedIndex() - Math.max(this.#begun, this.#latest());
+  }
+
+  #latest(): number {
+    return Math.max(this.#durable, this.#options.snapshotIndex());
+  }
+
+  #take(): OwnSnapshot {
+    const options = this.#options;
+    const snapshot = new OwnSnapshot();
+    this.#taking = snapshot;
+    options.run(() => {
+      const index = options.appliedIndex();
+      if (index <= this.#latest()) return this.#settle(this.#latest());
+      const entries = this.#entriesSince();
+      if (entries > 0) this.#bytesEach = this.#bytesSince / entries;
+      this.#begun = index;
+      this.#bytesSince = 0;
+      try {
+        snapshot.chunks = snapshotOf(options.stateMachine);
+      } catch (error) {
+        return this.#failed(error);
+      }
+      options.submit(index);
+    });
+    return snapshot;
+  }
+
+  /**
+   * From where on the log stays behind the snapshot at `index`, if it may from `firstIndex` on: no more of it than is
+   * applied between two snapshots by `snapshotEveryBytes`, lest few large entries take more of the disk than that bounds.
+   */
+  firstToKeep(index: number, firstIndex: number): number {
+    const { snapshotEveryBytes } = this.#options;
+    if (snapshotEveryBytes === 0 || this.#bytesEach === 0) return firstIndex;
+    return Math.max(firstIndex, index + 1 - Math.ceil(snapshotEveryBytes / this.#bytesEach));
+  }
+
+  /** Stores the snapshot that was taken, unless another one came first; `stored` is called when it is durable. */
+  store({ index, header, keepFrom, carry }: StoredSnapshot, stored: (snapshot: LastSnapshot) => void): void {
+    const snapshot = this.#taking;
+    if (snapshot === null) return;
+    const { journal, group, clock } = this.#options;
+    const other = checkpointUnderWay(journal, group);
+    // Asked again behind it, since what this one is to carry may be old by then.
+    if (other !== undefined) return void other.then(() => this.#options.submit(index));
+    checkpoint(journal, group, snapshot.behind(header), { keepFrom, carry }).then(
+      () => {
+        if (this.#options.isOver()) return;
+        this.last = { index, bytes: snapshot.bytes, at: clock.now() };
+        this.#settle(index);
+        stored(this.last);
+      },
+      (error: unknown) => {
+        this.#failed(error);
+        this.checkJournal();
+      },
+    );
+  }
+
+  /** The log before it stays, and the node goes on. The next one is due as if this one had been stored. */
+  #failed(error: unknown): void {
+    this.#taking?.reject(error);
+    this.#taking = null;
+    if (this.#options.isOver()) return;
+    this.failure = { error, at: this.#options.clock.now() };
+    this.#options.failed?.(error);
+  }
+
+  /** After a failed checkpoint: a journal that is over refuses even an empty append, and then so is the node. */
+  checkJournal(): void {
+    if (this.#options.isOver()) return;
+    this.#options.journal.append([]).catch((error: unknown) => this.#options.fail(error));
+  }
+
+  /** The state machine was restored from another node's snapshot: one of an older state has become pointless. */
+  installed(index: number): void {
+    this.last = { index, bytes: null, at: this.#options.clock.now() };
+    this.#bytesSince = 0;
+    this.#settle(index);
+  }
+
+  #settle(index: number): void {
+    this.#durable = index;
+    this.failure = null;
+    this.#taking?.resolve(index);
+    this.#taking = null;
+  }
+
+  /** The node is over: a snapshot that is being stored is given up, also while the state machine lets it wait. */
+  close(reason: unknown): void {
+    this.#taking?.reject(reason);
+  }
+}
+
+function isDue(count: number, every: number): boolean {
+  return every > 0 && count >= every;
+}
+
+function iteratorOf(chunks: ReturnType<StateMachine['snapshot']>): Iterator<Uint8Array> | AsyncIterator<Uint8Array> {
+  return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
+}
+
+/** From the request to the durable checkpoint. */
+class OwnSnapshot {
+  readonly #result = deferred<number>();
+  readonly done = this.#result.promise;
+  readonly resolve = this.#result.resolve;
+  readonly reject = this.#result.reject;
+  chunks: ReturnType<StateMachine['snapshot']> = [];
+  /** How many bytes of it were taken. */
+  bytes = 0;
+
+  constructor() {
+    this.done.catch(() => {}); // nobody may be waiting for an automatic one
+  }
+
+  async *behind(header: Uint8Array): AsyncGenerator<Uint8Array> {
+    yield header;
+    const iterator = iteratorOf(this.chunks);
+    const pieces = new Interruptible();
+    const end = (): void => pieces.end(new Error('the snapshot is not needed any more'));
+    this.done.then(end, end);
+    try {
+      for (;;) {
+        const next = await pieces.wait(() => iterator.next());
+        if (next.done === true) return;
+        requireChunk(next.value);
+        this.bytes += next.value.length;
+        yield next.value;
+      }
+    } finally {
+      void Promise.resolve(iterator.return?.()).catch(() => {}); // one that hangs would not answer this either
+    }
+  }
+}

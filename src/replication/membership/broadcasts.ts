@@ -1,0 +1,150 @@
+import { messagePackCodec } from '../../base/codec/messagepack.js';
+import type { Clock } from '../../base/core/clock.js';
+import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
+import type { MembershipCommand } from './commands.js';
+import { MAX_EVENTS } from './dissemination.js';
+import type { MembershipMachine } from './machine.js';
+import { isLiving, utf8Length } from './member.js';
+import { MAX_EVENT_BYTES, MAX_RELAYS, type GroupEvent } from './messages.js';
+
+/** Something that a member told all. */
+export interface Broadcast {
+  readonly name: string;
+  /** Comes from outside: check it before use. */
+  readonly value: unknown;
+  readonly from: NodeId;
+}
+
+/** Options of `query`. */
+export interface QueryOptions {
+  /** Ends the wait. */
+  readonly signal?: AbortSignal | undefined;
+  /** How long to wait for all answers, in milliseconds. @defaultValue twice as long as news travels: 6.4 s among 10 members, 12.8 s among 100 */
+  readonly timeoutMs?: number;
+  /** Through how many other members each answer travels besides, at most 8: for networks that lose messages. @defaultValue 0 */
+  readonly relays?: number;
+}
+
+/** The keys of {@link QueryOptions}. */
+export const QUERY_KEYS = 'signal timeoutMs relays';
+
+/** What members answered to a query. */
+export interface QueryResult {
+  /** By name. They come from outside: check them before use. */
+  readonly answers: ReadonlyMap<NodeId, unknown>;
+  /** Members that were there when it was asked, and did not answer. */
+  readonly missing: readonly NodeId[];
+}
+
+/** Answers a query. `undefined` is no answer. */
+export type QueryHandler = (value: unknown, from: NodeId) => unknown;
+
+/** A query that waits for answers. */
+interface Open {
+  readonly answers: Map<NodeId, unknown>;
+  readonly missing: Set<NodeId>;
+  /** Nobody waits for more. */
+  isOver: boolean;
+  readonly done: () => void;
+}
+
+/** How many rounds of gossip a query may take, times the decimal logarithm of the size of the group: as serf. */
+const QUERY_ROUNDS = 16;
+
+/** What programs tell and ask all members: values in place of bytes, and which answer belongs to which question. */
+export class Broadcasts {
+  readonly #machine: Pick<MembershipMachine, 'size' | 'self' | 'waiting' | 'members'>;
+  readonly #command: (command: MembershipCommand) => void;
+  readonly #clock: Clock;
+  readonly #gossipIntervalMs: number;
+  readonly #codec = messagePackCodec();
+  readonly #handlers = new Map<string, QueryHandler>();
+  /** Those that have no time yet, in order. */
+  readonly #asking: Open[] = [];
+  readonly #open = new Map<number, Open>();
+
+  constructor(
+    machine: Pick<MembershipMachine, 'size' | 'self' | 'waiting' | 'members'>,
+    command: (command: MembershipCommand) => void,
+    clock: Clock,
+    gossipIntervalMs: number,
+  ) {
+    this.#machine = machine;
+    this.#command = command;
+    this.#clock = clock;
+    this.#gossipIntervalMs = gossipIntervalMs;
+  }
+
+  /** @throws InvalidOptionError when it is too large, OverloadedError when too much waits, QuorateError with code `not-encodable` */
+  broadcast(name: string, value: unknown, relays: number | null = null): void {
+    if (typeof name !== 'string' || name === '') throw new InvalidOptionError('name', name, 'a text');
+    const body = this.#codec.encode(value);
+    const bytes = utf8Length(name) + body.length;
+    if (bytes > MAX_EVENT_BYTES)
+      throw new InvalidOptionError('value', value, `at most ${MAX_EVENT_BYTES} bytes with its name, not ${bytes}`);
+    if (this.#machine.waiting.events >= MAX_EVENTS) throw new OverloadedError('what waits to be told all', MAX_EVENTS);
+    this.#command({ type: 'tell', name, body, relays });
+  }
+
+  async query(name: string, value: unknown, options: QueryOptions): Promise<QueryResult> {
+    checkOptionKeys('query', checkOptions('options', options), QUERY_KEYS);
+    const signal = checkSignal(options.signal);
+    const rounds = QUERY_ROUNDS * Math.ceil(Math.log10(this.#machine.size + 1));
+    const { timeoutMs = 2 * rounds * this.#gossipIntervalMs, relays = 0 } = options;
+    checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    this.broadcast(name, value, checkNumber('relays', relays, { min: 0, max: MAX_RELAYS }));
+    const others = Array.from(this.#machine.members()).filter(isLiving);
+    const missing = new Set([this.#machine.self, ...others].map((member) => member.name));
+    const answered = deferred();
+    const open: Open = { answers: new Map(), missing, isOver: false, done: answered.resolve };
+    this.#asking.push(open);
+    try {
+      await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answered.promise);
+    } finally {
+      open.isOver = true;
+      for (const [time, other] of this.#open) if (other.isOver) this.#open.delete(time);
+    }
+    return { answers: open.answers, missing: [...missing] };
+  }
+
+  /** Answers queries of that name from now on. */
+  answer(name: string, handler: QueryHandler): void {
+    this.#handlers.set(name, checkFunction('handler', handler, 'a function that answers queries'));
+  }
+
+  /** An event has come: what it says; `null` for a query, which is answered. @throws MalformedError, and what a handler throws */
+  async receive(event: GroupEvent, isOwn: boolean): Promise<Broadcast | null> {
+    const { name, origin: from, relays, time } = event;
+    const open = isOwn && relays !== null ? this.#asking.shift() : undefined;
+    if (open?.isOver === false) this.#open.set(time, open);
+    if (relays === null) return { name, value: this.#codec.decode(event.body), from };
+    const value = await this.#handlers.get(name)?.(this.#codec.decode(event.body), from);
+    if (value === undefined) return null;
+    const body = this.#codec.encode(value);
+    if (body.length > MAX_EVENT_BYTES)
+      throw new InvalidOptionError(`the answer to ${name}`, value, `at most ${MAX_EVENT_BYTES} bytes`);
+    this.#command({ type: 'answer', event, body });
+    return null;
+  }
+
+  /** An answer has come. One that cannot be read is none. */
+  receiveAnswer(time: number, by: NodeId, body: Uint8Array): void {
+    const open = this.#open.get(time);
+    if (open === undefined || open.answers.has(by)) return;
+    try {
+      open.answers.set(by, this.#codec.decode(body));
+    } catch {
+      return;
+    }
+    open.missing.delete(by);
+    if (open.missing.size === 0) open.done();
+  }
+
+  /** Nothing more comes: queries end with what they have. */
+  close(): void {
+    for (const { done } of [...this.#asking, ...this.#open.values()]) done();
+  }
+}

@@ -1,0 +1,66 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Member, MemberMetadata } from './member.js';
+import type { GroupEvent, MembershipMessage } from './messages.js';
+
+/** What the local host asks of a `MembershipMachine`. @group Machine */
+export type MembershipCommand =
+  /** Join the group that these belong to, and try them again whenever they are not there. Answered by `synced`, once one of them answers. */
+  | { readonly type: 'join'; readonly seeds: readonly NodeId[] }
+  /** Say this of itself from now on. */
+  | { readonly type: 'describe'; readonly metadata: MemberMetadata }
+  /** Tell all members something. Answered by an `event` here, too. */
+  | ({ readonly type: 'tell' } & Pick<GroupEvent, 'name' | 'body' | 'relays'>)
+  /** Answer an event that asks. */
+  | { readonly type: 'answer'; readonly event: GroupEvent; readonly body: Uint8Array }
+  /** Say in answers to pings that this member is there on a map of delays. */
+  | { readonly type: 'locate'; readonly coordinate: readonly number[] | null }
+  /** Say to all that this member leaves. Answered by `departed`, once enough were told. */
+  | { readonly type: 'leave' };
+
+/** What a `MembershipMachine` tells its host. @group Machine */
+export type MembershipOutput =
+  | MemberChange
+  /** Another living process has the name of this member. This one takes part no more until that one is gone. */
+  | { readonly type: 'conflict'; readonly member: Member }
+  /**
+   * A process at `address` speaks under a name that a later run has elsewhere, so messages to that name miss it. A host that can
+   * send to an address sends `message` there.
+   */
+  | { readonly type: 'namesake'; readonly name: NodeId; readonly address: string; readonly message: MembershipMessage }
+  /** This member answered with what it knows. */
+  | { readonly type: 'synced'; readonly peer: NodeId }
+  /** Those that failed or left long ago are not remembered any longer. */
+  | { readonly type: 'forgotten'; readonly member: Member }
+  /** Something that a member tells all, perhaps this one; each event comes once. */
+  | { readonly type: 'event'; readonly event: GroupEvent; readonly isOwn: boolean }
+  /** An answer to the event of this member with that time. It may come more than once. */
+  | { readonly type: 'answer'; readonly time: number; readonly by: NodeId; readonly body: Uint8Array }
+  /** A member answered a ping. */
+  | ({ readonly type: 'answered' } & PingAnswered)
+  /** The command `leave` is carried out. */
+  | { readonly type: 'departed' }
+  /** There is no room for this one, because as many members are known as may be. */
+  | { readonly type: 'refused'; readonly name: NodeId; readonly limit: number };
+
+/** A member answered a ping of this one. */
+export interface PingAnswered {
+  readonly peer: NodeId;
+  readonly roundTripMs: number;
+  /** Where it is on a map of delays, if it says so. */
+  readonly coordinate: readonly number[] | null;
+}
+
+/** Something has changed about another member, which is now as `member` says. @group Machine */
+export interface MemberChange {
+  /**
+   * - `joined`: it is new, or back after it had left;
+   * - `suspected`: it does not answer, and may still say that it lives;
+   * - `recovered`: it was suspected or taken for failed, and lives;
+   * - `failed`: it has not answered for so long that it counts as gone;
+   * - `left`: it said that it stops;
+   * - `restarted`: another run took the place of the one before, with whatever that held in memory;
+   * - `updated`: it has another address or other metadata. Comes after another change if there are both.
+   */
+  readonly type: 'joined' | 'suspected' | 'recovered' | 'failed' | 'left' | 'restarted' | 'updated';
+  readonly member: Member;
+}

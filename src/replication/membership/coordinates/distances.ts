@@ -1,0 +1,67 @@
+import { LinkedMap } from '../../../base/collections/linked-map.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkOptions } from '../../../base/core/options.js';
+import { systemRandom } from '../../../base/core/system.js';
+import type { PingAnswered } from '../commands.js';
+import type { Membership } from '../membership.js';
+import { distance, type Coordinate } from './coordinate.js';
+import { NetworkPosition } from './position.js';
+
+/** Of how many members the place is remembered: the last ones that answered. Some megabytes. */
+const MAX_KNOWN = 16_384;
+
+/** Where a member said to be last. */
+interface Place {
+  readonly name: NodeId;
+  readonly coordinate: Coordinate;
+}
+
+/**
+ * Estimates how long messages travel between the members of a group, from the pings that it sends anyway. Make one beside each
+ * `Membership`. Good enough to prefer near servers, not to set timeouts by: half of the estimates are wrong by 5 % or more, some
+ * by far, and a member that lies about its place is believed.
+ *
+ * A member is known once it has answered a ping: after as many seconds as the group has members, with the defaults.
+ */
+export class Distances {
+  readonly #membership: Pick<Membership, 'on' | 'off' | 'locate'>;
+  readonly #position: NetworkPosition;
+  readonly #known = new LinkedMap<NodeId, Place>();
+
+  /** @param random - uniform in [0, 1); by default that of the platform */
+  constructor(membership: Pick<Membership, 'on' | 'off' | 'locate'>, random: () => number = systemRandom) {
+    this.#membership = checkOptions('membership', membership, 'a Membership');
+    this.#position = new NetworkPosition(random);
+    membership.on('answered', this.#answered);
+    membership.locate(this.#position.coordinate);
+  }
+
+  /** The estimated round-trip time to a member, in milliseconds; `undefined` when nothing is known of where it is. */
+  to(member: NodeId): number | undefined {
+    const there = this.#known.get(member);
+    return there && distance(this.#position.coordinate, there.coordinate);
+  }
+
+  /** The estimated round-trip time between two other members, in milliseconds; `undefined` when nothing is known of one of them. */
+  between(a: NodeId, b: NodeId): number | undefined {
+    const [from, to] = [this.#known.get(a), this.#known.get(b)];
+    return from && to && distance(from.coordinate, to.coordinate);
+  }
+
+  /** Ends the measurements. What is known stays. */
+  close(): void {
+    this.#membership.off('answered', this.#answered);
+  }
+
+  /** Closes it: for `using`. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  readonly #answered = ({ peer, roundTripMs, coordinate }: PingAnswered): void => {
+    if (coordinate === null || !this.#position.measured(peer, roundTripMs, coordinate)) return;
+    this.#known.set(peer, { name: peer, coordinate });
+    if (this.#known.size > MAX_KNOWN) this.#known.delete(this.#known.first!.name);
+    this.#membership.locate(this.#position.coordinate);
+  };
+}

@@ -1,0 +1,86 @@
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSignal, Feed, onAbort } from '../../base/waiting/index.js';
+import type { Endpoint } from '../../traffic/health/endpoint.js';
+import type { HealthSource } from '../../traffic/health/health-source.js';
+import type { Membership } from './membership.js';
+import { isLiving, type Member } from './member.js';
+
+/** Options of {@link memberEndpoints}. */
+export interface MemberEndpointsOptions {
+  /**
+   * What a member is called in the lists; `null` leaves it out. Where a member serves others it says best in its metadata:
+   * `({ metadata }) => metadata.http ?? null`.
+   *
+   * @defaultValue its name
+   */
+  readonly toEndpoint?: (member: Member) => Endpoint | string | null;
+  /** Ends it; a pending `next` rejects with the reason. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The events after which a member may be healthy, or not. */
+const VERDICTS = ['joined', 'recovered', 'failed', 'left', 'restarted'] as const;
+
+/** The events after which the living members, or their metadata, may differ. */
+export const CHANGES = [...VERDICTS, 'updated', 'announced'] as const;
+
+/**
+ * The members that live, as a source for all that follows lists of servers: `followEndpoints` of `quorate/balancer/layers` keeps a balancer
+ * or a hash ring equal to it. Yields the list at once, and again when it has changed; who asks late gets the newest one only.
+ * Ends when the membership is closed.
+ *
+ * O(members) for each list.
+ *
+ * @throws InvalidOptionError, the reason of the signal
+ */
+export function memberEndpoints(
+  membership: Membership,
+  options: MemberEndpointsOptions = {},
+): AsyncIterableIterator<readonly Endpoint[]> {
+  checkOptionKeys('memberEndpoints', checkOptions('options', options), 'toEndpoint signal');
+  const { toEndpoint = ({ name }: Member): string => name } = options;
+  checkFunction('toEndpoint', toEndpoint);
+  const feed = new Feed<readonly Endpoint[]>({
+    signal: checkSignal(options.signal),
+    newest() {
+      const endpoints = membership.members().filter(isLiving).map(toEndpoint);
+      return endpoints.filter((one) => one !== null).map((one) => (typeof one === 'string' ? { node: one } : one));
+    },
+    stop() {
+      unwatch();
+      for (const name of CHANGES) membership.off(name, changed);
+    },
+  });
+  const changed = (): void => feed.changed();
+  for (const name of CHANGES) membership.on(name, changed);
+  const unwatch = onAbort(membership.ended, () => feed.end());
+  if (membership.ended.aborted) feed.end();
+  // For `followEndpoints`: a member that names an invalid server must not hide the others.
+  return Object.assign(feed, { skipInvalid: true });
+}
+
+/**
+ * Health by membership: a server is unhealthy while the group takes it for failed, and after it left. For balancers whose servers have the
+ * names of members, and stay in the list while they are down; {@link memberEndpoints} takes them out in place of that.
+ */
+export function memberHealth(membership: Membership): HealthSource {
+  const isHealthy = (node: string): boolean => {
+    const member = membership.member(node);
+    return member === undefined || isLiving(member);
+  };
+  return {
+    isHealthy,
+    subscribe(listener) {
+      const hear = ({ name }: Member): void => listener(name, isHealthy(name));
+      for (const name of VERDICTS) membership.on(name, hear);
+      return () => {
+        for (const name of VERDICTS) membership.off(name, hear);
+      };
+    },
+    onRecovery(listener) {
+      const hear = ({ name }: Member): void => listener(name);
+      membership.on('restarted', hear);
+      return () => void membership.off('restarted', hear);
+    },
+  };
+}

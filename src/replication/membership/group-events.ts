@@ -1,0 +1,103 @@
+import { LinkedMap } from '../../base/collections/linked-map.js';
+import type { Dissemination } from './dissemination.js';
+import type { Group } from './group.js';
+import { eventKey, type Answer, type GroupEvent } from './messages.js';
+import type { MembershipState } from './state.js';
+
+/** An event that was told. @group Machine */
+export interface SeenEvent {
+  readonly key: string;
+  /** The run that told it. */
+  readonly run: string;
+  readonly time: number;
+}
+
+/** What is known of the events of a run that were told and forgotten. @group Machine */
+export interface ForgottenEvents {
+  readonly run: string;
+  /** The time of the last one: none up to it is taken again. */
+  readonly time: number;
+}
+
+/** How many events are remembered, so that none is told twice: more than travel at a time. */
+const MAX_SEEN = 1024;
+/** For how many runs {@link ForgottenEvents} are kept. */
+const MAX_RUNS = 1024;
+
+/** What programs tell all members, each once, and the answers. */
+export class GroupEvents {
+  readonly #group: Group;
+  readonly #news: Dissemination;
+  /** By their keys, in the order in which they came. */
+  readonly #seen = new LinkedMap<string, SeenEvent>();
+  /**
+   * For each run, since the logical clock of a member that was restarted, or cut off, is behind those of the others until it hears from
+   * them. The run that told nothing for longest comes first.
+   */
+  readonly #forgotten = new LinkedMap<string, ForgottenEvents>();
+  /** The time of the last one of all other runs. */
+  #forgottenTime: number;
+
+  constructor(group: Group, news: Dissemination, state: MembershipState) {
+    this.#group = group;
+    this.#news = news;
+    this.#forgottenTime = state.forgottenTime;
+    for (const events of state.forgottenRuns) this.#forgotten.set(events.run, events);
+    for (const event of state.seen) this.#seen.set(event.key, event);
+  }
+
+  state(): Pick<MembershipState, 'seen' | 'forgottenRuns' | 'forgottenTime'> {
+    const [seen, forgottenRuns] = [[...this.#seen.values()], [...this.#forgotten.values()]];
+    return { seen, forgottenRuns, forgottenTime: this.#forgottenTime };
+  }
+
+  /** Tells all members something, this one too. */
+  tell(told: Pick<GroupEvent, 'name' | 'body' | 'relays'>, now: number): void {
+    const { name: origin, run } = this.#group.self;
+    const { name, body, relays } = told;
+    this.learn({ name, body, relays, origin, run, time: this.#group.time + 1 }, now, true);
+  }
+
+  /** Takes in an event, and passes it on if it is new. */
+  learn(event: GroupEvent, now: number, isOwn = false): void {
+    const key = eventKey(event);
+    const forgotten = this.#forgotten.get(event.run)?.time ?? this.#forgottenTime;
+    if (event.time <= forgotten || this.#seen.has(key)) return;
+    this.#group.time = Math.max(this.#group.time, event.time);
+    this.#seen.set(key, { key, run: event.run, time: event.time });
+    if (this.#seen.size > MAX_SEEN) this.#forgetOne();
+    this.#news.passEvent(event, now);
+    this.#group.output({ type: 'event', event, isOwn });
+  }
+
+  /** Answers a question: directly, and through as many others as it says. */
+  answer({ origin: to, run, time, relays }: Omit<GroupEvent, 'name' | 'body'>, body: Uint8Array): void {
+    const { self, members, random } = this.#group;
+    const answer: Answer = { type: 'answer', to, by: self.name, time, body, run };
+    if (to === self.name) return this.receive(answer);
+    this.#group.send(to, answer);
+    for (const { name } of members.some(relays ?? 0, random, to)) this.#group.send(name, answer);
+  }
+
+  /** Takes an answer, or passes it on to the one that it is for. */
+  receive(answer: Answer): void {
+    const { to, by, time, body, run } = answer;
+    const { self } = this.#group;
+    if (to === self.name) {
+      if (run === undefined || run === self.run) this.#group.output({ type: 'answer', time, by, body });
+    } else if (this.#group.members.get(to) !== undefined) {
+      this.#group.send(to, answer);
+    }
+  }
+
+  #forgetOne(): void {
+    const { key, run, time } = this.#seen.first!;
+    this.#seen.delete(key);
+    const before = this.#forgotten.get(run)?.time ?? 0;
+    this.#forgotten.set(run, { run, time: Math.max(before, time) });
+    if (this.#forgotten.size <= MAX_RUNS) return;
+    const oldest = this.#forgotten.first!;
+    this.#forgotten.delete(oldest.run);
+    this.#forgottenTime = Math.max(this.#forgottenTime, oldest.time);
+  }
+}

@@ -1,0 +1,63 @@
+import { addEffect, NOTHING, type Decision, type Outgoing } from '../../base/core/machine.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { RandomState } from '../../base/core/random.js';
+import type { MembershipOutput } from './commands.js';
+import { MemberTable } from './member-table.js';
+import type { Member } from './member.js';
+import type { MembershipMessage } from './messages.js';
+import type { ResolvedOptions } from './options.js';
+import type { MembershipCounters, MembershipState, Standing } from './state.js';
+
+/** What the parts of a `MembershipMachine` share: who is there, this member among them, and what is to be sent and told. */
+export class Group {
+  readonly options: ResolvedOptions;
+  readonly members: MemberTable;
+  readonly random: RandomState;
+  readonly counters: MembershipCounters;
+  self: Member;
+  standing: Standing;
+  /** The logical clock of events. */
+  time: number;
+  #messages: readonly Outgoing<MembershipMessage>[] = NOTHING.messages;
+  #outputs: readonly Decision<MembershipOutput>[] = NOTHING.outputs;
+
+  constructor(options: ResolvedOptions, state: MembershipState) {
+    this.options = options;
+    this.members = new MemberTable(state.members, state.cursor, state.timers);
+    this.random = { ...state.random };
+    this.counters = { ...state.counters };
+    this.self = state.self;
+    this.standing = state.standing;
+    this.time = state.time;
+  }
+
+  /** How many members are alive or suspected, with this one. */
+  get size(): number {
+    return this.members.living + 1;
+  }
+
+  /** This member, with something new. Others take it, since its incarnation is higher. */
+  renew(news: Partial<Member>): Member {
+    this.self = Object.freeze({ ...this.self, ...news, incarnation: this.self.incarnation + 1 });
+    return this.self;
+  }
+
+  send(to: NodeId, message: MembershipMessage): void {
+    this.#messages = addEffect(this.#messages, { to, message, after: 0 });
+  }
+
+  output(output: MembershipOutput): void {
+    this.#outputs = addEffect(this.#outputs, { output, after: 0 });
+  }
+
+  /** What is to be sent and told since the last time. */
+  take(): {
+    readonly messages: readonly Outgoing<MembershipMessage>[];
+    readonly outputs: readonly Decision<MembershipOutput>[];
+  } {
+    const taken = { messages: this.#messages, outputs: this.#outputs };
+    this.#messages = NOTHING.messages;
+    this.#outputs = NOTHING.outputs;
+    return taken;
+  }
+}

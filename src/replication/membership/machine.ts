@@ -1,0 +1,280 @@
+import { NOTHING, type Effects, type Input, type Machine } from '../../base/core/machine.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { nextRandom } from '../../base/core/random.js';
+import type { MembershipCommand, MembershipOutput } from './commands.js';
+import { Dissemination } from './dissemination.js';
+import { Exchange } from './exchange.js';
+import { GroupEvents } from './group-events.js';
+import { Group } from './group.js';
+import { Beliefs } from './member-updates.js';
+import { checkMetadata, withState, type Member, type MemberMetadata } from './member.js';
+import type { MembershipMessage, MemberUpdate, Sync } from './messages.js';
+import { resolveOptions, type MembershipMachineOptions } from './options.js';
+import { OwnRecord } from './own-record.js';
+import { Probing } from './probing.js';
+import type { MembershipCounters, MembershipState, Standing } from './state.js';
+
+/**
+ * Who is in a group, by SWIM with the extensions of Lifeguard: each member pings one other after the other, news travels by gossip, and
+ * one that does not answer is suspected before it counts as failed.
+ *
+ * A message takes constant time, whatever the size of the group, but for `sync`, which compares all that two members know.
+ *
+ * @group Machine
+ */
+export class MembershipMachine implements Machine<
+  MembershipMessage,
+  MembershipCommand,
+  MembershipOutput,
+  never,
+  MembershipState
+> {
+  readonly #group: Group;
+  readonly #news: Dissemination;
+  readonly #beliefs: Beliefs;
+  readonly #own: OwnRecord;
+  readonly #probing: Probing;
+  readonly #exchange: Exchange;
+  readonly #events: GroupEvents;
+  #coordinate: readonly number[] | null;
+  #isStarted: boolean;
+  #now = -Infinity;
+
+  /** @throws InvalidOptionError */
+  constructor(options: MembershipMachineOptions, state: MembershipState) {
+    const group = (this.#group = new Group(resolveOptions(options), state));
+    const news = (this.#news = new Dissemination(group, state));
+    this.#beliefs = new Beliefs(group, news);
+    this.#probing = new Probing(group, news, state, (name, run, now) => this.#beliefs.accuse(name, run, now));
+    this.#exchange = new Exchange(group, state);
+    this.#events = new GroupEvents(group, news, state);
+    this.#own = new OwnRecord(group, news, {
+      start: (now) => this.#start(now),
+      pause: (now) => this.#pause(now),
+      refuted: () => this.#probing.slow(1),
+    });
+    this.#coordinate = state.coordinate;
+    this.#isStarted = state.timers['probe'] !== -Infinity;
+  }
+
+  get wakeAt(): number {
+    const { sync, heal } = this.#exchange.timers;
+    return Math.min(this.#probing.wakeAt, this.#beliefs.wakeAt, this.#news.gossipAt, sync, heal);
+  }
+
+  step(input: Input<MembershipMessage, MembershipCommand>, now: number): void {
+    if (now !== this.#now) this.#begin(now);
+    if (input.type === 'message') this.#receive(input.from, input.message, now);
+    else if (input.type === 'command') this.#command(input.command, now);
+  }
+
+  take(): Effects<MembershipMessage, MembershipOutput, never> {
+    // Decided when all has been taken in that had arrived.
+    if (this.#isStarted && this.wakeAt <= this.#now) this.#expire(this.#now);
+    const { messages, outputs } = this.#group.take();
+    return messages.length + outputs.length === 0 ? NOTHING : { writes: NOTHING.writes, messages, outputs };
+  }
+
+  state(): MembershipState {
+    const { random, self, standing, time, members, counters } = this.#group;
+    const { timers, ...known } = members.state();
+    return {
+      random: { ...random },
+      self,
+      standing,
+      time,
+      ...known,
+      ...this.#exchange.state(),
+      ...this.#news.state(),
+      ...this.#events.state(),
+      probing: this.#probing.state(),
+      coordinate: this.#coordinate,
+      timers: { ...this.#probing.timers, gossip: this.#news.gossipAt, ...this.#exchange.timers, ...timers },
+      counters: { ...counters },
+    };
+  }
+
+  /** This member, as it says of itself. */
+  get self(): Member {
+    return this.#group.self;
+  }
+
+  /** Whether this member takes part. */
+  get standing(): Standing {
+    return this.#group.standing;
+  }
+
+  /** What is known of another member; `undefined` when nothing is. */
+  member(name: NodeId): Member | undefined {
+    return this.#group.members.get(name);
+  }
+
+  /** All other members that are known, those that are gone among them. */
+  members(): Iterable<Member> {
+    return this.#group.members.members();
+  }
+
+  /** How many members are alive or suspected, with this one. */
+  get size(): number {
+    return this.#group.size;
+  }
+
+  /** By how many intervals this member stretches its own, because it seems to be slow: 0 when all goes well. */
+  get slowness(): number {
+    return this.#probing.slowness;
+  }
+
+  /** How much news is to be passed on. */
+  get waiting(): { readonly updates: number; readonly events: number } {
+    return this.#news.waiting;
+  }
+
+  /** What was counted so far. */
+  counters(): MembershipCounters {
+    return { ...this.#group.counters };
+  }
+
+  /** Time has passed. */
+  #begin(now: number): void {
+    const late = now - this.wakeAt;
+    this.#now = now;
+    if (!this.#isStarted) {
+      this.#isStarted = true;
+      return this.#start(now);
+    }
+    const { options, counters, members, standing } = this.#group;
+    if (late <= options.probeIntervalMs || standing !== 'member') return;
+    // This process stood still: what it did not hear meanwhile says nothing of others.
+    counters.pauses++;
+    this.#probing.slow(1);
+    this.#probing.start(now + options.probeIntervalMs);
+    members.excuse(late);
+  }
+
+  /** Takes part from now on. Members that start together do not go on in step. */
+  #start(now: number): void {
+    this.#probing.start(now + this.#group.options.probeIntervalMs * (0.01 + nextRandom(this.#group.random)));
+    this.#exchange.start(now);
+  }
+
+  #pause(now: number): void {
+    this.#probing.start(Infinity);
+    this.#news.stop();
+    this.#exchange.wait(now);
+  }
+
+  #command(command: MembershipCommand, now: number): void {
+    switch (command.type) {
+      case 'join':
+        return this.#join(command.seeds, now);
+      case 'describe':
+        return this.#describe(checkMetadata(command.metadata), now);
+      case 'tell':
+        return this.#events.tell(command, now);
+      case 'answer':
+        return this.#events.answer(command.event, command.body);
+      case 'locate':
+        this.#coordinate = command.coordinate;
+        return;
+      case 'leave':
+        return this.#leave(now);
+    }
+  }
+
+  #join(seeds: readonly NodeId[], now: number): void {
+    const { standing, self } = this.#group;
+    if (standing === 'leaving' || standing === 'left') {
+      this.#group.standing = 'member';
+      this.#own.say({ state: 'alive' }, now);
+      this.#start(now);
+    }
+    const others = seeds.filter((name) => name !== self.name);
+    if (others.length > 0) this.#exchange.join(others, now);
+  }
+
+  #describe(metadata: MemberMetadata, now: number): void {
+    if (this.#group.standing === 'member') this.#own.say({ metadata }, now);
+    else this.#group.self = Object.freeze({ ...this.#group.self, metadata });
+  }
+
+  #leave(now: number): void {
+    const { standing, members } = this.#group;
+    this.#probing.start(Infinity);
+    this.#exchange.stop();
+    if (standing === 'leaving') return;
+    if (standing === 'member') this.#own.say({ state: 'left' }, now);
+    this.#group.standing = 'leaving';
+    if (standing === 'member' && members.living > 0) this.#news.finish(now);
+    else this.#depart();
+  }
+
+  #depart(): void {
+    this.#group.standing = 'left';
+    this.#news.stop();
+    this.#group.output({ type: 'departed' });
+  }
+
+  #receive(from: NodeId, message: MembershipMessage, now: number): void {
+    if (message.type === 'sync') return this.#compare(from, message, now);
+    if (message.type === 'nack') return this.#probing.nack(from, message.sequence);
+    if (message.type === 'answer') return this.#events.receive(message);
+    for (const update of message.updates) this.#learn(update, from, now);
+    for (const event of message.events) this.#events.learn(event, now);
+    if (this.#group.standing === 'displaced') return;
+    switch (message.type) {
+      case 'ping': {
+        const { sequence, run } = message;
+        if (run !== this.#group.self.run) return this.#own.introduce(from);
+        const { updates, events } = this.#news.for(from);
+        return this.#group.send(from, { type: 'ack', sequence, coordinate: this.#coordinate, updates, events });
+      }
+      case 'ack':
+        return this.#probing.ack(from, message, now);
+      case 'pingRequest':
+        return this.#probing.help(from, message, now);
+      case 'gossip':
+        // One that speaks and counts as failed here does not know it yet.
+        if (this.member(from)?.state === 'failed') this.#group.send(from, { type: 'gossip', ...this.#news.for(from) });
+    }
+  }
+
+  /** Takes in news of a member: one that is known, this one, or a new one. */
+  #learn(update: MemberUpdate, from: NodeId, now: number): void {
+    const { member } = update;
+    const known = this.member(member.name);
+    if (known !== undefined) this.#beliefs.revise(update, known, from, now);
+    else if (member.name === this.#group.self.name) this.#own.learn(member, from, now);
+    else this.#beliefs.meet(update, now);
+  }
+
+  /** Takes in what another member knows. Those that it lost count as suspected here: after a cut each side has lost the other. */
+  #compare(from: NodeId, sync: Sync, now: number): void {
+    const { members, time, ask, digest } = sync;
+    this.#group.time = Math.max(this.#group.time, time);
+    for (const member of members) {
+      const isAccused = member.state === 'failed' || member.state === 'suspect';
+      if (!isAccused || member.name === this.#group.self.name) this.#learn({ member, accuser: null }, from, now);
+      else if (member.name !== from && (member.state === 'suspect' || this.#beliefs.lives(member.name)))
+        this.#learn({ member: withState(member, 'suspect'), accuser: from }, from, now);
+    }
+    if (ask) return this.#exchange.answer(from, digest);
+    if (this.#exchange.answered(from, sync, this.#news.waiting.updates, now)) this.#news.spread();
+    this.#group.output({ type: 'synced', peer: from });
+  }
+
+  /** What is due. */
+  #expire(now: number): void {
+    this.#probing.expire(now);
+    this.#beliefs.expire(now);
+    if (this.#news.gossipAt <= now) {
+      const isDone = this.#news.gossip(now);
+      if (isDone && this.#group.standing === 'leaving') this.#depart();
+    }
+    this.#exchange.expire(now);
+  }
+}
+
+/** A machine that goes on from a state. @throws InvalidOptionError @group Machine */
+export function create(options: MembershipMachineOptions, state: MembershipState): MembershipMachine {
+  return new MembershipMachine(options, state);
+}

@@ -1,0 +1,128 @@
+import { InvalidOptionError, MalformedError } from '../../base/core/errors.js';
+import { isPlain } from '../../base/core/is-plain.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkRecord } from '../../base/core/options.js';
+import { parseGpid } from '../../base/id/gpid.js';
+
+/**
+ * What the group thinks of a member. `suspect`: it did not answer, and has a while to say that it lives. `failed`: it has not. `left`:
+ * it said that it stops.
+ */
+export type MemberState = 'alive' | 'suspect' | 'failed' | 'left';
+
+/** What a member says of itself, for instance its version or its zone. */
+export type MemberMetadata = Readonly<Record<string, string>>;
+
+/** One member of a group, as one process knows it. Immutable. */
+export interface Member {
+  /** The id of its transport. It stays the same across restarts. */
+  readonly name: NodeId;
+  /** The text of its gpid, which tells this run from earlier ones of the same name. */
+  readonly run: string;
+  /** Where its transport is reached; `null` when others are not to dial it. */
+  readonly address: string | null;
+  readonly state: MemberState;
+  /** Counts what the member had to say of this run: a higher one is newer. Only the member itself raises it. */
+  readonly incarnation: number;
+  readonly metadata: MemberMetadata;
+}
+
+/** How many entries metadata may have. */
+export const MAX_METADATA_ENTRIES = 32;
+/** How many bytes the names and values of metadata may have together, as UTF-8. */
+export const MAX_METADATA_BYTES = 512;
+/** Nobody refutes that often: a higher one is a mistake, and would leave no room to answer it. */
+export const MAX_INCARNATION = 2 ** 40;
+
+const RANKS: Readonly<Record<MemberState, number>> = { alive: 0, suspect: 1, failed: 2, left: 3 };
+
+/** Whether a member takes part, as far as is known. */
+export function isLiving(member: Pick<Member, 'state'>): boolean {
+  return member.state === 'alive' || member.state === 'suspect';
+}
+
+/**
+ * Whether what is said of a member replaces what is known of it. A total order, so that all end up with the same, whatever the order
+ * in which they hear it: the newer run, then the higher incarnation, then the worse state. Only the member can answer with a
+ * higher incarnation, so one that lives can always refute.
+ */
+export function supersedes(said: Member, known: Member): boolean {
+  if (said.run !== known.run) return isNewerRun(said.run, known.run);
+  if (said.incarnation !== known.incarnation) return said.incarnation > known.incarnation;
+  return RANKS[said.state] > RANKS[known.state];
+}
+
+/** The same record in another state. */
+export function withState({ name, run, address, incarnation, metadata }: Member, state: MemberState): Member {
+  return Object.freeze({ name, run, address, state, incarnation, metadata });
+}
+
+/** Whether a run began after another one of the same name, by their clocks. Of two that began at once the order of texts decides. */
+export function isNewerRun(run: string, other: string): boolean {
+  const startedAt = startOf(run);
+  const before = startOf(other);
+  if (startedAt === null || before === null) return startedAt !== null;
+  return startedAt === before ? run > other : startedAt > before;
+}
+
+/** No run starts later, so that another one can always be dated behind it. In the year 2250 or so. */
+const LAST_START_US = 2 ** 53 - 2 ** 47;
+
+/** When a run began, in microseconds by its own clock; `null` when it is not a gpid, or has an impossible start. */
+export function startOf(run: string): number | null {
+  try {
+    const { startTimeUs } = parseGpid(run);
+    return startTimeUs <= LAST_START_US ? startTimeUs : null;
+  } catch (error) {
+    if (error instanceof MalformedError) return null;
+    throw error;
+  }
+}
+
+const BYTE = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+const PORT = '(?:6[0-4]\\d{3}|[1-5]\\d{4}|[1-9]\\d{0,3}|0)';
+const START = '[1-7]\\d{15}';
+const NUMBER = '(?:[1-9]\\d{0,8}|[1-3]\\d{9})';
+/** Most runs: an IPv4 address, and numbers well within their limits. Matching one is cheaper than parsing it. */
+const USUAL_RUN = /* @__PURE__ */ new RegExp(
+  `^${BYTE}\\.${BYTE}\\.${BYTE}\\.${BYTE}:${PORT}:${START}:${NUMBER}(?:-${NUMBER})?$`,
+);
+
+/** Whether {@link startOf} finds a start in a run. */
+export function hasStart(run: string): boolean {
+  return USUAL_RUN.test(run) || startOf(run) !== null;
+}
+
+/** Whether a value from outside is metadata within the limits. */
+export function isMetadata(value: unknown): value is MemberMetadata {
+  if (typeof value !== 'object' || value === null || !isPlain(value)) return false;
+  let entries = 0;
+  let bytes = 0;
+  for (const name in value) {
+    const text = (value as Readonly<Record<string, unknown>>)[name];
+    if (typeof text !== 'string' || name === '__proto__' || ++entries > MAX_METADATA_ENTRIES) return false;
+    bytes += utf8Length(name) + utf8Length(text);
+  }
+  return bytes <= MAX_METADATA_BYTES;
+}
+
+/** A copy that nobody changes. @throws InvalidOptionError */
+export function checkMetadata(metadata: MemberMetadata): MemberMetadata {
+  checkRecord('metadata', metadata, 'a plain object of strings');
+  if (isMetadata(metadata)) return Object.freeze({ ...metadata });
+  for (const [name, text] of Object.entries(metadata ?? {})) {
+    if (typeof text !== 'string') throw new InvalidOptionError(`metadata.${name}`, text, 'a string');
+  }
+  const limits = `${MAX_METADATA_ENTRIES} entries and ${MAX_METADATA_BYTES} bytes`;
+  throw new InvalidOptionError('metadata', metadata, `a plain object of strings with at most ${limits}`);
+}
+
+/** How many bytes a text takes as UTF-8, at most: half of a pair counts as if it were alone. */
+export function utf8Length(text: string): number {
+  let bytes = text.length;
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) bytes += code > 0x7ff ? 2 : 1;
+  }
+  return bytes;
+}

@@ -1,0 +1,483 @@
+import { formatAddress, parseAddress } from '../../base/core/address.js';
+import { tell } from '../../base/core/call-listener.js';
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { checkClock, systemSeed } from '../../base/core/system.js';
+import type { Channel, Transport } from '../../base/core/transport.js';
+import { checkSignal, deferred, soon, waitAtMost, whileHeld, type Deferred } from '../../base/waiting/index.js';
+import { Driver } from '../../io/driver/driver.js';
+import { Emitter, type NodeEmitter } from '../../io/driver/emitter.js';
+import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.js';
+import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.js';
+import { MembershipMachine } from './machine.js';
+import type { Member, MemberMetadata } from './member.js';
+import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.js';
+import { PROTOCOL_KEYS, resolveOptions, type MembershipProtocolOptions } from './options.js';
+import { OwnMetadata } from './own-metadata.js';
+import { sendAt } from './send-at.js';
+import { initialState, type MembershipCounters, type MembershipState } from './state.js';
+
+/** Options of {@link Membership}. */
+export interface MembershipOptions extends MembershipProtocolOptions, ReportOptions {
+  /** Carries the messages; its id is the name of this member. Stays open when the membership is closed. */
+  readonly transport: Transport;
+  /**
+   * Where others reach the transport of this member; `null` when they are not to dial it.
+   *
+   * @defaultValue where the transport listens; if that is on all addresses of the machine, the one of `gpid`
+   */
+  readonly address?: string | null;
+  /** The channel of the transport, the same at all members. @defaultValue `'membership'` */
+  readonly channelName?: string;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Determines what is drawn at random. @defaultValue drawn by the platform */
+  readonly seed?: number;
+}
+
+/** The keys of {@link MembershipOptions}, without `transport` and `gpid`. */
+export const MEMBERSHIP_KEYS = `${PROTOCOL_KEYS} address channelName clock seed onError log` as const;
+
+/** Options of {@link Membership.join}. */
+export interface JoinOptions {
+  /** Ends the wait. */
+  readonly signal?: AbortSignal;
+  /** How long to wait for the first answer, in milliseconds. @defaultValue 10000: seeds that start at the same time are up by then */
+  readonly timeoutMs?: number;
+}
+
+/** What {@link Membership} tells, with the arguments of its listeners. */
+export interface MembershipEvents {
+  /** A member is new, or back after it had left. */
+  joined: [member: Member];
+  /** A member does not answer. It counts as failed soon, unless it does. */
+  suspected: [member: Member];
+  /** A member that was suspected, or had failed, lives. */
+  recovered: [member: Member];
+  /** A member is gone without a word. */
+  failed: [member: Member];
+  /** A member said that it stops. */
+  left: [member: Member];
+  /** Another run took the place of a member's former one, with whatever that held in memory. */
+  restarted: [member: Member];
+  /** A member has another address or other metadata. */
+  updated: [member: Member];
+  /** This member says something new of itself: other metadata, that it leaves, or that it is back. */
+  announced: [member: Member];
+  /** A member told all something. This member hears what it tells itself, too. */
+  broadcast: [broadcast: Broadcast];
+  /** A member answered a ping of this one: some each minute, whatever the size of the group. */
+  answered: [answer: PingAnswered];
+  /**
+   * Another process that lives has the name of this one, and began later: others see that one. Stop one of the two, or give it another
+   * name. This one comes back by itself when the other is gone. Without a listener, `onError` gets the code `same-id`.
+   */
+  conflict: [member: Member];
+  /**
+   * With code `overloaded`: there are more than `maxMembers`, and some are not seen. With code `query-failed`: a handler
+   * of queries threw, or a broadcast cannot be read. Without a listener, these go to `onError`.
+   *
+   * With code `membership-failed`: this member has stopped for good. Without a listener or `onError`, that is uncaught.
+   */
+  error: [error: QuorateError];
+}
+
+/** What {@link Membership} has counted since it was opened. */
+export interface MembershipStatus extends MembershipCounters {
+  /** This member, as it says of itself. */
+  readonly self: Member;
+  /** Why it is all over, if something threw that must not; `null` otherwise. */
+  readonly failed: QuorateError | null;
+  /** Received messages that were malformed. */
+  readonly malformed: number;
+  /** By how many intervals this member stretches its own, because it seems to be slow: 0 when all goes well. */
+  readonly slowness: number;
+  /** How much news waits to be passed on. */
+  readonly queuedNews: number;
+  /** Messages that the transport dropped here. */
+  readonly dropped: number;
+}
+
+/**
+ * Knows who is in a group of up to thousands of processes, without a server: who came, who left, who does not answer. Each member talks to
+ * a few others only, so its traffic hardly grows with the group.
+ *
+ * Others notice a crash after some seconds, and now and then suspect a member that lives. Not for deciding who may write: take a lock or
+ * a log for that.
+ */
+export class Membership extends Emitter<MembershipEvents> {
+  readonly #clock: Clock;
+  readonly #transport: Transport;
+  readonly #channel: Channel;
+  readonly #addresses: MemberAddresses;
+  readonly #machine: MembershipMachine;
+  readonly #driver: Driver<MembershipMessage, MembershipCommand, MembershipOutput, never, MembershipState>;
+  readonly #broadcasts: Broadcasts;
+  readonly #stopListening: () => void;
+  /** Members whose address the transport is to be told. */
+  #moved: Member[] = [];
+  readonly #joining = new Set<Deferred<true>>();
+  #leaving: Deferred | null = null;
+  readonly #report: Report;
+  readonly #hasOnError: boolean;
+  /** The process that had the name of this one at the last conflict. */
+  #holder: Member | null = null;
+  #metadata: OwnMetadata;
+  #malformed = 0;
+  #dropped = 0;
+  #over = false;
+  readonly #ended = new AbortController();
+  #hasLeft = false;
+  #failed: QuorateError | null = null;
+
+  /**
+   * @throws InvalidOptionError naming the option, the value and what is allowed
+   * @throws QuorateError with code `channel-in-use` when the channel has a listener already
+   */
+  constructor(options: MembershipOptions) {
+    super();
+    const {
+      transport,
+      channelName = 'membership',
+      seed = systemSeed(),
+    } = checkOptions('options', options, 'an object with a gpid and a transport');
+    checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
+    this.#report = reporter(options, 'membership has a problem');
+    this.#hasOnError = options.onError !== undefined;
+    if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
+      throw new InvalidOptionError('transport', transport, 'a transport');
+    this.#clock = checkClock(options.clock);
+    this.#transport = transport;
+    this.#channel = transport.channel(channelName);
+    const { maxBytes, maxDatagramBytes } = this.#channel.supports;
+    const address = options.address === undefined ? addressOf(options) : options.address;
+    const limits = {
+      ...(maxBytes === Infinity ? {} : { maxMessageBytes: maxBytes }),
+      ...(maxDatagramBytes === undefined ? {} : { maxPacketBytes: maxDatagramBytes }),
+    };
+    const complete = { ...options, ...limits, name: transport.id, address, seed };
+    this.#machine = new MembershipMachine(complete, initialState(complete));
+    this.#metadata = new OwnMetadata(this.#machine.self.metadata);
+    this.#addresses = new MemberAddresses(transport);
+    this.#driver = new Driver({
+      machine: this.#machine,
+      clock: this.#clock,
+      send: (to, message) => this.#send(to, message),
+      store: async () => {}, // it writes nothing
+      deliver: (output) => this.#deliver(output),
+      failed: (error) => this.#fail(error),
+    });
+    const command = (one: MembershipCommand): void => this.#command(one);
+    const { gossipIntervalMs } = resolveOptions(complete);
+    this.#broadcasts = new Broadcasts(this.#machine, command, this.#clock, gossipIntervalMs);
+    this.#stopListening = this.#channel.listen({ message: (from, message) => this.#receive(from, message) });
+    this.#driver.start();
+  }
+
+  /**
+   * Joins the group of these members, and resolves when one of them has answered. They are tried again and again, also after that, so that
+   * a group that was cut in two becomes one by itself. Give all members the same seeds: this one is left out, and a group begins with the
+   * first two that reach each other.
+   *
+   * @param seeds - the addresses of some members by name; or only names, when the transport knows where they are
+   * @throws InvalidOptionError, {@link ClosedError}, the reason of the signal
+   * @throws QuorateError with code `no-seed` when none has answered in time; they are tried further
+   * @throws QuorateError with code `same-id` when a living member that began later has the name of this one
+   */
+  async join(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[], options: JoinOptions = {}): Promise<void> {
+    checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs');
+    const signal = checkSignal(options.signal);
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
+    const names = this.#tellSeeds(seeds).filter((name) => name !== this.#transport.id);
+    void this.#announce({ type: 'join', seeds: names });
+    this.#hasLeft = false;
+    if (names.length === 0) return;
+    await this.#answer(names, timeoutMs, signal);
+  }
+
+  /** Aborts with a {@link ClosedError} when it is closed or has failed. @internal */
+  get ended(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  /** Whether `leave` was called, and `join` not since. @internal */
+  get hasLeft(): boolean {
+    return this.#hasLeft;
+  }
+
+  /** How many members are alive or suspected, with this one. O(1). @internal */
+  get living(): number {
+    return this.#machine.size;
+  }
+
+  /** All members that are known, this one among them, by name: also those that failed or left within `forgetAfterMs`. O(n log n). */
+  members(): Member[] {
+    const members = [this.#machine.self, ...this.#machine.members()];
+    return members.sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** What is known of a member; `undefined` when nothing is. */
+  member(name: NodeId): Member | undefined {
+    return name === this.#transport.id ? this.#machine.self : this.#machine.member(name);
+  }
+
+  /**
+   * Says something else of this member from now on, in place of all that it said, but for the entries of `setMetadataEntry`.
+   *
+   * @throws InvalidOptionError when it is too much, {@link ClosedError} once closed
+   */
+  setMetadata(metadata: MemberMetadata): void {
+    void this.#describe(this.#metadata.with(metadata));
+  }
+
+  /**
+   * Sets one entry of the metadata, or removes it with `null`; `setMetadata` leaves it in place. For parts of a program that do not know
+   * of each other. Resolves when this member shows it; others learn of it by gossip.
+   *
+   * @throws at once: InvalidOptionError when all metadata together would be too much, {@link ClosedError} once closed
+   */
+  setMetadataEntry(name: string, value: string | null): Promise<void> {
+    return this.#describe(this.#metadata.withEntry(name, value));
+  }
+
+  #describe(metadata: OwnMetadata): Promise<void> {
+    const shown = this.#announce({ type: 'describe', metadata: metadata.all });
+    this.#metadata = metadata;
+    return shown;
+  }
+
+  /** Gives a command that may change the record of this member. Resolves when the machine has taken it in. */
+  #announce(command: MembershipCommand): Promise<void> {
+    const before = this.#machine.self;
+    this.#command(command);
+    const taken = new Promise<void>((resolve) => soon(this.#clock, resolve));
+    return taken.then(() => {
+      const { self } = this.#machine;
+      if (self !== before) tell(() => this.emit('announced', self));
+    });
+  }
+
+  /**
+   * Tells all members something, this one too, by the event `broadcast`. It comes once, after some rounds of gossip, and not at all to
+   * members that are cut off for longer: tell what is worth knowing, and keep what all must agree on elsewhere.
+   *
+   * @param value - at most 512 bytes with the name, as MessagePack
+   * @throws InvalidOptionError when it is too large, OverloadedError when too much waits, QuorateError with code `not-encodable`,
+   * {@link ClosedError}
+   */
+  broadcast(name: string, value: unknown = null): void {
+    this.#broadcasts.broadcast(name, value);
+  }
+
+  /**
+   * Asks all members something, this one too. Resolves when all have answered, or the time is up.
+   *
+   * @throws as {@link Membership.broadcast}; the reason of the signal
+   */
+  query(name: string, value: unknown = null, options: QueryOptions = {}): Promise<QueryResult> {
+    return this.#broadcasts.query(name, value, options);
+  }
+
+  /** Answers queries of that name from now on. Who has no handler does not answer. */
+  answer(name: string, handler: QueryHandler): void {
+    this.#broadcasts.answer(name, handler);
+  }
+
+  /** Says in answers to pings where this member is on a map of delays: at most 16 numbers. `null` says nothing of it. */
+  locate(coordinate: readonly number[] | null): void {
+    this.#command({ type: 'locate', coordinate });
+  }
+
+  /** What was counted so far. */
+  status(): MembershipStatus {
+    const [failed, malformed, dropped] = [this.#failed, this.#malformed, this.#dropped];
+    const { self, slowness, waiting } = this.#machine;
+    const queuedNews = waiting.updates + waiting.events;
+    return { self, failed, ...this.#machine.counters(), malformed, dropped, slowness, queuedNews };
+  }
+
+  /**
+   * Says to the others that this member leaves, so that nobody suspects it. Resolves when enough of them were told, after a second or so.
+   * It can `join` again.
+   */
+  async leave(): Promise<void> {
+    if (this.#over) return;
+    void this.#announce({ type: 'leave' });
+    this.#hasLeft = true;
+    await whileHeld(this.#clock, (this.#leaving ??= deferred()).promise);
+  }
+
+  /** Ends it at once, without a word: others will find that this member has failed, unless it left. Closing twice is harmless. */
+  async close(): Promise<void> {
+    this.#end(new ClosedError('this Membership'));
+  }
+
+  /** Closes it: for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** Waits for the answer of a seed. */
+  async #answer(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const answer = deferred<true>();
+    this.#joining.add(answer);
+    try {
+      if (await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answer.promise)) return;
+      throw this.#machine.standing === 'displaced' ? nameTaken(this.#holder!) : noSeed(names, timeoutMs);
+    } finally {
+      this.#joining.delete(answer);
+    }
+  }
+
+  #tellSeeds(seeds: Readonly<Record<NodeId, string>> | readonly NodeId[]): readonly NodeId[] {
+    if (Array.isArray(seeds)) return (seeds as readonly NodeId[]).map((name) => checkNodeId('seeds', name));
+    const entries = checkRecord('seeds', seeds as Readonly<Record<NodeId, string>>, 'a record of addresses by name');
+    for (const [name, address] of entries) this.#transport.setAddress(checkNodeId('seeds', name), address);
+    return entries.map(([name]) => name);
+  }
+
+  #command(command: MembershipCommand): void {
+    if (this.#over) throw new ClosedError('this Membership');
+    this.#driver.input({ type: 'command', command });
+  }
+
+  #end(reason: Error): void {
+    if (this.#over) return;
+    this.#over = true;
+    this.#stopListening();
+    this.#driver.close();
+    this.#addresses.close();
+    this.#broadcasts.close();
+    for (const { reject } of this.#joining) reject(reason);
+    this.#leaving?.resolve();
+    this.#ended.abort(new ClosedError('this Membership'));
+  }
+
+  #fail(cause: unknown): void {
+    const message = `membership has failed: ${reasonOf(cause)}; fix that and create a new Membership`;
+    const error = new QuorateError('membership-failed', message, { cause });
+    this.#failed = error;
+    this.#end(error);
+    this.#error(error);
+  }
+
+  #send(to: NodeId, message: MembershipMessage): void {
+    if (!this.#channel.send(to, packMessage(message))) this.#dropped++;
+  }
+
+  #receive(from: NodeId, value: unknown): void {
+    const message = parseMessage(value);
+    if (message === undefined) this.#malformed++;
+    else this.#driver.input({ type: 'message', from, message });
+  }
+
+  #deliver(output: MembershipOutput): void {
+    switch (output.type) {
+      case 'synced':
+        for (const { resolve } of this.#joining) resolve(true);
+        return;
+      case 'departed':
+        this.#leaving?.resolve();
+        this.#leaving = null;
+        return;
+      case 'refused':
+        return this.#error(new OverloadedError(`the group, of which ${output.name} is not seen,`, output.limit));
+      case 'event':
+        return void this.#hear(output.event, output.isOwn);
+      case 'answer':
+        return this.#broadcasts.receiveAnswer(output.time, output.by, output.body);
+      case 'answered':
+        return tell(() => this.emit('answered', output));
+      case 'forgotten':
+        return this.#move(output.member);
+      case 'namesake':
+        return sendAt(this.#transport, this.#channel, output.name, output.address, packMessage(output.message));
+      case 'conflict':
+        return this.#conflict(output.member);
+      case 'joined':
+      case 'restarted':
+      case 'updated':
+      case 'left':
+        this.#move(output.member);
+        break;
+      case 'suspected':
+      case 'recovered':
+      case 'failed':
+    }
+    tell(() => this.emit(output.type, output.member));
+  }
+
+  async #hear(event: GroupEvent, isOwn: boolean): Promise<void> {
+    try {
+      const broadcast = await this.#broadcasts.receive(event, isOwn);
+      if (broadcast !== null) tell(() => this.emit('broadcast', broadcast));
+    } catch (cause) {
+      const message = `"${event.name}" of ${event.origin} was not answered or read: ${reasonOf(cause)}`;
+      if (!this.#over) this.#error(new QuorateError('query-failed', message, { cause }));
+    }
+  }
+
+  #conflict(holder: Member): void {
+    this.#holder = holder;
+    for (const { reject } of this.#joining) reject(nameTaken(holder));
+    tell(() => this.emit('conflict', holder) || this.#joining.size > 0 || this.#report(nameTaken(holder)));
+  }
+
+  #error(error: QuorateError): void {
+    tell(() => this.emit('error', error) || this.unheard(error));
+  }
+
+  /** Takes an `error` to which the program does not listen. @internal */
+  unheard(error: unknown): void {
+    if (error === this.#failed && !this.#hasOnError) throw error;
+    this.#report(error);
+  }
+
+  /** Tells the transport where members are: of all that change in one turn at once, since it looks at all that it knows. */
+  #move(member: Member): void {
+    if (this.#moved.push(member) > 1) return;
+    queueMicrotask(() => {
+      const moved = this.#moved.splice(0);
+      if (this.#over) return;
+      const isThere = ({ name }: Member): boolean => (this.member(name)?.state ?? 'left') !== 'left';
+      this.#addresses.add(
+        moved.filter(isThere).map(({ name, address }) => ({ id: name, address, role: 'voter' as const })),
+      );
+      if (!moved.every(isThere))
+        this.#addresses.keep(
+          this.members()
+            .filter(isThere)
+            .map(({ name }) => name),
+        );
+    });
+  }
+}
+
+/** What `Emitter` has besides. */
+export interface Membership extends NodeEmitter {}
+
+/** Where others reach the transport, as far as that is known. */
+function addressOf({ transport, gpid }: MembershipOptions): string | null {
+  const { address } = transport.status();
+  if (address === null || !/^(0\.0\.0\.0|\[::\]):\d+$/.test(address)) return address;
+  return formatAddress(gpid.ip, parseAddress('address', address).port);
+}
+
+function noSeed(names: readonly NodeId[], timeoutMs: number): QuorateError {
+  const all = names.length > 5 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
+  return new QuorateError(
+    'no-seed',
+    `no seed answered within ${timeoutMs} ms (${all}); they are tried further: start one, or check the addresses, status() of the transport, and that no other process has this name`,
+  );
+}
+
+function nameTaken({ name, address, run }: Member): QuorateError {
+  const problem = `the name ${JSON.stringify(name)} belongs to a living member${address === null ? '' : ` at ${address}`} (gpid ${run})`;
+  const remedy = 'give this process another name, or stop that one: this one then joins by itself';
+  return new QuorateError('same-id', `${problem}; ${remedy}`);
+}

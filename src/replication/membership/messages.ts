@@ -1,0 +1,275 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { isNodeId, type NodeId } from '../../base/core/node-id.js';
+import { isCount } from '../../base/core/parsing.js';
+import { isDigest } from './digest.js';
+import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.js';
+
+/** News of one member. @group Machine */
+export interface MemberUpdate {
+  readonly member: Member;
+  /** The member that suspects it, or `null`. The more members suspect it, the less time it has to answer. */
+  readonly accuser: NodeId | null;
+}
+
+/** What members send each other. @group Machine */
+export type MembershipMessage = Ping | Ack | Nack | PingRequest | Gossip | Sync | Answer;
+
+/** Something that a program tells all members. @group Machine */
+export interface GroupEvent {
+  readonly name: string;
+  readonly body: Uint8Array;
+  /** Who tells it, and in which run. */
+  readonly origin: NodeId;
+  readonly run: string;
+  /** By the logical clock of the group (Lamport 1978): later than all that its origin had heard. */
+  readonly time: number;
+  /** For questions: through how many others each answer travels besides. `null` for what is not to be answered. */
+  readonly relays: number | null;
+}
+
+/** What every message may carry along. @group Machine */
+export interface Piggyback {
+  readonly updates: readonly MemberUpdate[];
+  readonly events: readonly GroupEvent[];
+}
+
+/** Are you there? Answered by {@link Ack} if that run is. @group Machine */
+export interface Ping extends Piggyback {
+  readonly type: 'ping';
+  readonly sequence: number;
+  /** The run that is asked for. */
+  readonly run: string;
+}
+
+/** The run that was asked for is there. @group Machine */
+export interface Ack extends Piggyback {
+  readonly type: 'ack';
+  readonly sequence: number;
+  /** Where the sender is on a map of delays, if it knows. */
+  readonly coordinate: readonly number[] | null;
+}
+
+/** A helper is there, but the member that it was to ping did not answer in time. @group Machine */
+export interface Nack {
+  readonly type: 'nack';
+  readonly sequence: number;
+}
+
+/** Ping that run of that member for me. @group Machine */
+export interface PingRequest extends Piggyback {
+  readonly type: 'pingRequest';
+  readonly sequence: number;
+  readonly target: NodeId;
+  readonly run: string;
+}
+
+/** News. @group Machine */
+export interface Gossip extends Piggyback {
+  readonly type: 'gossip';
+}
+
+/** What the sender knows, or a part of it that fits into a message. @group Machine */
+export interface Sync {
+  readonly type: 'sync';
+  /** Whether the receiver is to answer with what it knows. */
+  readonly ask: boolean;
+  /** The logical clock of events. */
+  readonly time: number;
+  readonly members: readonly Member[];
+  /** Hashes of all that the sender knows: the receiver sends what differs. Without it, it sends all. */
+  readonly digest?: Uint8Array;
+}
+
+/** An answer to a question of `to`, which others pass on. @group Machine */
+export interface Answer {
+  readonly type: 'answer';
+  readonly to: NodeId;
+  /** Who answers. */
+  readonly by: NodeId;
+  /** That of the event that asked. */
+  readonly time: number;
+  readonly body: Uint8Array;
+  /** The run that asked: a restarted process takes no answers to its former one. Earlier versions do not say it. */
+  readonly run?: string;
+}
+
+/** No gpid is longer. */
+const MAX_RUN_LENGTH = 96;
+const MAX_ADDRESS_LENGTH = 300;
+/** How many updates a message may have: what is sent here never has as many. */
+const MAX_UPDATES = 4096;
+
+const STATES: readonly MemberState[] = ['alive', 'suspect', 'failed', 'left'];
+const TYPES: readonly MembershipMessage['type'][] = ['ping', 'ack', 'nack', 'pingRequest', 'gossip', 'sync', 'answer'];
+
+/** How many bytes the name and the body of an event may have together. */
+export const MAX_EVENT_BYTES = 512;
+/** Logical time never gets there: a later one is a mistake, and would leave no room for those that follow. */
+const MAX_TIME = 2 ** 48;
+/** How many relays an answer may have. */
+export const MAX_RELAYS = 8;
+/** How many numbers a coordinate may have. */
+const MAX_COORDINATE = 16;
+
+/** What a message without updates takes, with the names of its fields' places and a run: an upper bound, in bytes. */
+export const MESSAGE_BYTES = 256;
+
+/** How many bytes an update takes in a message, at most. */
+export function updateBytes({ member, accuser }: MemberUpdate): number {
+  let bytes = 32 + member.name.length + member.run.length + (accuser?.length ?? 0);
+  if (member.address !== null) bytes += utf8Length(member.address);
+  const { metadata } = member;
+  for (const name in metadata) bytes += 6 + utf8Length(name) + utf8Length(metadata[name]!);
+  return bytes;
+}
+
+/** How many bytes an event takes in a message, at most. */
+export function eventBytes({ name, body, origin, run }: GroupEvent): number {
+  return 32 + utf8Length(name) + body.length + origin.length + run.length;
+}
+
+/** Tells events apart. */
+export function eventKey({ run, time }: Pick<GroupEvent, 'run' | 'time'>): string {
+  return `${time} ${run}`;
+}
+
+/**
+ * A message as it travels: lists in place of objects, which take half the bytes. What is added later stands behind what is there, and
+ * is ignored by those that do not know it.
+ */
+export function packMessage(message: MembershipMessage): readonly unknown[] {
+  const type = TYPES.indexOf(message.type);
+  if (message.type === 'nack') return [type, message.sequence];
+  if (message.type === 'answer') {
+    const answer = [type, message.time, message.to, message.by, message.body];
+    return message.run === undefined ? answer : [...answer, message.run];
+  }
+  if (message.type === 'sync') {
+    const sync = [type, message.time, message.ask, message.members.map(packMember)];
+    return message.digest === undefined ? sync : [...sync, message.digest];
+  }
+  const updates = message.updates.map(packUpdate);
+  const events = message.events.map(packEvent);
+  if (message.type === 'gossip') return [type, 0, updates, events];
+  if (message.type === 'ack') return [type, message.sequence, updates, events, message.coordinate];
+  const ping = [type, message.sequence, updates, events, message.run];
+  return message.type === 'ping' ? ping : [...ping, message.target];
+}
+
+/**
+ * The message that a value from outside is; `undefined` when it is none. Whether a run is a gpid is looked at later, when it is
+ * news.
+ */
+export function parseMessage(value: unknown): MembershipMessage | undefined {
+  if (!Array.isArray(value)) return undefined;
+  const [number, sequence, ...fields] = value as readonly unknown[];
+  const type = TYPES[number as number];
+  if (type === undefined || !isCount(sequence)) return undefined;
+  switch (type) {
+    case 'nack':
+      return { type, sequence };
+    case 'answer':
+      return parseAnswer(sequence, fields);
+    case 'sync':
+      return parseSync(sequence, fields);
+    case 'ping':
+    case 'ack':
+    case 'pingRequest':
+    case 'gossip':
+      return parseNews(type, sequence, fields);
+  }
+}
+
+function parseNews(
+  type: 'ping' | 'ack' | 'pingRequest' | 'gossip',
+  sequence: number,
+  [first, second, detail, target]: readonly unknown[],
+): MembershipMessage | undefined {
+  const updates = parseAll(first, parseUpdate);
+  const events = parseAll(second, parseEvent);
+  if (updates === undefined || events === undefined) return undefined;
+  if (type === 'gossip') return { type, updates, events };
+  if (type === 'ack') {
+    const coordinate = detail ?? null;
+    return isCoordinate(coordinate) ? { type, sequence, updates, events, coordinate } : undefined;
+  }
+  if (!isRun(detail)) return undefined;
+  if (type === 'ping') return { type, sequence, run: detail, updates, events };
+  return isNodeId(target) ? { type, sequence, run: detail, target, updates, events } : undefined;
+}
+
+function parseSync(time: number, [ask, list, digest]: readonly unknown[]): Sync | undefined {
+  const members = parseAll(list, parseMember);
+  if (members === undefined || typeof ask !== 'boolean' || time > MAX_TIME) return undefined;
+  const sync: Sync = { type: 'sync', ask, time, members };
+  if (digest === undefined || digest === null) return sync;
+  return isBytes(digest) && isDigest(digest) ? { ...sync, digest } : undefined;
+}
+
+function parseAnswer(time: number, [to, by, body, run]: readonly unknown[]): Answer | undefined {
+  if (!isNodeId(to) || !isNodeId(by) || !isBytes(body) || body.length > MAX_EVENT_BYTES) return undefined;
+  const answer: Answer = { type: 'answer', to, by, time, body };
+  if (run === undefined || run === null) return answer;
+  return isRun(run) ? { ...answer, run } : undefined;
+}
+
+function parseEvent(value: unknown): GroupEvent | undefined {
+  if (!Array.isArray(value)) return undefined;
+  const [origin, run, time, name, body, relays] = value as readonly unknown[];
+  if (!isNodeId(origin) || !isRun(run) || !isCount(time) || time > MAX_TIME) return undefined;
+  if (typeof name !== 'string' || !isBytes(body)) return undefined;
+  if (utf8Length(name) + body.length > MAX_EVENT_BYTES) return undefined;
+  if (relays !== null && !(isCount(relays) && relays <= MAX_RELAYS)) return undefined;
+  return { name, body, origin, run, time, relays };
+}
+
+function isCoordinate(value: unknown): value is readonly number[] | null {
+  return value === null || (Array.isArray(value) && value.length <= MAX_COORDINATE && value.every(Number.isFinite));
+}
+
+function parseAll<T>(list: unknown, parse: (value: unknown) => T | undefined): T[] | undefined {
+  if (!Array.isArray(list) || list.length > MAX_UPDATES) return undefined;
+  const all: T[] = [];
+  for (const value of list) {
+    const parsed = parse(value);
+    if (parsed === undefined) return undefined;
+    all.push(parsed);
+  }
+  return all;
+}
+
+function packUpdate({ member, accuser }: MemberUpdate): readonly unknown[] {
+  return [packMember(member), accuser];
+}
+
+function packMember({ name, run, address, state, incarnation, metadata }: Member): readonly unknown[] {
+  return [name, run, address, STATES.indexOf(state), incarnation, metadata];
+}
+
+function packEvent({ name, body, origin, run, time, relays }: GroupEvent): readonly unknown[] {
+  return [origin, run, time, name, body, relays];
+}
+
+function parseUpdate(value: unknown): MemberUpdate | undefined {
+  if (!Array.isArray(value)) return undefined;
+  const member = parseMember(value[0]);
+  if (member === undefined) return undefined;
+  const accuser = value[1] as unknown;
+  // Somebody suspects, and nobody suspects himself: a member that were to refute that would do so for ever.
+  if (member.state === 'suspect') return isNodeId(accuser) && accuser !== member.name ? { member, accuser } : undefined;
+  return { member, accuser: null };
+}
+
+function parseMember(value: unknown): Member | undefined {
+  if (!Array.isArray(value)) return undefined;
+  const [name, run, address, number, incarnation, metadata] = value as readonly unknown[];
+  const state = STATES[number as number];
+  if (!isNodeId(name) || !isRun(run) || state === undefined) return undefined;
+  if (address !== null && !(typeof address === 'string' && address.length <= MAX_ADDRESS_LENGTH)) return undefined;
+  if (!isCount(incarnation) || incarnation > MAX_INCARNATION || !isMetadata(metadata)) return undefined;
+  return { name, run, address, state, incarnation, metadata };
+}
+
+function isRun(value: unknown): value is string {
+  return typeof value === 'string' && value.length > 0 && value.length <= MAX_RUN_LENGTH;
+}

@@ -1,0 +1,93 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
+import type { Secret } from '../../../io/transport/stream/prover.js';
+import type { QueryOptions } from '../broadcasts.js';
+import { Membership, type MembershipOptions } from '../membership.js';
+import { followKeys, noKeys, rotateKey, type KeyRotation } from './rotate-key.js';
+import { Seeds } from './seeds.js';
+
+/** Options of {@link GroupMember.ready}. */
+export interface ReadyOptions {
+  /** Ends the wait. */
+  readonly signal?: AbortSignal;
+  /** How long to wait, in milliseconds. @defaultValue 10000: seeds that start at the same time are up by then */
+  readonly timeoutMs?: number;
+}
+
+/** A {@link Membership} with a transport of its own. Made by `openMembership`. */
+export class GroupMember extends Membership {
+  /** Open until this member closes. Other protocols may use it, too. */
+  readonly transport: GossipTransport;
+  readonly #seeds: Seeds;
+  readonly #addresses: readonly string[];
+  readonly #ignoreSignals: () => void;
+  #stopping: Promise<void> | null = null;
+
+  /** @internal */
+  constructor(
+    options: MembershipOptions & { readonly transport: GossipTransport },
+    seeds: readonly string[],
+    stopsOnSignals: boolean,
+  ) {
+    super(options);
+    this.transport = options.transport;
+    this.#addresses = seeds;
+    if (options.transport.keyring !== null) followKeys(this, options.transport.keyring);
+    this.#seeds = new Seeds(this, options.transport, seeds);
+    this.#ignoreSignals = stopsOnSignals
+      ? stopOnSignals(() => this.stop(), pickOptions(options, 'onError log'))
+      : () => {};
+  }
+
+  /**
+   * Resolves when a seed has answered: this member then knows the group. At once when there is no seed but this process. Seeds that do not
+   * answer are tried further, also after this has failed.
+   *
+   * @throws QuorateError with code `no-seed` when none has answered in time, `same-id` when a seed, or a living member that began later, has
+   * the name of this one; ClosedError; the reason of the signal
+   */
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs');
+    const signal = checkSignal(options.signal);
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, max: 0x7fff_ffff });
+    if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeed(this.#addresses, timeoutMs);
+  }
+
+  /**
+   * Changes the key of the whole group while it runs. Takes three queries. Members that start later need the new secret in their options.
+   *
+   * When members do not confirm, nobody is shut out: the old key stays valid, and the result names them. Members that failed are not
+   * asked, and need the new secret when they come back.
+   *
+   * @param secret - at least 16 random bytes; a string counts as UTF-8
+   * @throws InvalidOptionError when it is too short; QuorateError with code `no-secret` when the group has none; as `query`
+   */
+  async rotateKey(secret: Secret, options?: QueryOptions): Promise<KeyRotation> {
+    const { keyring } = this.transport;
+    if (keyring === null) throw noKeys();
+    return rotateKey(this, keyring, secret, options);
+  }
+
+  /** Says to the others that this member leaves, and closes it and its transport. Takes a second or so. */
+  stop(): Promise<void> {
+    this.#stopping ??= this.leave().then(() => this.close());
+    return this.#stopping;
+  }
+
+  /** Closes it and its transport without a word: others will find that this member has failed. Closing twice is harmless. */
+  override async close(): Promise<void> {
+    this.#ignoreSignals();
+    await super.close();
+    await this.transport.close();
+  }
+}
+
+function noSeed(addresses: readonly string[], timeoutMs: number): QuorateError {
+  const message = `no seed answered within ${timeoutMs} ms (${addresses.join(', ')}); they are tried further`;
+  const remedy =
+    'start one; if one runs, compare addresses, cluster and secret, look at refused in its transport.status(), and check that no other process has this name';
+  return new QuorateError('no-seed', `${message}: ${remedy}`);
+}

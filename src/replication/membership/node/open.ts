@@ -1,0 +1,87 @@
+import { isIP } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { parseAddress, type HostPort } from '../../../base/core/address.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { localGpid } from '../../../base/id/node.js';
+import { openGossipTransport } from '../../../io/transport/gossip.js';
+import type { GossipTransportOptions } from '../../../io/transport/gossip/options.js';
+import { MEMBERSHIP_KEYS, type MembershipOptions } from '../membership.js';
+import { GroupMember } from './group-member.js';
+import { checkSeeds } from './seeds.js';
+
+/** Options of {@link openMembership}: those of `Membership` and of `openGossipTransport`. */
+export interface OpenMembershipOptions
+  extends
+    Omit<MembershipOptions, 'transport' | 'gpid'>,
+    Omit<GossipTransportOptions, 'id' | 'cluster' | 'addresses' | 'codec' | 'codecs'> {
+  /** What this member is called: a name that no other living member has. It may stay the same when the process is started again. */
+  readonly name: NodeId;
+  /** The name of the group; members of others are not heard. @defaultValue `'quorate'` */
+  readonly cluster?: string;
+  /**
+   * The addresses of some members, as `host:port`: the same on all. Their names need not be known. One that answers is enough; they are
+   * tried for as long as this member is there.
+   *
+   * @defaultValue none: others join this one
+   */
+  readonly seeds?: readonly string[];
+  /**
+   * Whether this member leaves the group before SIGINT and SIGTERM end the process, so that nobody takes it for failed.
+   *
+   * @defaultValue `false`: the program handles signals
+   */
+  readonly stopOnSignals?: boolean;
+}
+
+const TRANSPORT_KEYS = `listen secret maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs maxDatagramBytes
+  maxLearnedPeers receiveBufferBytes resolveEveryMs heardWithinMs onLookupFailed`;
+const KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANSPORT_KEYS}` as const;
+
+/**
+ * Opens a member of a large group: listens on UDP and TCP, and joins the members at the addresses of `seeds`. Resolves as soon as it
+ * listens; `ready()` waits for the group.
+ *
+ * @throws InvalidOptionError; QuorateError with code `unknown-option` for a misspelt `secret`
+ * @throws QuorateError with code `address-in-use` when another program listens there, `address-unavailable` when this machine cannot
+ */
+export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {
+  const {
+    name,
+    cluster = 'quorate',
+    stopOnSignals = false,
+  } = checkOptions('options', options, 'an object with a name');
+  const seed: unknown = checkOptionKeys('openMembership', options, KEYS).seed;
+  if (typeof seed === 'string' || Array.isArray(seed))
+    throw new InvalidOptionError('seed', seed, 'a number; for addresses of members use seeds');
+  checkNodeId('name', name);
+  const seeds = checkSeeds(options.seeds ?? []);
+  const transport = await openGossipTransport({
+    ...pickOptions(options, `${TRANSPORT_KEYS} onError log`),
+    id: name,
+    cluster,
+  });
+  try {
+    const { host, port } = parseAddress('address', transport.address);
+    const gpid = localGpid({ ip: ownIp({ host, port }), port });
+    return new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
+  } catch (error) {
+    await transport.close();
+    throw error;
+  }
+}
+
+/** Addresses that stand for all of the machine. */
+const ALL = ['0.0.0.0', '::'];
+
+/**
+ * The IP address at which others know this machine: the one that a transport listens on; if that is all of them, the first one that is
+ * not only for this machine itself.
+ */
+function ownIp({ host }: HostPort): string {
+  if (isIP(host) > 0 && !ALL.includes(host)) return host;
+  const all = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
+  const others = all.filter(({ internal, address }) => !internal && !address.startsWith('fe80'));
+  return (others.find(({ family }) => family === 'IPv4') ?? others[0])?.address ?? '127.0.0.1';
+}

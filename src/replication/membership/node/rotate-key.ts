@@ -1,0 +1,77 @@
+import { isBytes } from '../../../base/core/bytes.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import type { Keyring } from '../../../io/transport/gossip/keyring.js';
+import type { Secret } from '../../../io/transport/stream/prover.js';
+import { QUERY_KEYS, type QueryOptions } from '../broadcasts.js';
+import type { Membership } from '../membership.js';
+
+/** The queries by which members change their keys. */
+const ADD = 'quorate/key/add';
+const USE = 'quorate/key/use';
+const REMOVE = 'quorate/key/remove';
+
+/** How a change of the key went. */
+export interface KeyRotation {
+  /** The id of the new key. */
+  readonly id: string;
+  /** Whether the whole group uses the new key, and refuses the old one. */
+  readonly isDone: boolean;
+  /** The members that did not confirm the last step, and may lack the key or not use it yet. Call again when they are there. */
+  readonly missing: readonly NodeId[];
+}
+
+/** Lets other members change the keys of this one. */
+export function followKeys(membership: Membership, keyring: Keyring): void {
+  const change = (name: string, act: (value: unknown) => void): void =>
+    membership.answer(name, (value) => {
+      try {
+        act(value);
+        return true;
+      } catch (error) {
+        if (isQuorateError(error)) return false; // a key that is no key, or is not there
+        throw error;
+      }
+    });
+  change(ADD, (secret) => void keyring.add(secret as Secret));
+  change(USE, (id) => keyring.use(id as string));
+  change(REMOVE, (id) => {
+    for (const key of keyring.status()) if (key.id !== id) keyring.remove(key.id);
+  });
+}
+
+/**
+ * Has the whole group change its key: each step begins when all members that live have confirmed the one before, so that nobody is shut
+ * out. Stops at the first step that a member does not confirm.
+ */
+export async function rotateKey(
+  membership: Membership,
+  keyring: Keyring,
+  secret: Secret,
+  options: QueryOptions = {},
+): Promise<KeyRotation> {
+  checkOptionKeys('rotateKey', checkOptions('options', options), QUERY_KEYS);
+  checkSignal(options.signal);
+  const id = keyring.add(secret);
+  const steps: readonly (readonly [string, unknown])[] = [
+    [ADD, isBytes(secret) ? new Uint8Array(secret) : secret],
+    [USE, id],
+    [REMOVE, id],
+  ];
+  for (const [name, value] of steps) {
+    const { answers, missing } = await membership.query(name, value, pickOptions(options, QUERY_KEYS));
+    const refused = Array.from(answers).flatMap(([member, answer]) => (answer === true ? [] : [member]));
+    if (missing.length + refused.length > 0) return { id, isDone: false, missing: [...missing, ...refused].sort() };
+  }
+  return { id, isDone: true, missing: [] };
+}
+
+/** What is wrong when a member without keys is to change them. */
+export function noKeys(): QuorateError {
+  return new QuorateError(
+    'no-secret',
+    'this member was opened without a secret, so it has no key; restart the group with one',
+  );
+}

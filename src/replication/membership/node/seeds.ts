@@ -1,0 +1,178 @@
+import { parseAddress } from '../../../base/core/address.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkList } from '../../../base/core/options.js';
+import { systemClock, systemRandom } from '../../../base/core/system.js';
+import {
+  backOffMs,
+  deferred,
+  waitAtMost,
+  WakeablePause,
+  withAnySignal,
+  withLimit,
+  type Deferred,
+} from '../../../base/waiting/index.js';
+import type { GossipTransport } from '../../../io/transport/gossip/transport.js';
+import type { Membership } from '../membership.js';
+import { isLiving } from '../member.js';
+
+/**
+ * How long all members of a group together rest before they look whether another process is at the address of a seed
+ * that is gone: at first, at most for a member that is alone, and at most for others.
+ */
+const FIRST_REST_MS = 500;
+const LONGEST_REST_ALONE_MS = 2000;
+const LONGEST_REST_MS = 20_000;
+
+/** How long one that looks so waits for an answer, and one that could not join waits before it tries again. */
+const LOOK_MS = 1000;
+
+/** What is known of who is at an address. */
+type Finding = 'nothing' | 'this process' | 'a member' | QuorateError;
+
+/** Where {@link Seeds} get time and chance. */
+interface Platform {
+  readonly clock: Clock;
+  readonly random: () => number;
+}
+
+/** @throws InvalidOptionError */
+export function checkSeeds(seeds: readonly string[]): readonly string[] {
+  const addresses = checkList('seeds', seeds, 'addresses');
+  for (const address of addresses) parseAddress('seeds', address);
+  return addresses;
+}
+
+/**
+ * Finds out who is at the addresses of seeds, and joins them. Goes on for as long as the member is there: when another process is where a
+ * seed was, that one is joined.
+ */
+export class Seeds {
+  readonly #membership: Membership;
+  readonly #transport: Pick<GossipTransport, 'id' | 'identify'>;
+  readonly #platform: Platform;
+  readonly #findings = new Map<string, Finding>();
+  readonly #waiting = new Set<Deferred<true>>();
+
+  constructor(
+    membership: Membership,
+    transport: Pick<GossipTransport, 'id' | 'identify'>,
+    addresses: readonly string[],
+    platform: Platform = { clock: systemClock, random: systemRandom },
+  ) {
+    this.#platform = platform;
+    this.#membership = membership;
+    this.#transport = transport;
+    for (const address of addresses) this.#findings.set(address, 'nothing');
+    for (const address of this.#findings.keys()) void this.#follow(address);
+  }
+
+  /**
+   * Resolves with whether a seed has answered in time, or all of them are this process.
+   *
+   * @throws QuorateError with code `same-id`; ClosedError; the reason of the signal
+   */
+  async ready(timeoutMs: number, given?: AbortSignal): Promise<boolean> {
+    const { ended } = this.#membership;
+    ended.throwIfAborted();
+    const answer = deferred<true>();
+    this.#waiting.add(answer);
+    this.#answer();
+    try {
+      const limit = { clock: this.#platform.clock, timeoutMs };
+      return (
+        (await withAnySignal([ended, given], (signal) => waitAtMost({ ...limit, signal }, answer.promise))) ?? false
+      );
+    } finally {
+      this.#waiting.delete(answer);
+    }
+  }
+
+  #answer(): void {
+    const findings = [...this.#findings.values()];
+    const isReady = findings.includes('a member') || findings.every((finding) => finding === 'this process');
+    const error = findings.find((finding) => typeof finding === 'object');
+    for (const { resolve, reject } of this.#waiting) {
+      if (isReady) resolve(true);
+      else if (error !== undefined) reject(error);
+    }
+  }
+
+  async #follow(address: string): Promise<void> {
+    const signal = this.#membership.ended;
+    let name: NodeId | null = null;
+    while (!signal.aborted && name === null) {
+      name = await this.#join(address);
+      if (name === null)
+        await this.#rest(backOffMs({ backoffMs: LOOK_MS, maxBackoffMs: LOOK_MS }, 1, this.#platform.random));
+    }
+    if (name !== null && name !== this.#transport.id) await this.#keep(address, name);
+  }
+
+  /** Joins the address again whenever the member that was there is gone. */
+  async #keep(address: string, first: NodeId): Promise<void> {
+    const signal = this.#membership.ended;
+    let name = first;
+    let looks = 0;
+    while (!signal.aborted && name !== this.#transport.id) {
+      if (this.#isThere(name)) {
+        looks = 0;
+        await this.#rest(LONGEST_REST_MS, () => !this.#isThere(name));
+        continue;
+      }
+      await this.#rest(this.#restMs(++looks), () => this.#membership.living === 1);
+      if (!signal.aborted && !this.#isThere(name)) name = (await this.#join(address)) ?? name;
+    }
+  }
+
+  /** The larger the group, the longer, so that a seed that is back is not asked by all at once. */
+  #restMs(looks: number): number {
+    const { living } = this.#membership;
+    const maxBackoffMs = living === 1 ? LONGEST_REST_ALONE_MS : LONGEST_REST_MS;
+    return living * backOffMs({ backoffMs: FIRST_REST_MS, maxBackoffMs }, looks, this.#platform.random);
+  }
+
+  /** Waits for so long, or until a member goes and the rest is over by that. */
+  async #rest(ms: number, isOver = (): boolean => false): Promise<void> {
+    const rest = new WakeablePause(this.#platform.clock);
+    const look = (): void => void (isOver() && rest.wake());
+    this.#membership.on('failed', look).on('left', look);
+    await rest.wait(ms, this.#membership.ended);
+    this.#membership.off('failed', look).off('left', look);
+  }
+
+  #isThere(name: NodeId): boolean {
+    const member = this.#membership.member(name);
+    return member !== undefined && isLiving(member);
+  }
+
+  /** Who was joined at the address; `null` when nobody answers. One that has joined nobody yet goes on asking. */
+  async #join(address: string): Promise<NodeId | null> {
+    const signal = this.#membership.ended;
+    const timeoutMs = this.#findings.get(address) === 'nothing' ? Infinity : LOOK_MS;
+    const limit = { clock: this.#platform.clock, timeoutMs, signal, what: address, letsProcessEnd: true };
+    try {
+      const name = await withLimit(limit, (limited) => this.#transport.identify(address, { signal: limited }));
+      if (this.#membership.hasLeft) return null; // to join would bring it back
+      if (name === this.#transport.id) this.#found(address, 'this process');
+      else {
+        await this.#membership.join({ [name]: address }, { signal });
+        this.#found(address, 'a member');
+      }
+      return name;
+    } catch (error) {
+      // Any other error means that it was closed, or that the seed is away and is tried again.
+      if (isQuorateError(error, 'same-id')) this.#found(address, error);
+      return null;
+    }
+  }
+
+  #found(address: string, finding: Finding): void {
+    const isNew = typeof finding === 'object' && typeof this.#findings.get(address) !== 'object';
+    const isHeard = this.#waiting.size > 0 || this.#membership.listenerCount('conflict') > 0;
+    if (isNew && !isHeard) this.#membership.unheard(finding);
+    this.#findings.set(address, finding);
+    this.#answer();
+  }
+}

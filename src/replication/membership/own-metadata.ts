@@ -1,0 +1,49 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkMetadata, MAX_METADATA_BYTES, MAX_METADATA_ENTRIES, utf8Length, type MemberMetadata } from './member.js';
+
+/** The metadata of this member: what `setMetadata` was given, and what `setMetadataEntry` was. Immutable. */
+export class OwnMetadata {
+  /** Both together. Entries come last, in the order in which they were last set. */
+  readonly all: MemberMetadata;
+  readonly #whole: MemberMetadata;
+  readonly #entries: MemberMetadata;
+
+  constructor(whole: MemberMetadata, entries: MemberMetadata = {}) {
+    this.all = checkMetadata({ ...whole, ...entries });
+    this.#whole = whole;
+    this.#entries = entries;
+  }
+
+  /** Copies of entries are not kept: they would outlast the entry. @throws InvalidOptionError */
+  with(metadata: MemberMetadata): OwnMetadata {
+    const given = Object.entries(checkMetadata(metadata));
+    const whole = Object.fromEntries(given.filter(([name, value]) => this.#entries[name] !== value));
+    const rest = '; the rest is used by setMetadataEntry, as for the registrations of a MemberRegistry';
+    requireRoom({ ...whole, ...this.#entries }, this.#entries, rest);
+    return new OwnMetadata(whole, this.#entries);
+  }
+
+  /** @throws InvalidOptionError */
+  withEntry(name: string, value: string | null): OwnMetadata {
+    const { [name]: _, ...entries } = this.#entries;
+    if (value === null) return new OwnMetadata(this.#whole, entries);
+    const { [name]: __, ...others } = this.all;
+    if (typeof value === 'string') requireRoom({ ...others, [name]: value }, others);
+    return new OwnMetadata(this.#whole, { ...entries, [name]: value });
+  }
+}
+
+const bytesOf = (metadata: MemberMetadata): number => utf8Length(Object.entries(metadata).flat().join(''));
+const entriesOf = (metadata: MemberMetadata): number => Object.keys(metadata).length;
+
+/** @param kept - the part of all that the call does not set @throws InvalidOptionError */
+function requireRoom(all: MemberMetadata, kept: MemberMetadata, remark = ''): void {
+  for (const [unit, sizeOf, limit] of [
+    ['bytes', bytesOf, MAX_METADATA_BYTES],
+    ['entries', entriesOf, MAX_METADATA_ENTRIES],
+  ] as const) {
+    if (sizeOf(all) <= limit) continue;
+    const figures = `it needs ${sizeOf(all) - sizeOf(kept)} ${unit}, and ${limit - sizeOf(kept)} of ${limit} are free`;
+    throw new InvalidOptionError('metadata', all, `smaller: ${figures}${remark}`);
+  }
+}

@@ -1,0 +1,92 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import { seedRandom, streamOf, type RandomState } from '../../base/core/random.js';
+import type { GossipItem } from './gossip-queue.js';
+import type { ForgottenEvents, SeenEvent } from './group-events.js';
+import type { KnownMember } from './member-table.js';
+import type { Member } from './member.js';
+import type { GroupEvent, MemberUpdate } from './messages.js';
+import { resolveOptions, type MembershipMachineOptions } from './options.js';
+import type { ProbingState } from './probing.js';
+
+/**
+ * What a member is in its group: `displaced` while another living process has its name, `leaving` until enough others know that it has
+ * left.
+ */
+export type Standing = 'member' | 'leaving' | 'left' | 'displaced';
+
+/** All that changes in a `MembershipMachine`, as plain data. @group Machine */
+export interface MembershipState {
+  readonly random: RandomState;
+  /** This member. */
+  readonly self: Member;
+  readonly standing: Standing;
+  /** Those to try when they are not there. */
+  readonly seeds: readonly NodeId[];
+  /** Whether no seed has answered yet. */
+  readonly joining: boolean;
+  readonly members: readonly KnownMember[];
+  /** How many of the living were probed in this round: the first ones of `members` that live. */
+  readonly cursor: number;
+  readonly probing: ProbingState;
+  /** News of members that is to be passed on. */
+  readonly updates: readonly GossipItem<MemberUpdate>[];
+  /** Events that are to be passed on. */
+  readonly events: readonly GossipItem<GroupEvent>[];
+  /** Whether the last message with both had events first. */
+  readonly eventsFirst: boolean;
+  /** The logical clock of events. */
+  readonly time: number;
+  /** The last events that were told. */
+  readonly seen: readonly SeenEvent[];
+  /** Which events were told and forgotten, by run. */
+  readonly forgottenRuns: readonly ForgottenEvents[];
+  /** Of all other runs, events up to that time may have been told, and are not taken. */
+  readonly forgottenTime: number;
+  /** Where this member is on a map of delays, if its host knows. */
+  readonly coordinate: readonly number[] | null;
+  /**
+   * What is due when; `Infinity` for never. `probe`: the next member is probed; `help`: others are asked to ping it, too; `gossip`: news is
+   * sent; `sync`: all is compared with another member; `heal`: one that is gone is tried; `suspect NAME`: that one has failed.
+   */
+  readonly timers: Readonly<Record<string, number>>;
+  readonly counters: MembershipCounters;
+}
+
+/** What a `MembershipMachine` has counted since it started. */
+export interface MembershipCounters {
+  /** How often this member answered a suspicion of others. */
+  refuted: number;
+  /** How often it suspected a member that did not answer. */
+  accused: number;
+  /** How often it stood still for longer than an interval. */
+  pauses: number;
+  /** News whose run is not a gpid. */
+  badRuns: number;
+  /** How often a member was not taken because of `maxMembers`. */
+  refused: number;
+}
+
+/** The state of a machine that has just been made. @throws InvalidOptionError @group Machine */
+export function initialState(options: MembershipMachineOptions): MembershipState {
+  const { name, run, address, metadata, seed } = resolveOptions(options);
+  return {
+    random: seedRandom(seed, streamOf(name)),
+    self: Object.freeze({ name, run, address, state: 'alive', incarnation: 0, metadata }),
+    standing: 'member',
+    seeds: [],
+    joining: false,
+    members: [],
+    cursor: 0,
+    probing: { sequence: 0, slowness: 0, probe: null, relayed: [] },
+    updates: [],
+    events: [],
+    eventsFirst: false,
+    time: 0,
+    seen: [],
+    forgottenRuns: [],
+    forgottenTime: 0,
+    coordinate: null,
+    timers: { probe: -Infinity, help: Infinity, gossip: Infinity, sync: Infinity, heal: Infinity },
+    counters: { refuted: 0, accused: 0, pauses: 0, badRuns: 0, refused: 0 },
+  };
+}

@@ -1,0 +1,57 @@
+import type { NodeId } from '../../base/core/node-id.js';
+
+/** How long a suspected member has to say that it lives. @group Machine */
+export interface SuspicionTimes {
+  /** When enough others suspect it, too. */
+  readonly minMs: number;
+  /** While nobody else does. */
+  readonly maxMs: number;
+  /** How many others are enough. */
+  readonly confirmations: number;
+}
+
+/** A suspicion that runs. @group Machine */
+export interface Suspicion extends SuspicionTimes {
+  /** Since when, by the clock of this member. */
+  readonly since: number;
+  /** Who suspects it, each on his own. */
+  readonly accusers: readonly NodeId[];
+}
+
+/** The times for a group of that size. The logarithm counts only from ten members on. */
+export function suspicionTimes(
+  size: number,
+  options: {
+    readonly probeIntervalMs: number;
+    readonly suspicionMultiplier: number;
+    readonly maxSuspicionFactor: number;
+    readonly suspicionConfirmations: number;
+  },
+): SuspicionTimes {
+  const { probeIntervalMs, suspicionMultiplier, maxSuspicionFactor, suspicionConfirmations: wanted } = options;
+  const scale = Math.floor(Math.max(1, Math.log10(Math.max(1, size))) * 1000) / 1000;
+  const minMs = suspicionMultiplier * scale * probeIntervalMs;
+  // A small group cannot bring as many: then nobody waits for them.
+  const confirmations = size - 2 < wanted ? 0 : wanted;
+  return { minMs, maxMs: confirmations === 0 ? minMs : maxSuspicionFactor * minMs, confirmations };
+}
+
+/**
+ * How long a suspicion lasts in all, in whole milliseconds: from `maxMs` down to `minMs`, by the logarithm of how many others
+ * confirmed it.
+ */
+export function suspicionMs({ minMs, maxMs, confirmations }: SuspicionTimes, confirmed: number): number {
+  if (confirmations === 0) return minMs;
+  const share = Math.log(confirmed + 1) / Math.log(confirmations + 1);
+  return Math.max(minMs, Math.floor(maxMs - share * (maxMs - minMs)));
+}
+
+/** A suspicion with these times. Field by field, which is faster than a spread. */
+export function suspicionOf(times: SuspicionTimes, since: number, accusers: readonly NodeId[]): Suspicion {
+  return { minMs: times.minMs, maxMs: times.maxMs, confirmations: times.confirmations, since, accusers };
+}
+
+/** When a suspected member has failed, unless it answers. */
+export function deadlineOf(suspicion: Suspicion): number {
+  return suspicion.since + suspicionMs(suspicion, suspicion.accusers.length - 1);
+}

@@ -1,0 +1,140 @@
+import { decodeContext, encodeContext, hasDot, type CausalContext } from '../../base/clock/context.js';
+import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
+import { checkBytes, copyBytes } from '../../base/core/bytes.js';
+import { MalformedError } from '../../base/core/errors.js';
+import { wellFormed, type Key } from '../../base/core/key.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Delta, DeltaEntry } from './store.js';
+
+/*
+ * The bytes of a delta, and of a whole state: the version; the context; and for each actor that has entries, in order, its id, how many
+ * there are, and the entries by ascending number. An entry has the distance to the number before it, how many keys of the path before it
+ * are also its own, the other keys, and the value. Equal deltas have equal bytes.
+ */
+const VERSION = 1;
+
+/** How deep maps may be nested, with the field and the element. Bounds what a few bytes can make of a path that repeats. */
+export const MAX_DEPTH = 16;
+
+const SHORT_TEXT = 1;
+const TEXT = 2;
+const COUNT = 3;
+const NUMBER = 4;
+
+const writer = /* @__PURE__ */ new ByteWriter();
+
+/** The bytes of a delta, whose entries are in order. @param mark - written as a first actor without entries */
+export function encodeDelta({ context, entries }: Delta, mark?: string): Uint8Array {
+  writer.begin();
+  writer.byte(VERSION);
+  writer.block(encodeContext(context));
+  if (mark !== undefined) {
+    writer.ascii(mark);
+    writer.count(0);
+  }
+  for (let i = 0; i < entries.length;) {
+    const { actor } = entries[i]!;
+    let end = i;
+    while (end < entries.length && entries[end]!.actor === actor) end++;
+    writer.ascii(actor);
+    writer.count(end - i);
+    let before: Pick<DeltaEntry, 'count' | 'path'> = { count: 0, path: [] };
+    for (; i < end; i++) {
+      writeEntry(entries[i]!, before);
+      before = entries[i]!;
+    }
+  }
+  return copyBytes(writer.written());
+}
+
+function writeEntry({ count, path, value }: DeltaEntry, before: Pick<DeltaEntry, 'count' | 'path'>): void {
+  let same = 0;
+  while (same < path.length && path[same] === before.path[same]) same++;
+  writer.count(count - before.count);
+  writer.count(same);
+  writer.count(path.length - same);
+  for (let i = same; i < path.length; i++) writeKey(path[i]!);
+  writer.piece(value);
+}
+
+function writeKey(key: Key): void {
+  if (typeof key === 'string') {
+    const isShort = key.length < 256 && isLatin(key);
+    writer.byte(isShort ? SHORT_TEXT : TEXT);
+    if (isShort) writer.ascii(key);
+    else writer.text(key);
+  } else if (Number.isSafeInteger(key) && key >= 0) {
+    writer.byte(COUNT);
+    writer.count(key);
+  } else {
+    writer.byte(NUMBER);
+    writer.number(key);
+  }
+}
+
+function isLatin(text: string): boolean {
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 0xff) return false;
+  return true;
+}
+
+/**
+ * The delta of bytes from outside. What it takes in memory is in proportion to the bytes.
+ *
+ * @throws MalformedError when they are none, or were written by a later version
+ */
+export function decodeDelta(bytes: Uint8Array): Delta {
+  const reader = new ByteReader(checkBytes('bytes', bytes));
+  const version = reader.byte();
+  if (version !== VERSION) {
+    throw new MalformedError(
+      `the version of a merged state is ${version}, and this program knows ${VERSION}: upgrade it`,
+    );
+  }
+  const context = decodeContext(reader.block());
+  const entries: DeltaEntry[] = [];
+  for (let last = ''; reader.left > 0;) {
+    const actor = reader.ascii();
+    if (actor <= last) throw malformed();
+    last = actor;
+    readEntries(reader, actor, context, entries);
+  }
+  return { context, entries };
+}
+
+function readEntries(reader: ByteReader, actor: NodeId, context: CausalContext, entries: DeltaEntry[]): void {
+  let [count, path]: [number, readonly Key[]] = [0, []];
+  for (let left = reader.count(); left > 0; left--) {
+    const distance = reader.count();
+    count += distance;
+    if (distance === 0 || !hasDot(context, actor, count)) throw malformed();
+    const same = reader.count();
+    const others = reader.count();
+    if (same > path.length || same + others > MAX_DEPTH) throw malformed();
+    const keys = path.slice(0, same);
+    for (let i = 0; i < others; i++) keys.push(readKey(reader));
+    path = keys;
+    entries.push({ actor, count, path, value: readBytes(reader) });
+  }
+}
+
+function readKey(reader: ByteReader): Key {
+  const kind = reader.byte();
+  if (kind === SHORT_TEXT) return reader.ascii();
+  if (kind === TEXT) return wellFormed(reader.text());
+  if (kind === COUNT) return reader.count();
+  const number = kind === NUMBER ? reader.number() : NaN;
+  if (!Number.isFinite(number) || Object.is(number, -0)) throw malformed();
+  return number;
+}
+
+const NO_BYTES = new Uint8Array(0);
+
+/** A copy, so that an entry does not keep the whole message in memory. */
+function readBytes(reader: ByteReader): Uint8Array {
+  const piece = reader.piece();
+  return piece.length === 0 ? NO_BYTES : copyBytes(piece);
+}
+
+function malformed(): MalformedError {
+  return new MalformedError('these bytes are not a merged state, nor a delta of one');
+}

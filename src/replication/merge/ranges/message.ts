@@ -1,0 +1,181 @@
+import { checkBytes, joinBytes } from '../../../base/core/bytes.js';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../../base/core/counts.js';
+import { MalformedError } from '../../../base/core/errors.js';
+import type { RangeHash, RangeSum } from './page.js';
+import { MAX_KEY_LENGTH } from './range-set.js';
+
+/** The first byte. Later versions write another one when they change the form. */
+const FORMAT = 1;
+
+/** What a side says of its entries in a range. */
+export type Statement =
+  /** Nothing: they need no answer. */
+  | { readonly type: 'settled' }
+  | ({ readonly type: 'sum' } & RangeSum)
+  /** These are all of them. */
+  | { readonly type: 'list'; readonly hashes: readonly RangeHash[] }
+  /** It lacks these of the other side. */
+  | { readonly type: 'lacking'; readonly hashes: readonly RangeHash[] };
+
+/** A statement, and the key before which its range ends; `null` for the last range. It begins where the one before ends. */
+export type Range = Statement & { readonly to: string | null };
+
+const TYPES = ['settled', 'sum', 'list', 'lacking'] as const;
+const HASH_BYTES = 8;
+const MAX_END_BYTES = 2 * MAX_COUNT_BYTES + 2 * MAX_KEY_LENGTH;
+
+/** Room for what closes a message: a settled range, and the sum of all that follows. */
+const CLOSING_BYTES = 2 * (MAX_END_BYTES + 1) + MAX_COUNT_BYTES + HASH_BYTES;
+
+/** The least that a message must be allowed to have: room for one range with two long keys and a list, and for what closes it. */
+export const MIN_MESSAGE_BYTES = 8192;
+
+/** Puts ranges together until a message is full. */
+export class MessageWriter {
+  readonly #pieces: Uint8Array[] = [];
+  #maxBytes: number;
+  #length: number;
+  /** Where the last range ended that was written. */
+  #written: string | null = '';
+  #end: string | null = '';
+
+  constructor(round: number, maxBytes: number) {
+    const head = new Uint8Array(1 + MAX_COUNT_BYTES);
+    head[0] = FORMAT;
+    this.#pieces.push(head.subarray(0, writeCount(head, 1, round)));
+    this.#length = this.#pieces[0]!.length;
+    this.#maxBytes = maxBytes - CLOSING_BYTES;
+  }
+
+  /** Where the last range ended; `null` when it was the last one of all. */
+  get end(): string | null {
+    return this.#end;
+  }
+
+  /** Adds a range, and returns whether there was room for it. */
+  add(range: Range): boolean {
+    if (range.type !== 'settled') {
+      const settled =
+        this.#end === this.#written ? [] : [encodeRange({ type: 'settled', to: this.#end }, this.#written)];
+      const pieces = [...settled, encodeRange(range, this.#end)];
+      const length = pieces.reduce((sum, piece) => sum + piece.length, this.#length);
+      if (length > this.#maxBytes) return false;
+      this.#pieces.push(...pieces);
+      this.#length = length;
+      this.#written = range.to;
+    }
+    this.#end = range.to;
+    return true;
+  }
+
+  /** Ends the message with the sum of all entries behind the last range. There is always room for it. */
+  close(sum: RangeSum): void {
+    this.#maxBytes = Infinity;
+    this.add({ type: 'sum', to: null, ...sum });
+  }
+
+  /** The message; `null` when everything is settled. */
+  finish(): Uint8Array | null {
+    return this.#pieces.length === 1 ? null : joinBytes(this.#pieces);
+  }
+}
+
+function encodeRange(range: Range, from: string | null): Uint8Array {
+  const to = range.to ?? '';
+  const hashes = range.type === 'settled' ? [] : range.type === 'sum' ? [range] : range.hashes;
+  let same = 0;
+  while (same < to.length && to[same] === from![same]) same++;
+  const bytes = new Uint8Array(3 * MAX_COUNT_BYTES + 1 + 2 * (to.length - same) + HASH_BYTES * hashes.length);
+  let at = writeText(bytes, writeCount(bytes, 0, same), to.slice(same));
+  bytes[at++] = TYPES.indexOf(range.type);
+  if (range.type !== 'settled') at = writeCount(bytes, at, range.type === 'sum' ? range.count : hashes.length);
+  const view = new DataView(bytes.buffer);
+  for (const { high, low } of hashes) {
+    view.setUint32(at, high);
+    view.setUint32(at + 4, low);
+    at += HASH_BYTES;
+  }
+  return bytes.subarray(0, at);
+}
+
+/** Writes a text with a byte for each character, or two where they do not fit. Returns the place behind it. */
+function writeText(bytes: Uint8Array, start: number, text: string): number {
+  let isWide = false;
+  for (let i = 0; i < text.length; i++) isWide ||= text.charCodeAt(i) > 0xff;
+  let at = writeCount(bytes, start, 2 * text.length + Number(isWide));
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (isWide) bytes[at++] = code >> 8;
+    bytes[at++] = code & 0xff;
+  }
+  return at;
+}
+
+/** Reads the ranges of a message. Throws MalformedError for what is none. */
+export class MessageReader {
+  readonly #bytes: Uint8Array;
+  readonly #cursor: Cursor = { at: 1 };
+  /** How many messages of this comparison came before. */
+  readonly round: number;
+
+  constructor(message: Uint8Array) {
+    this.#bytes = checkBytes('message', message);
+    if (message[0] !== FORMAT) this.#fail();
+    this.round = this.#count();
+  }
+
+  /** All ranges, each with the key at which it begins. */
+  *ranges(): Generator<Range & { readonly from: string }, void, undefined> {
+    let from = '';
+    for (let isLast = false; this.#cursor.at < this.#bytes.length;) {
+      if (isLast) this.#fail();
+      const end = this.#end(from);
+      isLast = end === '';
+      if (!isLast && end <= from) this.#fail();
+      yield { from, to: isLast ? null : end, ...this.#statement() };
+      from = end;
+    }
+  }
+
+  #end(from: string): string {
+    const same = this.#count(from.length);
+    const length = this.#count(2 * (MAX_KEY_LENGTH - same) + 1);
+    const isWide = length % 2 === 1;
+    let text = from.slice(0, same);
+    for (let left = length >> 1; left > 0; left--) {
+      const high = isWide ? this.#byte() << 8 : 0;
+      text += String.fromCharCode(high | this.#byte());
+    }
+    return text;
+  }
+
+  #statement(): Statement {
+    const type = TYPES[this.#byte()] ?? this.#fail();
+    if (type === 'settled') return { type };
+    const count = this.#count();
+    if (type === 'sum') return { type, count, ...this.#hash() };
+    if (count * HASH_BYTES > this.#bytes.length - this.#cursor.at) this.#fail();
+    return { type, hashes: Array.from({ length: count }, () => this.#hash()) };
+  }
+
+  #hash(): RangeHash {
+    return { high: this.#word(), low: this.#word() };
+  }
+
+  #word(): number {
+    return ((this.#byte() << 24) | (this.#byte() << 16) | (this.#byte() << 8) | this.#byte()) >>> 0;
+  }
+
+  #byte(): number {
+    return this.#bytes[this.#cursor.at++] ?? this.#fail();
+  }
+
+  #count(max = Number.MAX_SAFE_INTEGER): number {
+    const count = readCount(this.#bytes, this.#cursor);
+    return count >= 0 && count <= max ? count : this.#fail();
+  }
+
+  #fail(): never {
+    throw new MalformedError('these bytes are not a message of a comparison by ranges, or that of a later version');
+  }
+}

@@ -1,0 +1,166 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { hashKey32, type Key } from '../../../base/hashing/key.js';
+import { Page, type RangeEntry, type RangeSum } from './page.js';
+
+/** How many entries a page has at most. */
+const PAGE_ENTRIES = 256;
+
+/** The longest key, in characters. So a message always has room for the ends of a range. */
+export const MAX_KEY_LENGTH = 512;
+
+/** A part of a range: its entries come before the key `to`; `null` for all that follow. */
+export interface RangePart extends RangeSum {
+  readonly to: string | null;
+}
+
+/** A place between two entries. */
+interface Place {
+  readonly page: number;
+  readonly at: number;
+}
+
+/**
+ * What a replica has, as keys in order, each with a hash of its version. Two replicas find out by {@link beginComparison} and
+ * {@link answerComparison} in which keys they differ, and send each other next to nothing about the others.
+ *
+ * Keep it beside the data, and change it with them. Keys that change at the same time should stand together: begin those of events with
+ * their time, in a form that sorts. An entry takes 24 bytes besides its key.
+ */
+export class RangeSet {
+  /** Ascending; none is empty. */
+  readonly #pages: Page[] = [];
+  #size = 0;
+
+  /** How many entries there are. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /**
+   * Adds an entry, or gives it another version. O(log size).
+   *
+   * @param key - at most 512 characters
+   * @param version - what differs whenever the value does: a timestamp, or the encoded value
+   * @throws InvalidOptionError
+   */
+  set(key: string, version: Key): void {
+    if (typeof key !== 'string' || key.length > MAX_KEY_LENGTH)
+      throw new InvalidOptionError('key', key, `a string of at most ${MAX_KEY_LENGTH} characters`);
+    // Of both, so that two keys that swap their versions do not go unnoticed.
+    const entry = { key, high: hashKey32(version, hashKey32(key, 1)), low: hashKey32(version, hashKey32(key, 2)) };
+    const { page: number, at } = this.#seek(key);
+    const page = (this.#pages[number] ??= new Page());
+    if (page.keys[at] === key) return page.change(at, entry);
+    page.insert(at, entry);
+    this.#size++;
+    if (page.keys.length > PAGE_ENTRIES) this.#divide(number, at);
+  }
+
+  /** Removes an entry, and returns whether it was there. O(log size). */
+  delete(key: string): boolean {
+    const { page: number, at } = this.#seek(key);
+    const page = this.#pages[number];
+    if (page?.keys[at] !== key) return false;
+    page.remove(at);
+    this.#size--;
+    if (page.keys.length < PAGE_ENTRIES / 4) this.#join(number);
+    return true;
+  }
+
+  /** The sum of the entries from one key on, and before another one. */
+  sum(from: string, to: string | null): RangeSum {
+    return this.#sumOf(this.#seek(from), this.#end(to));
+  }
+
+  /** The entries from one key on, and before another one. */
+  *entries(from: string, to: string | null): Generator<RangeEntry, void, undefined> {
+    const end = this.#end(to);
+    for (let { page, at } = this.#seek(from); page <= end.page && page < this.#pages.length; page++, at = 0) {
+      const last = page === end.page ? end.at : this.#pages[page]!.keys.length;
+      for (; at < last; at++) yield this.#pages[page]!.entry(at);
+    }
+  }
+
+  /** A range in parts that have about as many entries each, at most `count` of them. None is empty, unless the range is. */
+  *parts(from: string, to: string | null, count: number): Generator<RangePart, void, undefined> {
+    const end = this.#end(to);
+    let start = this.#seek(from);
+    let { count: left } = this.#sumOf(start, end);
+    for (let parts = Math.min(count, left); parts > 1; parts--) {
+      const length = Math.ceil(left / parts);
+      const next = this.#after(start, length);
+      yield { ...this.#sumOf(start, next), to: this.#boundAt(next) };
+      start = next;
+      left -= length;
+    }
+    yield { ...this.#sumOf(start, end), to };
+  }
+
+  #end(to: string | null): Place {
+    return to === null ? { page: this.#pages.length, at: 0 } : this.#seek(to);
+  }
+
+  #sumOf(start: Place, end: Place): RangeSum {
+    let [count, high, low] = [0, 0, 0];
+    for (let { page, at } = start; page <= end.page && page < this.#pages.length; page++, at = 0) {
+      const part = this.#pages[page]!.sum(at, page === end.page ? end.at : this.#pages[page]!.keys.length);
+      count += part.count;
+      high += part.high;
+      low += part.low;
+    }
+    return { count, high: high >>> 0, low: low >>> 0 };
+  }
+
+  /** The place so many entries further, in front of one. */
+  #after({ page, at }: Place, count: number): Place {
+    let left = at + count;
+    while (left >= this.#pages[page]!.keys.length) left -= this.#pages[page++]!.keys.length;
+    return { page, at: left };
+  }
+
+  /** The shortest text that comes after the entry before a place, and not after the one behind it. */
+  #boundAt({ page, at }: Place): string {
+    const key = this.#pages[page]!.keys[at]!;
+    const before = at > 0 ? this.#pages[page]!.keys[at - 1]! : this.#pages[page - 1]!.keys.at(-1)!;
+    let same = 0;
+    while (key[same] === before[same]) same++;
+    return key.slice(0, same + 1);
+  }
+
+  /** Where a key stands, or would stand. */
+  #seek(key: string): Place {
+    let [low, high] = [0, this.#pages.length - 1];
+    const last = this.#pages.at(-1)?.keys;
+    if (last !== undefined && key > last.at(-1)!) return { page: high, at: last.length }; // keys that only grow
+    while (low < high) {
+      const middle = (low + high + 1) >> 1;
+      if (key < this.#pages[middle]!.keys[0]!) high = middle - 1;
+      else low = middle;
+    }
+    const keys = this.#pages[low]?.keys ?? [];
+    let [from, to] = [0, keys.length];
+    while (from < to) {
+      const middle = (from + to) >> 1;
+      if (keys[middle]! < key) from = middle + 1;
+      else to = middle;
+    }
+    return { page: low, at: from };
+  }
+
+  /** Makes two pages of one with too many entries. Keys that only grow leave full ones behind. */
+  #divide(number: number, at: number): void {
+    const next = this.#pages[number]!.cut(at === PAGE_ENTRIES ? PAGE_ENTRIES : PAGE_ENTRIES / 2);
+    this.#pages.splice(number + 1, 0, next);
+  }
+
+  /** Joins a page that has few entries left with the next one, if there is room: nearly empty ones waste memory. */
+  #join(number: number): void {
+    const first = Math.max(0, Math.min(number, this.#pages.length - 2));
+    const [left, right] = [this.#pages[first]!, this.#pages[first + 1]];
+    if (right !== undefined && left.keys.length + right.keys.length <= PAGE_ENTRIES / 2) {
+      left.append(right);
+      this.#pages.splice(first + 1, 1);
+    }
+    if (this.#pages[number]?.keys.length === 0) this.#pages.splice(number, 1);
+  }
+}

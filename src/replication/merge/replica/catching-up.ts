@@ -1,0 +1,112 @@
+import { decodeContext, emptyContext, encodeContext, type CausalContext } from '../../../base/clock/context.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { decodeDelta } from '../delta-codec.js';
+import { isEmpty } from '../events.js';
+import type { Delta } from '../store.js';
+import { EarlyDeltas, MAX_EARLY_BYTES } from './early-deltas.js';
+import type { MergeStatement, Part } from './messages.js';
+import type { MergeNode } from './protocol.js';
+import { IncomingTransfers } from './transfers.js';
+
+/** Takes in the changes of peers in their order, and fetches what this replica lacks for that. */
+export class CatchingUp {
+  readonly #node: MergeNode;
+  readonly #merge: (deltas: readonly Delta[]) => boolean;
+  readonly #early: EarlyDeltas;
+  readonly #incoming: IncomingTransfers;
+
+  /** @param merge - merges deltas as one change, and returns whether anything was new */
+  constructor(node: MergeNode, merge: (deltas: readonly Delta[]) => boolean) {
+    this.#node = node;
+    this.#merge = merge;
+    this.#early = new EarlyDeltas(node.store);
+    this.#incoming = new IncomingTransfers(node.maxIncomingBytes);
+  }
+
+  /** A delta has arrived. That of an older program names no causes, and is merged as it comes. */
+  takeDelta(from: NodeId, { delta, rest, after }: MergeStatement & { readonly type: 'delta' }, now: number): void {
+    if (after !== undefined) return this.#offer(from, decodeContext(after), delta, now);
+    this.#mergeAndRelease([decodeDelta(delta)]);
+    this.askOlder(from, rest === null ? emptyContext() : decodeContext(rest), now, true);
+  }
+
+  /** A part of a transfer has arrived. */
+  takePart(from: NodeId, part: Part, now: number): void {
+    const state = this.#node.state;
+    const after = decodeContext(part.after);
+    const deltas = this.#incoming.add(from, part);
+    if (deltas === null) return;
+    const dropped = this.#incoming.dropIfFull();
+    if (dropped !== undefined) this.#node.outputAtOnce({ type: 'dropped', peer: dropped });
+    if (!part.isLast && dropped !== from) {
+      state.catchingUp = { from, until: now + this.#node.compareEveryMs };
+      return this.#fetch(from);
+    }
+    // It may answer an earlier run of this replica, which had more.
+    if (part.isLast && isEmpty(this.#node.store.lackingOf(after))) this.#mergeAndRelease(deltas.map(decodeDelta));
+    if (state.catchingUp?.from === from) state.catchingUp = null;
+    this.#fetchForEarly(now);
+  }
+
+  /** A peer has events that this replica lacks. */
+  fetchLacking(from: NodeId, lacking: CausalContext, now: number): void {
+    this.#early.add(from, lacking, null);
+    this.#fetchForEarly(now);
+  }
+
+  /** Asks an older program for events that this replica lacks: one peer at a time, unless that one is silent. */
+  askOlder(from: NodeId, events: CausalContext, now: number, isAnswer: boolean): void {
+    const state = this.#node.state;
+    const { catchingUp } = state;
+    const goesOn = isAnswer && catchingUp?.from === from;
+    if (catchingUp !== null && catchingUp.until > now && !goesOn) return;
+    const lacking = this.#node.store.lackingOf(events);
+    state.catchingUp = isEmpty(lacking) ? null : { from, until: now + this.#node.compareEveryMs };
+    if (state.catchingUp !== null) this.#node.say(from, { type: 'ask', events: encodeContext(lacking) });
+  }
+
+  /** A round of comparisons is over. */
+  tick(now: number): void {
+    for (const silent of this.#incoming.tick(this.#node.compareEveryMs)) this.#fetch(silent);
+    this.#fetchForEarly(now);
+  }
+
+  /** Drops the deltas that wait. */
+  clearEarly(): void {
+    this.#early.clear();
+  }
+
+  /** Drops all that is under way. */
+  clear(): void {
+    this.#early.clear();
+    this.#incoming.clear();
+  }
+
+  /** Merges a delta once this replica has the events that it comes after, and sees to it that they come. */
+  #offer(from: NodeId, after: CausalContext, bytes: Uint8Array, now: number): void {
+    const delta = decodeDelta(bytes);
+    if (isEmpty(this.#node.store.lackingOf(after))) return this.#mergeAndRelease([delta]);
+    this.#early.add(from, after, bytes.length <= MAX_EARLY_BYTES ? delta : null);
+    this.#fetchForEarly(now);
+  }
+
+  /** From one peer at a time, unless that one is silent. */
+  #fetchForEarly(now: number): void {
+    const state = this.#node.state;
+    if (state.catchingUp !== null && state.catchingUp.until > now) return;
+    const from = this.#early.takePeerToAsk();
+    if (from === undefined) return;
+    if (this.#incoming.isPaused(from)) return this.#fetchForEarly(now);
+    state.catchingUp = { from, until: now + this.#node.compareEveryMs };
+    this.#fetch(from);
+  }
+
+  #fetch(from: NodeId): void {
+    const next = this.#incoming.nextOf(from);
+    this.#node.say(from, { type: 'fetch', context: encodeContext(this.#node.store.context), ...(next && { next }) });
+  }
+
+  #mergeAndRelease(deltas: readonly Delta[]): void {
+    if (this.#merge(deltas)) this.#early.release((delta) => this.#merge([delta]));
+  }
+}

@@ -1,0 +1,94 @@
+import { addDots, decodeContext, emptyContext, encodeContext } from '../../../base/clock/context.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { isEmpty, sizeOf, without } from '../events.js';
+import { answerComparison, beginComparison } from '../ranges/compare.js';
+import { RangeSet } from '../ranges/range-set.js';
+import type { Entry } from '../store.js';
+import type { CatchingUp } from './catching-up.js';
+import type { Forgetting } from './forgetting.js';
+import type { MergeStatement } from './messages.js';
+import type { OutgoingDeltas } from './outgoing-deltas.js';
+import type { MergeNode } from './protocol.js';
+
+/** Above so many events one side is far behind: it catches up first, and what was removed is looked for afterwards. */
+const FAR_BEHIND = 1000;
+
+/** Finds what was lost on the way: compares first the events of two replicas, then the ranges of their entries. */
+export class Comparisons {
+  readonly #node: MergeNode;
+  readonly #forgetting: Forgetting;
+  readonly #catchingUp: CatchingUp;
+  readonly #deltas: OutgoingDeltas;
+  readonly #limits: { readonly maxBytes: number };
+  readonly #ranges = new RangeSet();
+
+  constructor(node: MergeNode, forgetting: Forgetting, catchingUp: CatchingUp, deltas: OutgoingDeltas) {
+    this.#node = node;
+    this.#forgetting = forgetting;
+    this.#catchingUp = catchingUp;
+    this.#deltas = deltas;
+    this.#limits = { maxBytes: node.maxMessageBytes };
+  }
+
+  /** The store has a new entry. */
+  added(entry: Entry): void {
+    this.#ranges.set(keyOf(entry), entry.value);
+  }
+
+  /** An entry has left the store. */
+  removed(entry: Entry): void {
+    this.#ranges.delete(keyOf(entry));
+  }
+
+  /** Says which events this replica has seen, and begins to compare what is left of them. */
+  begin(peer: NodeId): void {
+    const context = encodeContext(this.#node.store.context);
+    const ranges = beginComparison(this.#ranges, this.#limits);
+    const { run, question, questions } = this.#node.state;
+    const answers = questions[peer];
+    const asking = { ...(question > 0 && { question }), ...(answers && { answers }) };
+    const { members } = this.#forgetting;
+    this.#node.say(peer, { type: 'compare', context, ranges, run, members, fetches: true, ...asking });
+  }
+
+  /** Notes what a peer has, and sees to it that each side gets what it lacks. */
+  answer(from: NodeId, message: MergeStatement & { readonly type: 'compare' }, now: number): void {
+    const { store, state, say, outputAtOnce } = this.#node;
+    const { context, ranges, run, members, fetches, question, answers } = message;
+    const theirs = decodeContext(context);
+    const lacking = store.lackingOf(theirs);
+    if (run !== undefined && members === this.#forgetting.members && isEmpty(lacking)) {
+      state.reports[from] = { run, vector: theirs.vector };
+      const answered = answers?.[0] === state.run ? answers[1] : 0;
+      outputAtOnce({ type: 'reported', peer: from, answered: fetches ? answered : null });
+    }
+    if (run !== undefined && question !== undefined) state.questions[from] = [run, question];
+    const news = without(store.context, theirs);
+    if (!fetches) this.#catchingUp.askOlder(from, lacking, now, false);
+    else if (!isEmpty(lacking)) this.#catchingUp.fetchLacking(from, lacking, now);
+    // A peer that fetches is told only that there is something.
+    if (!isEmpty(news)) say(from, this.#deltas.messageOf(fetches ? emptyContext() : news, store.context));
+    if (sizeOf(lacking) + sizeOf(news) <= FAR_BEHIND) this.answerRanges(from, ranges);
+  }
+
+  /** Entries that the other one lacks were removed there, or it will get them with the events that it lacks. */
+  answerRanges(from: NodeId, ranges: Uint8Array): void {
+    const { keys, reply } = answerComparison(this.#ranges, ranges, this.#limits);
+    if (reply !== null) this.#node.say(from, { type: 'ranges', ranges: reply });
+    if (keys.length === 0) return;
+    const events = emptyContext();
+    for (const key of keys) addDots(events, ...dotOf(key));
+    this.#node.say(from, { type: 'ask', events: encodeContext(events) });
+  }
+}
+
+const COUNT_LENGTH = 11;
+
+/** Sorts by actor, then by number. */
+function keyOf({ actor, count }: Entry): string {
+  return actor + count.toString(36).padStart(COUNT_LENGTH, '0');
+}
+
+function dotOf(key: string): [NodeId, number] {
+  return [key.slice(0, -COUNT_LENGTH), parseInt(key.slice(-COUNT_LENGTH), 36)];
+}

@@ -1,0 +1,123 @@
+import type { VersionVector } from '../../../base/clock/vector.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { retiredRuns, RETIREMENTS } from '../retired.js';
+import { replicaOf } from '../state.js';
+import type { Entry, MergeStore } from '../store.js';
+import type { Past } from '../types/type.js';
+
+/** What a peer has, as it said. */
+export interface Report {
+  /** Names its run. */
+  readonly run: NodeId;
+  readonly vector: VersionVector;
+}
+
+/** What a replica knows to forget runs of programs. Plain data. */
+export interface ForgettingState {
+  /** Names this run. */
+  readonly run: NodeId;
+  /** The other replicas. */
+  peers: readonly NodeId[];
+  /** By peer: the last report with which this replica had all that the peer had, and both the same list of members. */
+  reports: Record<NodeId, Report>;
+  /** Runs that had no values here when this replica looked, and the events that it had seen then. */
+  empty: { readonly runs: VersionVector; readonly seen: VersionVector } | null;
+}
+
+/**
+ * Decides which runs of programs are forgotten, and when. A run is over when its replica was started again, or removed from the list of
+ * members, and all members have all of its events. When nothing that it wrote is left, the first of the members retires it: it tells all
+ * others, and when they have confirmed that, all forget the run. So all members must be there, or be removed from the list.
+ */
+export class Forgetting implements Past {
+  readonly #store: MergeStore;
+  readonly #state: ForgettingState;
+  readonly #id: NodeId;
+
+  constructor(store: MergeStore, state: ForgettingState) {
+    this.#store = store;
+    this.#state = state;
+    this.#id = replicaOf(state.run);
+  }
+
+  /** Names the list of members, to compare it with those of others. */
+  get members(): string {
+    return [...this.#state.peers, this.#id].sort().join(' ');
+  }
+
+  /** Whether this replica takes over what a run had added to counters: exactly one does, unless members come and go right now. */
+  readonly inherits = (run: NodeId): boolean => {
+    const owner = replicaOf(run);
+    const isHeir = owner === this.#id || (this.#isFirst && !this.#state.peers.includes(owner));
+    return isHeir && this.isOver(run);
+  };
+
+  readonly isKnown = (run: NodeId): boolean => this.#store.isKnown(run);
+
+  readonly allHave = ({ actor, count }: Pick<Entry, 'actor' | 'count'>): boolean => this.#allHave({ [actor]: count });
+
+  /** Takes the next step, if all have confirmed the last one. */
+  advance(): void {
+    if (!this.#isFirst || this.#state.peers.length === 0) return;
+    const store = this.#store;
+    const { retirements } = store;
+    const count = store.context.vector[RETIREMENTS] ?? 0;
+    if (retirements.length === 0) return this.#lookForEmptyRuns();
+    this.#state.empty = null;
+    const [first] = retirements;
+    if (retirements.length > 1 || count % 2 === 0) {
+      this.#retire(retiredRuns(retirements)); // two members began at the same time
+    } else if (this.#allHave({ [first!.actor]: first!.count, [RETIREMENTS]: count })) {
+      store.endRetirements();
+      store.countRetirements(count + 1);
+    }
+  }
+
+  #lookForEmptyRuns(): void {
+    const state = this.#state;
+    const { vector, beyond } = this.#store.context;
+    if (state.empty === null) {
+      const runs = this.#emptyRuns(Object.keys(vector));
+      const hasGaps = Object.keys(beyond).length > 0;
+      if (Object.keys(runs).length > 0 && !hasGaps) state.empty = { runs, seen: { ...vector } };
+    } else if (this.#allHave(state.empty.seen)) {
+      // What replaced the values of these runs is everywhere.
+      const runs = this.#emptyRuns(Object.keys(state.empty.runs));
+      state.empty = null;
+      if (Object.keys(runs).length > 0) this.#retire(runs);
+    }
+  }
+
+  #emptyRuns(runs: readonly NodeId[]): VersionVector {
+    const { context } = this.#store;
+    const empty = runs.filter((run) => this.isOver(run) && !this.#store.hasEntriesOf(run));
+    return Object.fromEntries(empty.map((run) => [run, context.vector[run]!]));
+  }
+
+  #retire(runs: VersionVector): void {
+    const count = this.#store.context.vector[RETIREMENTS] ?? 0;
+    this.#store.retire(this.#state.run, runs);
+    this.#store.countRetirements(count + (count % 2 === 0 ? 1 : 2));
+  }
+
+  /** Whether a run has ended for good, and all members have the same events of it. */
+  readonly isOver = (run: NodeId): boolean => {
+    const { run: ownRun, peers, reports } = this.#state;
+    const { vector, beyond } = this.#store.context;
+    const count = vector[run];
+    if (run === RETIREMENTS || run === ownRun || count === undefined || run in beyond) return false;
+    return peers.every((peer) => reports[peer]?.run !== run && reports[peer]?.vector[run] === count);
+  };
+
+  #allHave(events: VersionVector): boolean {
+    const { peers, reports } = this.#state;
+    return peers.every((peer) => {
+      const vector = reports[peer]?.vector ?? {};
+      return Object.keys(events).every((run) => (vector[run] ?? 0) >= events[run]!);
+    });
+  }
+
+  get #isFirst(): boolean {
+    return this.#state.peers.every((peer) => this.#id < peer);
+  }
+}

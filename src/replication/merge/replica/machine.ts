@@ -1,0 +1,233 @@
+import { decodeContext, emptyContext, mergeContext, type CausalContext } from '../../../base/clock/context.js';
+import { BaseMachine } from '../../../base/core/base-machine.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import type { Input } from '../../../base/core/machine.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { nextRandom } from '../../../base/core/random.js';
+import { decodeDelta, encodeDelta } from '../delta-codec.js';
+import { runsOf } from '../events.js';
+import { neededRetirements, RETIREMENTS } from '../retired.js';
+import type { Delta, Entry, MergeStore } from '../store.js';
+import type { Past } from '../types/type.js';
+import { CatchingUp } from './catching-up.js';
+import { Comparisons } from './comparisons.js';
+import { Forgetting } from './forgetting.js';
+import type { MergeMessage, MergeStatement } from './messages.js';
+import { OutgoingDeltas } from './outgoing-deltas.js';
+import type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeNode, MergeOutput } from './protocol.js';
+import { recordsOf } from './records.js';
+import { Removals } from './removals.js';
+import { OutgoingTransfers } from './transfers.js';
+
+export { initialMergeState } from './protocol.js';
+export type { MergeCommand, MergeMachineOptions, MergeMachineState, MergeOutput } from './protocol.js';
+
+/**
+ * Keeps the values of a replica equal with those of its peers. Each change goes to all of them at once, with the events that it comes after.
+ * A replica that lacks some of these, or finds that out when it compares itself with a peer now and then, fetches all that it lacks and
+ * merges it in one step. So its values are always just what its events have made of them, and it has the causes of each event: session
+ * tokens rely on that.
+ *
+ * Older programs send changes without their causes, which are merged as they come. What is left over from that is found by comparing the
+ * ranges of the entries.
+ */
+export class MergeMachine extends BaseMachine<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState> {
+  readonly #store: MergeStore;
+  readonly #options: MergeMachineOptions;
+  readonly #state: MergeMachineState;
+  readonly #forgetting: Forgetting;
+  // `state()` leaves out the fields below. A machine that starts without them sends more, or recovers as after lost messages.
+  readonly #removals: Removals;
+  readonly #outgoing: OutgoingTransfers;
+  readonly #deltas: OutgoingDeltas;
+  readonly #catchingUp: CatchingUp;
+  readonly #comparisons: Comparisons;
+  /** How many retirements were known when what is under way began. */
+  #round: number;
+
+  constructor(options: MergeMachineOptions, state: MergeMachineState) {
+    super(state);
+    this.#options = options;
+    this.#state = state;
+    this.#store = options.store;
+    if (state.values !== undefined) this.#store.merge(decodeDelta(state.values));
+    delete state.values;
+    this.#forgetting = new Forgetting(this.#store, state);
+    this.#removals = new Removals(this.#store);
+    this.#outgoing = new OutgoingTransfers(this.#store, this.#removals, state.run, options.maxMessageBytes);
+    const node: MergeNode = {
+      ...options,
+      state,
+      say: (to, statement) => this.#say(to, statement),
+      outputAtOnce: (output) => this.outputAtOnce(output),
+    };
+    this.#deltas = new OutgoingDeltas(node);
+    this.#catchingUp = new CatchingUp(node, (deltas) => this.#merge(deltas));
+    this.#comparisons = new Comparisons(node, this.#forgetting, this.#catchingUp, this.#deltas);
+    this.#round = this.#retirements;
+  }
+
+  /** A copy of the state, with the values. O(values): for tests and explorers. */
+  override state(): MergeMachineState {
+    return { ...this.#state, values: encodeDelta(this.#store.deltaOf(this.#store.context)) };
+  }
+
+  /** What it knows of earlier runs of programs. */
+  get past(): Past {
+    return this.#forgetting;
+  }
+
+  /** An entry came or went. For the listener of the store. */
+  readonly indexed = {
+    added: (entry: Entry): void => this.#comparisons.added(entry),
+    removed: (entry: Entry): void => {
+      this.#comparisons.removed(entry);
+      this.#removals.add(entry.actor, entry.count);
+    },
+  };
+
+  /** Changes of the program come first: no message may tell of them before they are written. */
+  override step(input: Input<MergeMessage, MergeCommand>, now: number): void {
+    this.#publish();
+    super.step(input, now);
+  }
+
+  protected override onCommand(command: MergeCommand, now: number): void {
+    const state = this.#state;
+    if (command.type === 'written') return;
+    if (command.type === 'flush') return this.output({ type: 'flushed' });
+    if (command.type === 'question') return void (state.question = command.number);
+    const before = state.peers;
+    const { members } = this.#forgetting;
+    state.peers = command.peers;
+    if (this.#forgetting.members !== members) {
+      Object.assign(state, { reports: {}, retirements: {}, questions: {}, empty: null });
+      state.forgetsFrom = now + this.#options.forgetAfterMs;
+      this.#catchingUp.clearEarly();
+    }
+    for (const peer of command.peers) if (!before.includes(peer)) this.#comparisons.begin(peer);
+  }
+
+  /** Back after a cut: there may be much to tell. */
+  protected override onPeer(id: NodeId, up: boolean): void {
+    if (up && this.#state.peers.includes(id)) this.#comparisons.begin(id);
+  }
+
+  protected override onWake(now: number): void {
+    const state = this.#state;
+    const { peers, random, timers } = state;
+    const peer = peers[Math.floor(nextRandom(random) * peers.length)];
+    if (peer !== undefined) this.#comparisons.begin(peer);
+    const { compareEveryMs } = this.#options;
+    this.#outgoing.tick(compareEveryMs);
+    this.#catchingUp.tick(now);
+    timers.compare = now + compareEveryMs;
+    if (now >= this.#state.forgetsFrom) this.#forgetting.advance();
+    this.#publish();
+  }
+
+  protected override onMessage(from: NodeId, message: MergeMessage, now: number): void {
+    if (!this.#state.peers.includes(from)) return;
+    try {
+      if (this.#isCurrent(from, message)) this.#handle(from, message, now);
+    } catch (error) {
+      if (!isQuorateError(error, 'malformed')) throw error;
+      this.outputAtOnce({ type: 'malformed' });
+    }
+  }
+
+  /** Whether neither side was away while others forgot runs. One that has nothing from others yet joins in. */
+  #isCurrent(from: NodeId, message: MergeMessage): boolean {
+    const known = this.#retirements;
+    const theirs = this.#retirementsOf(from, message) ?? known;
+    this.#state.retirements[from] = theirs;
+    if (theirs < neededRetirements(known)) {
+      if (message.type === 'compare') this.#comparisons.begin(from); // so that it learns of it
+      return false;
+    }
+    return known >= neededRetirements(theirs) || this.#joinIn(from, neededRetirements(theirs));
+  }
+
+  /** How many retirements a peer knows. Older programs say it in comparisons only, without knowing. */
+  #retirementsOf(from: NodeId, message: MergeMessage): number | undefined {
+    if (message.retirements !== undefined) return message.retirements;
+    if (message.type === 'compare') return decodeContext(message.context).vector[RETIREMENTS] ?? 0;
+    return this.#state.retirements[from];
+  }
+
+  /** Begins where the others are, if this replica has nothing from others that they may have forgotten. */
+  #joinIn(from: NodeId, retirements: number): boolean {
+    const { vector, beyond } = this.#store.context;
+    const { run } = this.#state;
+    if (Object.keys({ ...vector, ...beyond }).some((actor) => actor !== run && actor !== RETIREMENTS)) {
+      this.outputAtOnce({ type: 'outdated' });
+      return false;
+    }
+    this.#store.countRetirements(retirements);
+    this.#publish();
+    this.#comparisons.begin(from);
+    return true;
+  }
+
+  #handle(from: NodeId, message: MergeMessage, now: number): void {
+    switch (message.type) {
+      case 'delta':
+        return this.#catchingUp.takeDelta(from, message, now);
+      case 'compare':
+        return this.#comparisons.answer(from, message, now);
+      case 'ranges':
+        return this.#comparisons.answerRanges(from, message.ranges);
+      case 'ask':
+        return this.#deltas.tell(from, decodeContext(message.events));
+      case 'fetch': {
+        const part = this.#outgoing.partFor(from, decodeContext(message.context), message.next);
+        return this.#say(from, { type: 'part', ...part });
+      }
+      case 'part':
+        return this.#catchingUp.takePart(from, message, now);
+    }
+  }
+
+  /** Tells all peers what the program changed, when that is durable. */
+  #publish(): void {
+    const delta = this.#store.takeDelta();
+    if (delta === null) return;
+    this.write(encodeDelta(delta));
+    this.#endChange(delta.context);
+    this.#deltas.publish(delta.context);
+  }
+
+  /** Merges deltas as one change. Returns whether anything was new. */
+  #merge(deltas: readonly Delta[]): boolean {
+    const events = emptyContext();
+    let isChanged = false;
+    for (const delta of deltas) {
+      const news = this.#store.lackingOf(delta.context);
+      if (this.#store.merge(delta)) isChanged = true;
+      // These never had an entry here, but may have one elsewhere.
+      for (const run of runsOf(this.#store.removedOf(news))) this.#removals.add(...run);
+      mergeContext(events, delta.context);
+    }
+    if (!isChanged) return false;
+    for (const record of recordsOf(deltas)) this.write(record);
+    this.output({ type: 'changed' });
+    this.#endChange(events);
+    return true;
+  }
+
+  /** When a retirement begins or ends, what is under way is dropped: it might bring back runs that are forgotten. */
+  #endChange(events: CausalContext): void {
+    this.#removals.end(events);
+    if (this.#round === this.#retirements) return;
+    this.#round = this.#retirements;
+    for (const part of [this.#removals, this.#outgoing, this.#catchingUp]) part.clear();
+  }
+
+  #say(to: NodeId, statement: MergeStatement): void {
+    this.send(to, { ...statement, retirements: this.#retirements });
+  }
+
+  get #retirements(): number {
+    return this.#store.context.vector[RETIREMENTS] ?? 0;
+  }
+}

@@ -1,0 +1,109 @@
+import { isBytes } from '../../../base/core/bytes.js';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { isCount } from '../../../base/core/parsing.js';
+
+/** What replicas of a merged state tell each other. Sets of events and deltas are in their encoded form. */
+export type MergeMessage = MergeStatement & {
+  /** How many retirements the sender knows: see `merge/retired.ts`. Older programs do not say it. */
+  readonly retirements?: number;
+};
+
+export type MergeStatement =
+  /** Changes, and the events that did not fit: the other one asks for those that it lacks. */
+  | {
+      readonly type: 'delta';
+      readonly delta: Uint8Array;
+      readonly rest: Uint8Array | null;
+      /** The events that a replica must have before it merges this. Older programs do not say it; others then ignore `rest`. */
+      readonly after?: Uint8Array;
+    }
+  /** All events that this replica has seen, and the beginning of a comparison of the entries that are left. */
+  | {
+      readonly type: 'compare';
+      readonly context: Uint8Array;
+      readonly ranges: Uint8Array;
+      /** The run of the sender, and its list of members. Older programs do not say it. */
+      readonly run?: NodeId;
+      readonly members?: string;
+      /** The sender knows `fetch` and `part`. Older programs do not. */
+      readonly fetches?: true;
+      /** The number of the sender's latest question, and the latest one that it got from the receiver: see `ForgottenRuns`. */
+      readonly question?: number;
+      readonly answers?: Question;
+    }
+  /** More of that comparison. */
+  | { readonly type: 'ranges'; readonly ranges: Uint8Array }
+  /** Asks what became of these events. */
+  | { readonly type: 'ask'; readonly events: Uint8Array }
+  /** Asks for all that a replica with these events lacks, or for the next part of that. */
+  | { readonly type: 'fetch'; readonly context: Uint8Array; readonly next?: PartName }
+  | ({ readonly type: 'part' } & Part);
+
+/** The run that asked, and the number of its question. */
+export type Question = readonly [run: NodeId, number: number];
+
+/** Names a part of a transfer: see `transfers.ts`. */
+export interface PartName {
+  readonly transfer: string;
+  /** From 0. */
+  readonly number: number;
+}
+
+/** Answers `fetch`. */
+export interface Part extends PartName {
+  readonly isLast: boolean;
+  readonly delta: Uint8Array;
+  /** The events that a replica must have before it merges the parts. */
+  readonly after: Uint8Array;
+}
+
+/** The message of a value from outside; undefined when it is none. Its bytes are still to be decoded. */
+export function parseMergeMessage(value: unknown): MergeMessage | undefined {
+  if (typeof value !== 'object' || value === null) return undefined;
+  const { retirements } = value as Record<string, unknown>;
+  const statement = parseStatement(value as Record<string, unknown>);
+  return statement !== undefined && isCount(retirements) ? { ...statement, retirements } : statement;
+}
+
+function parseStatement(value: Record<string, unknown>): MergeStatement | undefined {
+  const { type, delta, rest, after, context, ranges, events, next, isLast } = value;
+  switch (type) {
+    case 'delta':
+      if (!isBytes(delta) || (rest !== null && !isBytes(rest))) return undefined;
+      if (after === undefined) return { type, delta, rest };
+      return isBytes(after) ? { type, delta, rest, after } : undefined;
+    case 'compare':
+      return parseCompare(value);
+    case 'fetch':
+      if (!isBytes(context)) return undefined;
+      return isPartName(next) ? { type, context, next } : { type, context };
+    case 'part':
+      if (!isPartName(value) || typeof isLast !== 'boolean' || !isBytes(delta) || !isBytes(after)) return undefined;
+      return { type, transfer: value.transfer, number: value.number, isLast, delta, after };
+    case 'ranges':
+      return isBytes(ranges) ? { type, ranges } : undefined;
+    case 'ask':
+      return isBytes(events) ? { type, events } : undefined;
+    default:
+      return undefined;
+  }
+}
+
+function parseCompare(value: Record<string, unknown>): MergeStatement | undefined {
+  const { context, ranges, run, members, fetches, question, answers } = value;
+  if (!isBytes(context) || !isBytes(ranges)) return undefined;
+  return {
+    type: 'compare',
+    context,
+    ranges,
+    ...(isNodeId(run) && typeof members === 'string' && { run, members }),
+    ...(fetches === true && { fetches }),
+    ...(isCount(question) && { question }),
+    ...(Array.isArray(answers) && isNodeId(answers[0]) && isCount(answers[1]) && { answers: [answers[0], answers[1]] }),
+  };
+}
+
+function isPartName(value: unknown): value is PartName {
+  const { transfer, number } = (value ?? {}) as Record<string, unknown>;
+  return typeof transfer === 'string' && isCount(number);
+}

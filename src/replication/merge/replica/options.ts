@@ -1,0 +1,101 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { Journal } from '../../../base/core/journal.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import type { Channel, Transport } from '../../../base/core/transport.js';
+import { checkMethods } from '../../../io/driver/check-methods.js';
+import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.js';
+import type { Member } from '../../../io/driver/members.js';
+import type { NodeOptions } from '../../../io/driver/node-options.js';
+import type { MergeShape } from '../state.js';
+
+/** Where the other replicas are, by id, in the form that the transport uses; `null` where it knows the address by other means. */
+export type MergePeers = Readonly<Record<NodeId, string | null>>;
+
+/** Options of {@link openMergeReplica}. */
+export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<NodeOptions, 'transport'>, ReportOptions {
+  /** The values, by name: a program with more of them can be added while the others run. */
+  readonly shape: Shape;
+  /** The replicas. This one may be among them. */
+  readonly members: MergePeers;
+  /**
+   * Keeps the values when the process ends. Stays open when the replica closes.
+   * @defaultValue none: a process that restarts gets them from the others
+   */
+  readonly journal?: Journal;
+  /** The channel of the transport, and the group in the journal. @defaultValue `'merge'` */
+  readonly group?: string;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Draws the name of this run, and whom to compare with. @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /**
+   * How often the replica compares itself with another one, in milliseconds: so long it may take to find what was lost on the way.
+   * @defaultValue 2000: it costs some 300 bytes each time
+   */
+  readonly compareEveryMs?: number;
+  /**
+   * How many bytes the replica keeps of transfers that are not complete yet, of all peers together. It catches up by such transfers, so a new
+   * replica needs room for all values, encoded. Beyond the limit it drops the largest transfer, with the event `problem`.
+   * @defaultValue 1 GiB: a million short elements of a set take 8 to 20 MB
+   */
+  readonly maxIncomingBytes?: number;
+}
+
+/** {@link MergeReplicaOptions}, checked and complete. */
+export interface ResolvedMergeOptions<Shape extends MergeShape> {
+  readonly shape: Shape;
+  readonly transport: Transport;
+  readonly channel: Channel;
+  readonly peers: readonly Member[];
+  readonly journal: Journal | null;
+  readonly group: string;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly compareEveryMs: number;
+  readonly maxMessageBytes: number;
+  readonly maxIncomingBytes: number;
+  readonly report: Report;
+  readonly onError: ReportOptions['onError'];
+}
+
+/** Little enough that other messages of a connection do not wait for long. */
+const MAX_MESSAGE_BYTES = 1024 * 1024;
+
+const KEYS = 'transport shape members journal group clock random compareEveryMs maxIncomingBytes onError log';
+
+/** @throws InvalidOptionError */
+export function resolveMergeOptions<Shape extends MergeShape>(
+  options: MergeReplicaOptions<Shape>,
+): ResolvedMergeOptions<Shape> {
+  const { transport, journal, members } = checkOptions('options', options, 'an object with a transport and members');
+  checkOptionKeys('openMergeReplica', options, KEYS);
+  checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
+  if (journal !== undefined) checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
+  const group = checkGroup(options.group ?? 'merge');
+  const channel = transport.channel(group);
+  return {
+    shape: options.shape,
+    transport,
+    channel,
+    peers: checkPeers(members, transport.id),
+    journal: journal ?? null,
+    group,
+    clock: checkClock(options.clock),
+    random: checkFunction('random', options.random ?? systemRandom),
+    compareEveryMs: checkNumber('compareEveryMs', options.compareEveryMs ?? 2000, { min: 1, integer: false }),
+    maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
+    maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
+    report: reporter(options, 'a replica of merged values has a problem'),
+    onError: options.onError,
+  };
+}
+
+/** The others among the members. @throws InvalidOptionError */
+export function checkPeers(members: MergePeers, self: NodeId): Member[] {
+  const entries = checkRecord('members', members, "a record of addresses by id, such as { b: '10.0.0.2:4100' }");
+  const peers = entries.map(([id, address]) => ({ id: checkNodeId('members', id), address }));
+  return peers.filter(({ id }) => id !== self);
+}

@@ -1,0 +1,308 @@
+import { tell } from '../../../base/core/call-listener.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { JournalRecord } from '../../../base/core/journal.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { seedRandom } from '../../../base/core/random.js';
+import { deferred, whileHeld, type Deferred } from '../../../base/waiting/index.js';
+import { blocksIn } from '../../../io/driver/blocks.js';
+import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
+import { MemberAddresses } from '../../../io/driver/member-addresses.js';
+import { tellFailure } from '../../../io/driver/node-events.js';
+import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.js';
+import { replayGroup } from '../../../io/driver/replay-group.js';
+import { encodeDelta } from '../delta-codec.js';
+import { isEmpty } from '../events.js';
+import { MergeState, type MergedData, type MergeShape } from '../state.js';
+import type { MergeStore } from '../store.js';
+import { ForgottenRuns } from './forgotten-runs.js';
+import {
+  initialMergeState,
+  MergeMachine,
+  type MergeCommand,
+  type MergeMachineState,
+  type MergeOutput,
+} from './machine.js';
+import { parseMergeMessage, type MergeMessage } from './messages.js';
+import {
+  checkPeers,
+  resolveMergeOptions,
+  type MergePeers,
+  type MergeReplicaOptions,
+  type ResolvedMergeOptions,
+} from './options.js';
+import { replayInto } from './records.js';
+
+/** What a {@link MergeReplica} tells, with the arguments of its listeners. */
+export interface MergeReplicaEvents {
+  /** Others changed values. */
+  change: [];
+  /**
+   * The replica dropped a transfer at `maxIncomingBytes` (code `too-large`). It goes on, without the values of that
+   * transfer. Without a listener, `onError` gets the error.
+   */
+  problem: [error: QuorateError];
+  /** The journal failed, and the replica has stopped: open a new one. Without a listener or `onError`, it is uncaught. */
+  failed: [error: unknown];
+}
+
+/** A {@link MergeReplica} as of now. */
+export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {
+  /** The other replicas. */
+  readonly peers: readonly NodeId[];
+  /** How many values there are: counters have one for each replica that added. */
+  readonly entries: number;
+  /** How many transfers from peers it dropped at `maxIncomingBytes`. */
+  readonly droppedTransfers: number;
+}
+
+/** After how many bytes of records the journal is replaced by a checkpoint. */
+const CHECKPOINT_BYTES = 16 * 1024 * 1024;
+
+/** Longer than programs need to find each other after a start, and than most members are taken out that come back. */
+const FORGET_AFTER_MS = 3_600_000;
+
+const CHUNK_BYTES = 64 * 1024;
+
+/**
+ * A `MergeState` that keeps itself equal with those of other processes. Change `data` at once; the others have it a moment later, or when
+ * they can be reached again. Made by {@link openMergeReplica}.
+ */
+export class MergeReplica<Shape extends MergeShape = MergeShape>
+  extends Emitter<MergeReplicaEvents>
+  implements AsyncDisposable
+{
+  /** The values, to read and to change. */
+  readonly data: MergedData<Shape>;
+  readonly #options: ResolvedMergeOptions<Shape>;
+  readonly #store: MergeStore;
+  readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
+  readonly #addresses: MemberAddresses;
+  readonly #forgotten: ForgottenRuns;
+  readonly #listeners = new Set<() => void>();
+  #peers: readonly NodeId[] = [];
+  #flushes: Deferred[] = [];
+  #malformed = 0;
+  #droppedTransfers = 0;
+
+  /** @internal */
+  constructor(options: ResolvedMergeOptions<Shape>, { data, store, replica }: MergeState<Shape>) {
+    super();
+    const { transport, random } = options;
+    this.data = data;
+    this.#options = options;
+    this.#store = store;
+    this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
+    const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
+    const machine = new MergeMachine({ ...options, store, forgetAfterMs: FORGET_AFTER_MS }, state);
+    replica.past = machine.past;
+    store.remover = replica.actor;
+    store.listen({ ...machine.indexed, written: () => this.#written() });
+    this.#driver = new ChannelDriver({
+      clock: options.clock,
+      channel: options.channel,
+      machine,
+      parse: parseMergeMessage,
+      store: this.#journal(),
+      deliver: (output) => this.#deliver(output),
+      ended: (reason) => {
+        for (const { reject } of this.#flushes) reject(reason);
+        this.#flushes = [];
+      },
+      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
+    });
+    this.#addresses = new MemberAddresses(transport);
+    this.#setPeers(options);
+  }
+
+  /**
+   * Replaces the list of replicas, such as when one was added or is gone for good. What a removed one had told stays.
+   *
+   * @throws InvalidOptionError
+   */
+  setMembers(members: MergePeers): void {
+    this.#driver.requireOpen();
+    this.#setPeers({ peers: checkPeers(members, this.#options.transport.id) });
+  }
+
+  #setPeers({ peers }: Pick<ResolvedMergeOptions<Shape>, 'peers'>): void {
+    this.#peers = peers.map(({ id }) => id);
+    this.#addresses.keep(this.#peers);
+    this.#addresses.add(peers);
+    this.#driver.command({ type: 'peers', peers: this.#peers });
+  }
+
+  /**
+   * How far this replica is, for `SessionReplica` of `quorate/session-token`: `new SessionReplica(replica)`.
+   *
+   * @param shards - those that a session has seen
+   */
+  readonly positions = (shards: readonly string[] = []): Record<string, { epoch: number; index: number }> => {
+    const prefix = `${this.#options.group}/`;
+    const { vector } = this.#store.context;
+    const unknown = shards
+      .filter((shard) => shard.startsWith(prefix))
+      .map((shard) => [shard, this.#forgotten.has(shard.slice(prefix.length)) ? Number.MAX_SAFE_INTEGER : 0] as const);
+    const known = Object.entries(vector).map(([actor, count]) => [prefix + actor, count] as const);
+    return Object.fromEntries([...unknown, ...known].map(([shard, index]) => [shard, { epoch: 0, index }]));
+  };
+
+  /** Whether a shard of `positions` is a run that the replicas have forgotten, so that sessions can drop it. For `SessionReplica`. */
+  readonly isRetired = (shard: string): boolean => {
+    const prefix = `${this.#options.group}/`;
+    return shard.startsWith(prefix) && this.#store.isForgotten(shard.slice(prefix.length));
+  };
+
+  /** Calls a function whenever values change, here or elsewhere, until what it returns is called. It must not throw. */
+  readonly onChange = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  };
+
+  /** What can be seen of the replica now. */
+  status(): MergeReplicaStatus {
+    const { status } = this.#driver;
+    return {
+      id: this.#options.transport.id,
+      peers: this.#peers,
+      entries: this.#store.size,
+      droppedTransfers: this.#droppedTransfers,
+      ...status,
+      malformed: status.malformed + this.#malformed,
+    };
+  }
+
+  /**
+   * Resolves when all that was changed here before is durable, if there is a journal, and on its way to the others.
+   *
+   * @throws ClosedError once it is closed, and the error of a journal that fails
+   */
+  async flush(): Promise<void> {
+    this.#driver.requireOpen();
+    const flushed = deferred();
+    this.#flushes.push(flushed);
+    this.#driver.command({ type: 'flush' });
+    await whileHeld(this.#options.clock, flushed.promise);
+  }
+
+  /** Closes it when all that was changed here is durable and on its way. Transport and journal stay open. Harmless twice. */
+  async close(): Promise<void> {
+    await this.flush().catch(() => {}); // it is closed already, or was told as `failed`
+    this.#driver.close();
+    this.#addresses.close();
+  }
+
+  /** Closes it: for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** The first of the changes that are told together. */
+  #written(): void {
+    this.#driver.command({ type: 'written' });
+    this.#changed();
+  }
+
+  #report(problem: QuorateError): void {
+    tell(() => {
+      if (!this.emit('problem', problem)) this.#options.report(problem);
+    });
+  }
+
+  #deliver(output: MergeOutput): void {
+    switch (output.type) {
+      case 'malformed':
+        this.#malformed++;
+        return;
+      case 'dropped':
+        this.#droppedTransfers++;
+        return this.#report(droppedError(output.peer, this.#options.maxIncomingBytes));
+      case 'flushed':
+        return this.#flushes.shift()!.resolve();
+      case 'reported':
+        if (this.#forgotten.reported(output.peer, output.answered, this.#peers)) this.#changed();
+        return;
+      case 'outdated':
+        return this.#driver.fail(outdatedError(this.#options.transport.id));
+      case 'changed':
+        this.#changed();
+        tell(() => this.emit('change'));
+    }
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Makes changes durable, if there is a journal. */
+  #journal(): (writes: readonly Uint8Array[]) => Promise<void> {
+    const { journal, group, report } = this.#options;
+    if (journal === null) return async () => {};
+    const chunks = (): AsyncGenerator<Uint8Array> => recordChunks(piecesOf(this.#store));
+    const checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_BYTES, chunks, report });
+    return (writes) => {
+      const records = writes.map((data): JournalRecord => ({ group, index: 0, data }));
+      const stored = journal.append(records);
+      checkpoints.appended(records);
+      return stored;
+    };
+  }
+}
+
+function droppedError(peer: NodeId, maxBytes: number): QuorateError {
+  const problem = `dropped the transfer from replica ${JSON.stringify(peer)}: maxIncomingBytes is ${maxBytes}, and unfinished transfers took more`;
+  const remedy = 'raise maxIncomingBytes if the values are that large; otherwise restart or remove that replica';
+  return new QuorateError('too-large', `${problem}; ${remedy}`);
+}
+
+function outdatedError(id: NodeId): QuorateError {
+  const problem = `replica ${JSON.stringify(id)} was not among the members for a while, and they have forgotten meanwhile what it still has`;
+  const remedy = 'open it with an empty journal: it gets all values from the others';
+  return new QuorateError('replica-outdated', `${problem}; ${remedy}, and lacks only what it had changed alone`);
+}
+
+/** The whole state in pieces, as of when the first one is asked for: what changes meanwhile is in the records behind them. */
+function* piecesOf(store: MergeStore): Generator<Uint8Array, void, undefined> {
+  const snapshot = store.snapshotOf(store.context);
+  for (let rest = snapshot.context; !isEmpty(rest);) {
+    const piece = snapshot.pieceOf(rest, CHUNK_BYTES);
+    yield encodeDelta(piece.delta);
+    ({ rest } = piece);
+  }
+}
+
+/**
+ * Opens a replica of merged values: brings them back from the journal, if there is one, and takes part. It works at once, whether others can
+ * be reached or not.
+ *
+ * @throws InvalidOptionError
+ * @throws MalformedError when the journal holds what replicas did not write
+ */
+export async function openMergeReplica<Shape extends MergeShape>(
+  options: MergeReplicaOptions<Shape>,
+): Promise<MergeReplica<Shape>> {
+  const resolved = resolveMergeOptions(options);
+  const { shape, transport, clock, random, journal, group, maxMessageBytes } = resolved;
+  const state = new MergeState(shape, {
+    id: transport.id,
+    clock,
+    random,
+    maxValueBytes: Math.floor(maxMessageBytes / 2),
+  });
+  if (journal !== null) {
+    const replay = replayInto(state.store);
+    await replayGroup(
+      journal,
+      group,
+      ({ data }) => replay(data),
+      async (chunks) => {
+        for await (const data of blocksIn(chunks, 'a checkpoint of merged values')) replay(data);
+      },
+    );
+  }
+  return new MergeReplica(resolved, state);
+}
+
+/** What `Emitter` has besides. */
+// eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
+export interface MergeReplica<Shape extends MergeShape = MergeShape> extends NodeEmitter {}

@@ -1,0 +1,114 @@
+import { HybridClock } from '../../base/clock/hybrid.js';
+import type { Clock } from '../../base/core/clock.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkKey } from '../../base/core/key.js';
+import { checkNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import { decodeDelta, encodeDelta } from './delta-codec.js';
+import { MergeStore } from './store.js';
+import { Site, type MergeType, type Replica } from './types/type.js';
+
+/** What a merged state consists of: a kind of value for each name. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the views of all kinds
+export type MergeShape = Readonly<Record<string, MergeType<any>>>;
+
+/** The values of a merged state, by name. */
+export type MergedData<Shape extends MergeShape> = {
+  readonly [Name in keyof Shape]: Shape[Name] extends MergeType<infer View> ? View : never;
+};
+
+/** Options of {@link MergeState}. */
+export interface MergeStateOptions {
+  /** Names this replica; at most 119 characters. */
+  readonly id: NodeId;
+  /** Tells the time of writes to registers. @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Draws the name of this run. Two runs must not draw the same. @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /**
+   * How large a value may be, in bytes. @defaultValue 1 MiB: with it a change fits into a message of TCP and WebSocket transports
+   */
+  readonly maxValueBytes?: number;
+}
+
+/** How many characters of an actor tell the runs of a replica apart: 41 bits. */
+const RUN_LENGTH = 8;
+
+/**
+ * Values that several replicas change at once, each without asking the others, and that are equal on all of them once each has what the
+ * others wrote, in any order, some of it repeatedly. This is the state alone: carry its bytes as you like, or have `MergeReplica` do it.
+ *
+ * Each object writes under a name of its own, drawn when it is made: a program that restarts, or that begins with the copy of another one's
+ * state, makes a new object and merges the stored bytes into it.
+ *
+ * Not for what needs the agreement of all, such as unique names or a stock that must not fall below zero: see `quorate/state`.
+ */
+export class MergeState<Shape extends MergeShape> {
+  /** The values, to read and to change. */
+  readonly data: MergedData<Shape>;
+  /** @internal */
+  readonly store = new MergeStore();
+  /** The name under which this object writes: the id of the replica, and a part that each run draws anew. */
+  readonly actor: NodeId;
+  /** @internal */
+  readonly replica: Replica;
+
+  /** @throws InvalidOptionError */
+  constructor(shape: Shape, options: MergeStateOptions) {
+    const { id, clock, random = systemRandom } = checkOptions('options', options, 'an object with an id');
+    checkOptionKeys('MergeState', options, 'id clock random maxValueBytes');
+    this.actor = newActor(id, checkFunction('random', random));
+    this.replica = {
+      store: this.store,
+      actor: this.actor,
+      clock: new HybridClock({ clock: checkClock(clock) }),
+      maxValueBytes: checkNumber('maxValueBytes', options.maxValueBytes ?? 1024 * 1024, { min: 1 }),
+      past: { inherits: () => false, isKnown: () => true, allHave: () => false },
+    };
+    const views = checkRecord('shape', shape, 'an object such as { visits: counter() }').map(([name, type]) => {
+      checkFunction(`shape.${name}`, (type as MergeType<unknown> | undefined)?.view as () => unknown, KIND);
+      return [name, type.view(new Site(this.replica, [checkKey(name)]))] as const;
+    });
+    this.data = Object.freeze(Object.fromEntries(views)) as MergedData<Shape>;
+  }
+
+  /**
+   * What was changed here since the last call, for the other replicas; `null` when nothing was. Each must get it, or a later `encode()`.
+   * O(changes).
+   */
+  takeDelta(): Uint8Array | null {
+    const delta = this.store.takeDelta();
+    return delta === null ? null : encodeDelta(delta);
+  }
+
+  /**
+   * Takes in what `takeDelta` or `encode` of another replica returned, or of an earlier run of this one. Returns whether anything was new.
+   * A delta takes time that grows with the delta, not with the state.
+   *
+   * @throws MalformedError for other bytes: then nothing has changed
+   */
+  merge(bytes: Uint8Array): boolean {
+    return this.store.merge(decodeDelta(bytes));
+  }
+
+  /** The whole state, to store it or to give it to a new replica. Equal states have equal bytes. O(n log n). */
+  encode(): Uint8Array {
+    return encodeDelta(this.store.deltaOf(this.store.context));
+  }
+}
+
+const KIND = 'a kind of value, such as counter()';
+
+/** The id of the replica that an actor is a run of. */
+export function replicaOf(actor: NodeId): NodeId {
+  return actor.slice(0, -RUN_LENGTH - 1);
+}
+
+function newActor(id: NodeId, random: () => number): NodeId {
+  checkNodeId('id', id);
+  const most = MAX_NODE_ID_LENGTH - RUN_LENGTH - 1;
+  if (id.length > most) throw new InvalidOptionError('id', id, `at most ${most} characters`);
+  const run = Math.floor(random() * 36 ** RUN_LENGTH);
+  return checkNodeId('id with what random drew', `${id}~${run.toString(36).padStart(RUN_LENGTH, '0')}`);
+}

@@ -1,0 +1,212 @@
+import { newestCount } from '../../../base/clock/context.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import { isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkNumber } from '../../../base/core/options.js';
+import { isCount } from '../../../base/core/parsing.js';
+import type { Entry } from '../store.js';
+import { valueOf, type MergeType, type Past, type Site } from './type.js';
+
+/*
+ * Each replica has a share: the sum of what it added, and the number of its write with which the sum began (its run). It alone changes its
+ * share, each time by a new entry in place of the old one. Who removes a counter has seen the shares of others up to some write, and they
+ * may be adding at the same time: so it leaves a mark with what it removed, which is subtracted from later sums of the same run. The
+ * replica itself removes the marks when it begins another run.
+ *
+ * When a program was started again, it takes the shares of its earlier runs into its own, so that counters do not grow with each start.
+ * Another replica may remove such a share at the same time, or take it over, too: so the new share says whose shares are in it, until
+ * all have seen that and those runs are forgotten.
+ */
+
+/** An entry of a counter: the share of a replica, or a mark on it. */
+interface Part {
+  readonly entry: Entry;
+  /** Whose share it is, or on whose it is a mark. */
+  readonly owner: NodeId;
+  /** The sum of the share; of a mark: that was removed. */
+  readonly total: number;
+  /** The write with which the run began; `null` for a mark. */
+  readonly run: number | null;
+  /** The write of the owner that it knows of. */
+  readonly count: number;
+  /** Shares of others that are in the total. */
+  readonly taken: readonly Taken[];
+}
+
+type Share = Part & { readonly run: number };
+
+/** What was left of a share that another one took over. As it is written: its owner, its last write, its sum, and the write that took it. */
+type Taken = readonly [owner: NodeId, count: number, total: number, at: number];
+
+/** Whole numbers that several replicas add to at once: nothing is lost, and nothing counts twice. */
+export class MergedCounter {
+  readonly #site: Site;
+  readonly #min: number;
+
+  /** @internal */
+  constructor(site: Site, min: number) {
+    this.#site = site;
+    this.#min = min;
+  }
+
+  /** The sum of what all replicas added, as far as this one knows. O(replicas that added). */
+  get value(): number {
+    const parts = new Parts(this.#site);
+    let value = 0;
+    for (const share of parts.shares.values()) value += parts.left(share);
+    return value;
+  }
+
+  /**
+   * Adds a whole number, by default 1; less than 0 subtracts, unless the counter only grows.
+   *
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `overflow` when this replica has added more than 2^53 - 1 in all
+   */
+  add(amount = 1): void {
+    checkNumber('amount', amount, { min: this.#min });
+    const { store, actor, past } = this.#site.replica;
+    const parts = new Parts(this.#site);
+    const next = newestCount(store.context, actor) + 1;
+    const share = parts.shares.get(actor);
+    const goesOn = share !== undefined && !parts.isRemoved(share);
+    const run = goesOn ? share.run : next;
+    const replaced = parts.of(actor, (part) => part.run !== null || part.count < run);
+    replaced.push(...parts.uselessMarks(past));
+    const taken = goesOn
+      ? share.taken.filter((other) => past.isKnown(other[0]) || parts.isLost(other, share) || !parts.isOnly(other))
+      : [];
+    let total = goesOn ? share.total + amount : amount;
+    for (const other of parts.shares.values()) {
+      if (other.owner === actor || !past.inherits(other.owner) || !parts.isFinal(other)) continue;
+      const left = parts.left(other);
+      taken.push([other.owner, other.count, left, next]);
+      replaced.push(...parts.of(other.owner));
+      total += left;
+    }
+    if (!Number.isSafeInteger(total)) throw new QuorateError('overflow', 'the counter is full: use another key');
+    this.#site.write(taken.length === 0 ? [total, run] : [total, run, taken], replaced);
+  }
+}
+
+/** The entries of a counter. While a replica catches up, there may be several of one owner: then the newest counts. */
+class Parts {
+  readonly shares = new Map<NodeId, Share>();
+  readonly marks = new Map<NodeId, Part>();
+  readonly #all: readonly Part[];
+
+  constructor(site: Site) {
+    this.#all = site.entries.map(parse).filter((part) => part !== null);
+    for (const part of this.#all) {
+      const newest: Map<NodeId, Part> = part.run === null ? this.marks : this.shares;
+      if (part.count > (newest.get(part.owner)?.count ?? 0)) newest.set(part.owner, part);
+    }
+  }
+
+  /** The entries for one owner. */
+  of(owner: NodeId, fits: (part: Part) => boolean = () => true): Entry[] {
+    return this.#all.filter((part) => part.owner === owner && fits(part)).map(({ entry }) => entry);
+  }
+
+  /** What counts of a share. */
+  left(share: Share): number {
+    if (this.isRemoved(share)) return 0;
+    const mark = this.marks.get(share.owner);
+    const removedTo = mark !== undefined && mark.count >= share.run ? mark.count : 0;
+    let left = share.total - (removedTo > 0 ? mark!.total : 0);
+    for (const other of share.taken) if (other[3] > removedTo && this.isLost(other, share)) left -= other[2];
+    return left;
+  }
+
+  /** Whether all of a share was removed. */
+  isRemoved({ owner, count }: Pick<Share, 'owner' | 'count'>): boolean {
+    return (this.marks.get(owner)?.count ?? 0) >= count;
+  }
+
+  /** Whether a share that another one took over was removed at the same time, or counts elsewhere. */
+  isLost([owner, count]: Taken, by: Share): boolean {
+    return (
+      this.shares.has(owner) ||
+      this.isRemoved({ owner, count }) ||
+      this.#takers(owner).some((taker) => taker < by.owner)
+    );
+  }
+
+  /** Whether a share is still there, and nothing that it took over is also in another one. */
+  isFinal(share: Share): boolean {
+    return !this.isRemoved(share) && share.taken.every((other) => this.isOnly(other));
+  }
+
+  /** Marks on shares that all replicas have dropped. */
+  uselessMarks(past: Past): Entry[] {
+    const marks = this.#all.filter(({ owner, run }) => run === null && !past.isKnown(owner) && !this.shares.has(owner));
+    return marks
+      .filter((mark) => this.#takers(mark.owner).length === 0 && past.allHave(mark.entry))
+      .map(({ entry }) => entry);
+  }
+
+  /** Whether just one share has taken it over. */
+  isOnly([owner]: Taken): boolean {
+    return this.#takers(owner).length === 1;
+  }
+
+  #takers(owner: NodeId): NodeId[] {
+    const all = Array.from(this.shares.values());
+    return all.filter(({ taken }) => taken.some((other) => other[0] === owner)).map((share) => share.owner);
+  }
+}
+
+function parse(entry: Entry): Part | null {
+  const parts = valueOf(entry);
+  if (!Array.isArray(parts)) return null;
+  const [total, run, last] = parts as unknown[];
+  if (typeof total !== 'number' || !Number.isSafeInteger(total)) return null;
+  if (isCount(run)) {
+    const taken = Array.isArray(last) ? last.filter(isTaken) : [];
+    return { entry, owner: entry.actor, total, run, count: entry.count, taken };
+  }
+  return isNodeId(run) && isCount(last) ? { entry, owner: run, total, run: null, count: last, taken: [] } : null;
+}
+
+function isTaken(value: unknown): value is Taken {
+  if (!Array.isArray(value)) return false;
+  const [owner, count, total, at] = value as unknown[];
+  return isNodeId(owner) && isCount(count) && Number.isSafeInteger(total) && isCount(at);
+}
+
+function clear(site: Site): void {
+  const { store, actor, past } = site.replica;
+  const parts = new Parts(site);
+  const removed = new Map<NodeId, Pick<Part, 'count' | 'total'>>();
+  for (const { taken } of parts.shares.values()) {
+    for (const [owner, count, total] of taken) if (past.isKnown(owner)) removed.set(owner, { count, total });
+  }
+  for (const share of parts.shares.values()) removed.set(share.owner, share);
+  removed.delete(actor); // nobody else adds to this share, so it needs no mark
+  for (const [owner, { count, total }] of removed) {
+    // An older share may come after the mark on a newer one: that mark knows more.
+    if (!parts.isRemoved({ owner, count })) site.write([total, owner, count], parts.of(owner));
+  }
+  for (const entry of [...parts.of(actor), ...parts.uselessMarks(past)]) store.remove(entry);
+}
+
+function isThere(site: Site): boolean {
+  const parts = new Parts(site);
+  return Array.from(parts.shares.values()).some((share) => !parts.isRemoved(share));
+}
+
+function counterFrom(min: number): MergeType<MergedCounter> {
+  return { view: (site) => new MergedCounter(site, min), clear, isThere };
+}
+
+const upAndDown = /* @__PURE__ */ counterFrom(Number.MIN_SAFE_INTEGER);
+const growing = /* @__PURE__ */ counterFrom(0);
+
+/** A {@link MergedCounter} that goes up and down. */
+export function counter(): MergeType<MergedCounter> {
+  return upAndDown;
+}
+
+/** A {@link MergedCounter} that only grows: `add` refuses what is less than 0. */
+export function growingCounter(): MergeType<MergedCounter> {
+  return growing;
+}

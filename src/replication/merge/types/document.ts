@@ -1,0 +1,66 @@
+import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
+import { checkFunction } from '../../../base/core/options.js';
+import type { Entry } from '../store.js';
+import { plainType, type MergeType, type Site } from './type.js';
+
+/**
+ * Makes one update of several, in any order, some of them repeated: `Y.mergeUpdates` of Yjs, or for Automerge
+ * `(updates) => A.save(updates.reduce((doc, update) => A.loadIncremental(doc, update), A.init()))`.
+ */
+export type MergeUpdates = (updates: Uint8Array[]) => Uint8Array;
+
+/** From so many small updates on, the next one is merged with them. */
+const MAX_UPDATES = 16;
+
+/** A document of another library, such as Yjs or Automerge, as the updates that lead to it. */
+export class MergedDocument {
+  readonly #site: Site;
+  readonly #merge: MergeUpdates;
+
+  /** @internal */
+  constructor(site: Site, merge: MergeUpdates) {
+    this.#site = site;
+    this.#merge = merge;
+  }
+
+  /** All updates as one, which leads to the document from an empty one; `undefined` when there is none. */
+  get(): Uint8Array | undefined {
+    const updates = this.#site.entries.map(({ value }) => copyBytes(value));
+    return updates.length > 1 ? this.#merge(updates) : updates[0];
+  }
+
+  /** Adds an update of the document, as its library tells it after a change. */
+  update(update: Uint8Array): void {
+    checkBytes('update', update);
+    const merged = this.#mergedWith(update);
+    if (merged === null) this.#site.writeBytes(copyBytes(update), []);
+    else this.#site.writeBytes(merged.update, merged.replaced);
+  }
+
+  /** An update as one with the small ones before it, when these are many; `null` when they are not, or when it has no room for them. */
+  #mergedWith(update: Uint8Array): { readonly update: Uint8Array; readonly replaced: readonly Entry[] } | null {
+    const { maxValueBytes } = this.#site.replica;
+    // What takes half of a value stays as it is: so a document may have many times the bytes of a value.
+    const small = this.#site.entries.filter(({ value }) => 2 * value.length <= maxValueBytes);
+    if (small.length < MAX_UPDATES) return null;
+    let bytes = update.length;
+    const fitting = small
+      .sort((a, b) => a.value.length - b.value.length)
+      .filter(({ value }) => (bytes += value.length) <= maxValueBytes);
+    if (fitting.length === 0) return null;
+    const replaced = this.#site.entries.filter((entry) => fitting.includes(entry));
+    const merged = copyBytes(this.#merge([...replaced.map(({ value }) => copyBytes(value)), update]));
+    return merged.length <= maxValueBytes ? { update: merged, replaced } : null;
+  }
+
+  /** Removes the document. Not while others change it: their next updates lack what came before. */
+  delete(): void {
+    this.#site.clear();
+  }
+}
+
+/** A {@link MergedDocument}: for texts that several people edit at once. */
+export function document(merge: MergeUpdates): MergeType<MergedDocument> {
+  checkFunction('merge', merge, 'a function that merges updates, such as Y.mergeUpdates');
+  return plainType((site) => new MergedDocument(site, merge));
+}

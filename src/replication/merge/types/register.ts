@@ -1,0 +1,76 @@
+import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import type { Entry } from '../store.js';
+import { plainType, valueOf, type MergeType, type Site } from './type.js';
+
+/** A value of which the last write counts. When two replicas write at once, that with the later time wins, on all of them. */
+export class MergedRegister<Value> {
+  readonly #site: Site;
+
+  /** @internal */
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** A copy of the value; `undefined` when there is none. */
+  get(): Value | undefined {
+    return newest(this.#site.entries)?.value as Value | undefined;
+  }
+
+  /** Sets it to plain data. @throws NotEncodableError */
+  set(value: Value): void {
+    const { ms, counter } = this.#stamp();
+    this.#site.write([ms, counter, value]);
+  }
+
+  /** Removes the value. A write of another replica at the same time stays. */
+  delete(): void {
+    this.#site.clear();
+  }
+
+  /** After the values that it replaces. Those with a time too far ahead are replaced all the same, and do not move this clock. */
+  #stamp(): HybridTimestamp {
+    const { clock } = this.#site.replica;
+    const last = newest(this.#site.entries);
+    if (last === undefined) return clock.now();
+    try {
+      return clock.receive(last.stamp);
+    } catch (error) {
+      if (!isQuorateError(error, 'clock-offset')) throw error;
+      return clock.now();
+    }
+  }
+}
+
+interface Written {
+  readonly stamp: HybridTimestamp;
+  readonly actor: string;
+  readonly value: unknown;
+}
+
+/** By time, then by actor: no two entries of one actor have one time. */
+function newest(entries: readonly Entry[]): Written | undefined {
+  let last: Written | undefined;
+  for (const entry of entries) {
+    const written = parse(entry);
+    if (written === undefined) continue;
+    const order = last === undefined ? 1 : compareHybridTimestamps(written.stamp, last.stamp);
+    if (order > 0 || (order === 0 && written.actor > last!.actor)) last = written;
+  }
+  return last;
+}
+
+function parse(entry: Entry): Written | undefined {
+  const parts = valueOf(entry);
+  if (!Array.isArray(parts)) return undefined;
+  const [ms, counter, value] = parts as unknown[];
+  const stamp = { ms, counter };
+  return isHybridTimestamp(stamp) ? { stamp, actor: entry.actor, value } : undefined;
+}
+
+const type = /* @__PURE__ */ plainType((site) => new MergedRegister<unknown>(site));
+
+/** A {@link MergedRegister} of plain data: for titles, settings, and whatever may lose one of two writes at once. */
+export function register<Value>(): MergeType<MergedRegister<Value>> {
+  return type as MergeType<MergedRegister<Value>>;
+}

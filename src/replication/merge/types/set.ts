@@ -1,0 +1,58 @@
+import { checkKey, type Key } from '../../../base/core/key.js';
+import { hasEntries, plainType, type MergeType, type Site } from './type.js';
+
+/**
+ * A set that several replicas may change at once. When one adds what another one removes at the same time, it stays: a removal takes away
+ * only what its replica had seen. All methods are O(1), but for loops.
+ */
+export class MergedSet<Element extends Key> implements Iterable<Element> {
+  readonly #site: Site;
+
+  /** @internal */
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** How many elements there are. */
+  get size(): number {
+    return this.#site.size;
+  }
+
+  /** Adds a string or a number. @throws QuorateError with code `invalid-key` */
+  add(element: Element): this {
+    this.#site.at(checkKey(element)).writeBytes(NOTHING_MORE);
+    return this;
+  }
+
+  /** Removes an element, and returns whether it was there. */
+  delete(element: Element): boolean {
+    const site = this.#site.at(checkKey(element));
+    const isThere = hasEntries(site);
+    site.clear();
+    return isThere;
+  }
+
+  /** Whether an element is there. */
+  has(element: Element): boolean {
+    return hasEntries(this.#site.at(checkKey(element)));
+  }
+
+  /** Removes all elements that this replica sees. */
+  clear(): void {
+    this.#site.clear();
+  }
+
+  /** The elements as of now, in no order. */
+  [Symbol.iterator](): Iterator<Element> {
+    return (this.#site.keys as readonly Element[])[Symbol.iterator]();
+  }
+}
+
+const NOTHING_MORE = new Uint8Array(0);
+
+const type = /* @__PURE__ */ plainType((site) => new MergedSet<Key>(site));
+
+/** A {@link MergedSet} of strings or numbers. For larger elements use a `map` of registers. */
+export function set<Element extends Key = string>(): MergeType<MergedSet<Element>> {
+  return type as unknown as MergeType<MergedSet<Element>>;
+}

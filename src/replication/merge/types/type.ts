@@ -1,0 +1,124 @@
+import type { HybridClock } from '../../../base/clock/hybrid.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { Key } from '../../../base/core/key.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { MAX_DEPTH } from '../delta-codec.js';
+import { entriesBelow, type Entry, type MergeStore, type Path } from '../store.js';
+
+/** What all values of a merged state share. */
+export interface Replica {
+  readonly store: MergeStore;
+  /** Names this run of this replica. */
+  readonly actor: NodeId;
+  readonly clock: HybridClock;
+  /** How large a value may be, encoded, in bytes. */
+  readonly maxValueBytes: number;
+  /** What it knows of earlier runs of programs. */
+  past: Past;
+}
+
+/** What a replica knows of runs of programs that have ended. */
+export interface Past {
+  /** Whether this replica takes over what a run had added to counters. */
+  readonly inherits: (run: NodeId) => boolean;
+  /** Whether a run was not forgotten yet. */
+  readonly isKnown: (run: NodeId) => boolean;
+  /** Whether all replicas have had an entry. */
+  readonly allHave: (entry: Entry) => boolean;
+}
+
+/**
+ * A kind of value that several replicas may change at once: what `counter()`, `set()` and the others return. Plain data and functions
+ * without a state: one serves all values of its kind.
+ *
+ * @typeParam View - what programs read and change it by
+ */
+export interface MergeType<View> {
+  /** The value at a place. */
+  readonly view: (site: Site) => View;
+  /** Removes what this replica sees of it. */
+  readonly clear: (site: Site) => void;
+  /** Whether there is anything to see at a place that has entries. */
+  readonly isThere: (site: Site) => boolean;
+}
+
+const codec = /* @__PURE__ */ messagePackCodec();
+
+/** A place in a replica, there or not. */
+export class Site {
+  readonly replica: Replica;
+  readonly path: Path;
+
+  constructor(replica: Replica, path: Path) {
+    this.replica = replica;
+    this.path = path;
+  }
+
+  /** The entries at this place: of several replicas when they wrote at once. */
+  get entries(): readonly Entry[] {
+    return this.replica.store.find(this.path)?.entries ?? [];
+  }
+
+  /** The keys right below. */
+  get keys(): readonly Key[] {
+    return Array.from(this.replica.store.find(this.path)?.children?.keys() ?? []);
+  }
+
+  /** How many keys are right below. */
+  get size(): number {
+    return this.replica.store.find(this.path)?.children?.size ?? 0;
+  }
+
+  /** A place below. @throws QuorateError with code `too-deep` */
+  at(key: Key): Site {
+    if (this.path.length === MAX_DEPTH) {
+      throw new QuorateError(
+        'too-deep',
+        `maps are nested deeper than ${MAX_DEPTH - 1}: use keys that are joined of several`,
+      );
+    }
+    return new Site(this.replica, [...this.path, key]);
+  }
+
+  /** Writes plain data, in place of entries that are there. @throws NotEncodableError; QuorateError with code `too-large` */
+  write(value: unknown, replaced: readonly Entry[] = this.entries): number {
+    return this.writeBytes(codec.encode(value), replaced);
+  }
+
+  /** Writes bytes as they are, which nobody changes later. */
+  writeBytes(value: Uint8Array, replaced: readonly Entry[] = this.entries): number {
+    const { store, actor, maxValueBytes } = this.replica;
+    if (value.length > maxValueBytes) {
+      const problem = `the value takes ${value.length} bytes, and maxValueBytes is ${maxValueBytes}`;
+      throw new QuorateError('too-large', `${problem}: split it into several values`);
+    }
+    return store.write(actor, this.path, value, replaced);
+  }
+
+  /** Removes all entries at this place and below. */
+  clear(): void {
+    const { store } = this.replica;
+    const place = store.find(this.path);
+    if (place !== undefined) for (const entry of Array.from(entriesBelow(place))) store.remove(entry);
+  }
+}
+
+/** The plain data of an entry; undefined when a program of another kind wrote it. */
+export function valueOf({ value }: Pick<Entry, 'value'>): unknown {
+  try {
+    return codec.decode(value);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether there is an entry, as most kinds of values have it. */
+export function hasEntries(site: Site): boolean {
+  return site.replica.store.find(site.path) !== undefined;
+}
+
+/** A kind of value that is there while it has entries, and is removed with them, as most are. */
+export function plainType<View>(view: (site: Site) => View): MergeType<View> {
+  return { view, clear: (site) => site.clear(), isThere: hasEntries };
+}

@@ -1,0 +1,41 @@
+import { isNodeId, type NodeId } from '../../base/core/node-id.js';
+
+/**
+ * The number of an attempt to have something chosen ("The Part-Time Parliament", section 2.1). Totally ordered, first by
+ * round, then by proposer: that a ballot names its proposer is what keeps two of them from ever using the same one.
+ */
+export interface Ballot {
+  /** From 1. */
+  readonly round: number;
+  readonly proposer: NodeId;
+}
+
+/** Positive when `a` is higher than `b`, negative when it is lower, 0 for the same ballot. `null`, for none, is lowest. */
+export function compareBallots(a: Ballot | null, b: Ballot | null): number {
+  if (a === b) return 0;
+  if (a === null) return -1;
+  if (b === null) return 1;
+  return a.round - b.round || (a.proposer < b.proposer ? -1 : Number(a.proposer > b.proposer));
+}
+
+/**
+ * The lowest ballot of a proposer that is higher than all of these; `null` when there is none, which only a forged message
+ * can bring about: then nothing may be proposed any more.
+ */
+export function ballotAbove(proposer: NodeId, ...others: readonly (Ballot | null)[]): Ballot | null {
+  let highest = 0;
+  for (const ballot of others) if (ballot !== null && ballot.round > highest) highest = ballot.round;
+  return highest < Number.MAX_SAFE_INTEGER ? { round: highest + 1, proposer } : null;
+}
+
+/** As {@link parseBallot}, or `null` where there is no ballot. */
+export function parseBallotOrNone(value: unknown): Ballot | null | undefined {
+  return value === null ? null : parseBallot(value);
+}
+
+/** The ballot that a value from outside is, made anew; `undefined` when it is none. */
+export function parseBallot(value: unknown): Ballot | undefined {
+  const { round, proposer } = Object(value) as Record<string, unknown>;
+  if (!Number.isSafeInteger(round) || (round as number) < 1 || !isNodeId(proposer)) return undefined;
+  return { round: round as number, proposer };
+}

@@ -1,0 +1,68 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { knownJournal, noteAnswer } from '../../consensus/admission.js';
+import { output, send, write, type Node } from './context.js';
+import type { MultiPaxosRecord } from './entry.js';
+import type { Introduction, IntroductionReply } from './messages.js';
+import { becomeFollower, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
+import { currentMembership } from './state.js';
+
+/** Tells those that have not answered yet, and again after a while. */
+export function introduce(node: Node): void {
+  const { state, options, now } = node;
+  state.timers.introduction = state.introduced ? Infinity : now + options.heartbeatIntervalMs;
+  if (state.introduced) return;
+  const others = otherVoters(node);
+  for (const id of others) {
+    if (state.introductions[id] === undefined) send(node, id, { type: 'introduction', identity: state.identity! });
+  }
+  if (others.length === 0) admit(node);
+}
+
+/** Keeps whose journal that is, the first time, and answers what is kept, once that is durable. */
+export function handleIntroduction(node: Node, from: NodeId, { identity }: Introduction): void {
+  const { state } = node;
+  if (!otherMembers(node).includes(from)) return;
+  const note = (): number => write(node, { type: 'acquaintance', member: from, identity });
+  const known = knownJournal(state, from, identity, note);
+  send(node, from, { type: 'introductionReply', identity, known }, state.writeCount);
+}
+
+/** Takes part once all others know this journal: so many, since quorums may be of any size. */
+export function handleIntroductionReply(node: Node, from: NodeId, reply: IntroductionReply): void {
+  const { state } = node;
+  const others = otherVoters(node);
+  if (state.introduced || !others.includes(from)) return;
+  const isKnown = noteAnswer(state, from, reply);
+  if (isKnown === false) return deny(node, from);
+  if (isKnown === true && others.every((id) => state.introductions[id] === true)) admit(node);
+}
+
+/** Somebody knew this member with another journal: it takes part in nothing. */
+function deny(node: Node, by: NodeId): void {
+  const { state } = node;
+  becomeFollower(node, null);
+  state.admitted = false;
+  output(node, { type: 'denied', by });
+}
+
+function admit(node: Node): void {
+  const { state } = node;
+  if (!state.admitted) resetElectionTimer(node);
+  state.admitted = true;
+  state.introduced = true;
+  state.timers.introduction = Infinity;
+  write(node, { type: 'introduced' });
+}
+
+/** Everything durable that is no vote: what a checkpoint must carry. */
+export function carriedRecords({ state }: Node): MultiPaxosRecord[] {
+  const { promised, begun, chosenIndex, identity, admitted, introduced, acquaintances } = state;
+  const records: MultiPaxosRecord[] = [{ type: 'ballots', promised, begun, chosenIndex }];
+  const membership = currentMembership(state).data;
+  if (identity !== null) records.push({ type: 'founding', membership, identity, admitted });
+  if (identity !== null && introduced) records.push({ type: 'introduced' });
+  for (const [member, known] of Object.entries(acquaintances)) {
+    records.push({ type: 'acquaintance', member, identity: known });
+  }
+  return records;
+}

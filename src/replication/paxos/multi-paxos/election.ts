@@ -1,0 +1,168 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { isQuorum } from '../../../base/quorum/decide.js';
+import { ballotAbove, compareBallots, type Ballot } from '../ballot.js';
+import { promise } from './acceptor.js';
+import { accept, diskStalled, send, type Node } from './context.js';
+import { entryBytes, type LogEntry, type Vote } from './entry.js';
+import type { Promised, Refused } from './messages.js';
+import { propose } from './proposer.js';
+import { becomeFollower, endBallot, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
+import { currentMembership, enterBallot, type PeerState, type PromiseState } from './state.js';
+import { ballotAt, entryAt, lastIndex } from './vote-log.js';
+
+/** Who lacks more entries than that must not lead: it would hold all of them in memory. */
+const MAX_REPORTED = 1 << 20;
+
+/** No leader is heard of: wants to lead. */
+export function campaign(node: Node): void {
+  resetElectionTimer(node);
+  becomeFollower(node, null);
+  if (node.state.admitted && !node.state.installing && node.quorums !== null) prepare(node);
+}
+
+/**
+ * Phase 1a for all open places: begins a ballot above all that it knows of, and asks for promises. It promises itself last,
+ * in `lead`: one that is cut off from the others then still listens to their leader when it comes back. A leader that goes on
+ * in another ballot keeps what it was asked.
+ */
+export function prepare(node: Node): void {
+  const { state, options } = node;
+  if (state.timers.election === Infinity) resetElectionTimer(node); // else it has not led since it was set
+  endBallot(node);
+  const ballot = ballotAbove(options.id, state.promised, state.begun, state.heardOf);
+  if (ballot === null || diskStalled(node)) return becomeFollower(node, null);
+  state.begun = ballot;
+  node.turn.ballotsChanged = true;
+  state.role = 'candidate';
+  enterBallot(state, ballot);
+  const from = state.chosenIndex + 1;
+  for (let index = from; index <= lastIndex(state.log); index++) {
+    const entry = entryAt(state.log, index);
+    if (entry !== null) report(node, { ballot: ballotAt(state.log, index)!, entry });
+  }
+  state.promises = otherVoters(node).map((id): PromiseState => ({ id, next: from }));
+  askForPromises(node);
+  leadWithQuorum(node);
+}
+
+/** Candidates: asks for what is missing, and again after a while. Who has told everything hears that it is still needed. */
+export function askForPromises(node: Node): void {
+  const { state, options, now } = node;
+  const end = state.chosenIndex + state.reported.length + 1;
+  state.timers.heartbeat = now + options.heartbeatIntervalMs;
+  for (const { id, next } of state.promises) {
+    send(node, id, { type: 'prepare', ballot: state.ballot!, from: next ?? end });
+  }
+}
+
+/** Of the votes for a place the one of the highest ballot decides. */
+function report({ state }: Node, vote: Vote): void {
+  const place = vote.entry.index - state.chosenIndex - 1;
+  while (state.reported.length <= place) state.reported.push(null);
+  const known = state.reported[place]!;
+  if (known === null || compareBallots(vote.ballot, known.ballot) > 0) state.reported[place] = vote;
+}
+
+/** Whether this is an answer to the ballot that this node is at. */
+function isCurrent({ state }: Node, ballot: Ballot): boolean {
+  return state.role !== 'follower' && compareBallots(ballot, state.ballot) === 0;
+}
+
+/** A promise, or a piece of one: the rest is asked for. */
+export function handlePromised(node: Node, from: NodeId, message: Promised): void {
+  const { state } = node;
+  if (state.role !== 'candidate' || !isCurrent(node, message.ballot)) return;
+  const promised = state.promises.find(({ id }) => id === from);
+  if (promised === undefined || promised.next !== message.from) return;
+  if (message.votes.some(({ entry }) => entry.index > state.chosenIndex + MAX_REPORTED)) {
+    return becomeFollower(node, null);
+  }
+  for (const vote of message.votes) report(node, vote);
+  promised.next = message.next;
+  if (message.next === null) return leadWithQuorum(node);
+  resetElectionTimer(node);
+  send(node, from, { type: 'prepare', ballot: message.ballot, from: message.next });
+}
+
+function leadWithQuorum(node: Node): void {
+  const { promises } = node.state;
+  const promised = promises.filter(({ next }) => next === null).map(({ id }) => id);
+  if (isQuorum(node.quorums!.phase1, [...promised, node.options.id])) lead(node);
+}
+
+/**
+ * A quorum has promised: proposes for each place what the highest ballot had there, and nothing where nobody had accepted
+ * anything, so that what is behind it can be applied ("Paxos Made Simple", section 3).
+ */
+function lead(node: Node): void {
+  const { state, options, now } = node;
+  const ballot = state.ballot!;
+  promise(node, ballot);
+  const found = foundEntries(node, ballot);
+  state.role = 'leader';
+  state.snapshotAsked = false;
+  state.leader = options.id;
+  state.electedIn = currentMembership(state).index;
+  state.startIndex = state.chosenIndex + found.length;
+  state.settledIndex = state.chosenIndex;
+  state.openBytes = found.reduce((sum, entry) => sum + entryBytes(entry), 0);
+  state.round = 0;
+  state.peers = otherMembers(node).map((id) => newPeer(id, state.chosenIndex + 1, now));
+  state.promises = [];
+  state.reported = [];
+  if (found.length > 0) accept(node, found);
+  state.timers.election = Infinity;
+  state.timers.quorum = now + options.electionTimeoutMs;
+  state.timers.heartbeat = now;
+  const { waiting } = state;
+  state.waiting = [];
+  for (const { id, payloads } of waiting) propose(node, id, payloads);
+}
+
+/**
+ * What is to be proposed again, and what a new log begins with: in the first place that is free, since a former leader may have
+ * proposed that there, and more commands behind it. Nothing behind a change of members: for those places the promises of the
+ * new members count, which are asked for once the change is chosen.
+ */
+function foundEntries({ state }: Node, ballot: Ballot): LogEntry[] {
+  const entries: LogEntry[] = [];
+  let first = state.hasCommands === false ? (state.firstCommand ?? null) : null;
+  for (let place = 0; place < state.reported.length || first !== null; place++) {
+    const free = { index: state.chosenIndex + 1 + place, ballot };
+    const own: LogEntry =
+      first === null ? { ...free, type: 'noop', data: null } : { ...free, type: 'command', data: first };
+    const entry = state.reported[place]?.entry ?? own;
+    entries.push(entry);
+    if (entry.type === 'command') first = null;
+    if (entry.type === 'membership') break;
+  }
+  return entries;
+}
+
+function newPeer(id: NodeId, nextIndex: number, now: number): PeerState {
+  return {
+    id,
+    nextIndex,
+    acceptedIndex: 0,
+    known: false,
+    toldChosen: 0,
+    catchingUp: [],
+    tooLarge: 0,
+    readingLog: false,
+    round: 0,
+    acceptedBefore: 0,
+    heardAt: now,
+  };
+}
+
+/**
+ * A higher ballot was promised. A candidate begins above it next time, unless its proposer leads by then. A leader does so at
+ * once, as often as it takes: the others are used to it, and follow.
+ */
+export function handleRefused(node: Node, { ballot, promised }: Refused): void {
+  const { state } = node;
+  if (compareBallots(promised, state.heardOf) > 0) state.heardOf = promised;
+  if (!isCurrent(node, ballot)) return;
+  if (state.leader === node.options.id) prepare(node);
+  else becomeFollower(node, null);
+}

@@ -1,0 +1,52 @@
+import type { Journal } from '../../../base/core/journal.js';
+import type { Founding } from '../../log/log-options.js';
+import { recoverLog } from '../../log/snapshot-header.js';
+import type { StateMachine } from '../../log/state-machine.js';
+import type { MultiPaxosRecord } from './entry.js';
+import type { ResolvedMultiPaxosOptions } from './options.js';
+import { decodeRecord, encodeRecords, snapshotHeader } from './record-codec.js';
+import { initialState, replay, replaySnapshot, type MultiPaxosState } from './state.js';
+
+/**
+ * Brings the state back that the journal holds, and the state machine to where the checkpoint was taken; what follows in the
+ * log is applied once it is known to be chosen.
+ *
+ * @throws MalformedError for what Multi-Paxos did not write, and what the journal and the state machine throw
+ */
+export async function recover(
+  journal: Journal,
+  group: string,
+  options: ResolvedMultiPaxosOptions,
+  stateMachine: StateMachine,
+): Promise<MultiPaxosState> {
+  const state = initialState(options);
+  await recoverLog({
+    journal,
+    group,
+    stateMachine,
+    headers: snapshotHeader,
+    replaySnapshot: (header) => replaySnapshot(state, header),
+    replay: (record) => replay(state, decodeRecord(record)),
+  });
+  return state;
+}
+
+/** Makes a blank node a founding member. One that is not blank stays as it is. */
+export async function found(
+  journal: Journal,
+  group: string,
+  state: MultiPaxosState,
+  { members, identity, newCluster }: Founding,
+): Promise<void> {
+  const isBlank = state.promised === null && state.identity === null && state.log.snapshotIndex === 0;
+  if (!isBlank || members.length === 0) return;
+  const voters = [...members].sort((a, b) => (a.id < b.id ? -1 : 1));
+  const record: MultiPaxosRecord = {
+    type: 'founding',
+    membership: { voters, learners: [] },
+    identity,
+    admitted: newCluster,
+  };
+  await journal.append(encodeRecords(group, [record]));
+  replay(state, record);
+}

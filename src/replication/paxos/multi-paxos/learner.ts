@@ -1,0 +1,14 @@
+import { ApplyRules } from '../../consensus/applying.js';
+import { output, readVotes, type Node } from './context.js';
+import type { LogEntry } from './entry.js';
+import { entriesFrom } from './vote-log.js';
+
+/** Hands what is chosen to the state machine. */
+export const applying: ApplyRules<Node, LogEntry> = /* @__PURE__ */ new ApplyRules<Node, LogEntry>({
+  committedIndex: ({ state }) => state.chosenIndex,
+  isInstalling: ({ state }) => state.installing,
+  entriesFrom: ({ state: { log, chosenIndex }, options }, from) =>
+    from < log.memoryFrom ? null : entriesFrom(log, from, chosenIndex, options.maxApplyBytes),
+  readFrom: (node, from) => readVotes(node, node.options.id, from, node.options.maxApplyBytes),
+  output,
+});

@@ -1,0 +1,101 @@
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
+import { idsOf } from '../../../io/driver/members.js';
+import { takeEffects, takeIn, type TurnRules } from '../../consensus/turn.js';
+import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
+import { newTurn, output, quorumsOf, stored, type Node } from './context.js';
+import type { MultiPaxosRecord } from './entry.js';
+import type { MultiPaxosMessage } from './messages.js';
+import { resolveOptions, type MultiPaxosOptions } from './options.js';
+import { finishTurn, peerChanged, receive, runCommand, wake } from './rules.js';
+import { currentMembership, finishReplay, type MultiPaxosState } from './state.js';
+
+const RULES: TurnRules<Node, MultiPaxosMessage, MultiPaxosCommand> = {
+  receive,
+  runCommand,
+  stored,
+  peerChanged,
+  wake,
+};
+
+/**
+ * One node of Multi-Paxos as a {@link Machine}: a replicated log in which each place is an instance of Paxos ("Paxos Made
+ * Simple", section 3). A leader does phase 1 once for all places that are open, and then phase 2 only. Every node is
+ * proposer, acceptor and learner; a file for each role has its rules.
+ *
+ * It does no I/O: use it to simulate, check or embed one.
+ */
+export class MultiPaxosMachine implements Machine<
+  MultiPaxosMessage,
+  MultiPaxosCommand,
+  MultiPaxosOutput,
+  MultiPaxosRecord,
+  MultiPaxosState
+> {
+  readonly #node: Node;
+  /** Whether anything was stepped since the last take. One take builds all that there is to do. */
+  #stepped = false;
+  #toldRole: MultiPaxosRole;
+  #toldLeader: string | null;
+
+  /** Use {@link createMultiPaxos}. */
+  constructor(options: MultiPaxosOptions, state: MultiPaxosState) {
+    const resolved = resolveOptions(options);
+    finishReplay(state);
+    const { data: membership } = currentMembership(state);
+    const quorums = quorumsOf(resolved, membership);
+    this.#node = { options: resolved, state, quorums, voters: idsOf(membership.voters), turn: newTurn(), now: 0 };
+    this.#toldRole = this.#role();
+    this.#toldLeader = state.leader;
+  }
+
+  /** The next deadline. */
+  get wakeAt(): number {
+    const { election, heartbeat, quorum, introduction } = this.#node.state.timers;
+    return Math.min(election, heartbeat, quorum, introduction);
+  }
+
+  /** Takes one input in. */
+  step(input: Input<MultiPaxosMessage, MultiPaxosCommand>, now: number): void {
+    this.#stepped = true;
+    takeIn(this.#node, RULES, input, now);
+  }
+
+  /** What to do since the last take. */
+  take(): Effects<MultiPaxosMessage, MultiPaxosOutput, MultiPaxosRecord> {
+    if (!this.#stepped) return NOTHING;
+    this.#stepped = false;
+    finishTurn(this.#node);
+    this.#tellRole();
+    return takeEffects(this.#node.turn);
+  }
+
+  /** The live state: copy it before the next step, and do not change it. */
+  state(): MultiPaxosState {
+    return this.#node.state;
+  }
+
+  /** A leader that begins another ballot, since the members have changed, is still one to those who ask it. */
+  #role(): MultiPaxosRole {
+    const { options, state } = this.#node;
+    return state.leader === options.id ? 'leader' : state.role;
+  }
+
+  #tellRole(): void {
+    const { leader, ballot } = this.#node.state;
+    const role = this.#role();
+    if (role === this.#toldRole && leader === this.#toldLeader) return;
+    this.#toldRole = role;
+    this.#toldLeader = leader;
+    output(this.#node, { type: 'role', role, ballot, leader });
+  }
+}
+
+/**
+ * A machine for a state: from {@link initialMultiPaxosState}, brought up to date by {@link replayMultiPaxos}; or the state
+ * of another machine, which then goes on here. The machine changes it.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function createMultiPaxos(options: MultiPaxosOptions, state: MultiPaxosState): MultiPaxosMachine {
+  return new MultiPaxosMachine(options, state);
+}

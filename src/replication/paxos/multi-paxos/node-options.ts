@@ -1,0 +1,61 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { systemSeed } from '../../../base/core/system.js';
+import type { Channel } from '../../../base/core/transport.js';
+import { flexible } from '../../../base/quorum/pairs.js';
+import { checkFits, maxPayloadBytes } from '../../../io/driver/group.js';
+import {
+  LOG_NODE_KEYS,
+  LOG_TUNING_KEYS,
+  resolveLogNodeOptions,
+  type LogNodeOptions,
+  type ResolvedLogNodeOptions,
+} from '../../log/log-options.js';
+import { multiPaxosCodec } from './message-codec.js';
+import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions } from './options.js';
+
+/** Options of a {@link MultiPaxosNode}. */
+export interface MultiPaxosNodeOptions<Result = unknown> extends Omit<MultiPaxosOptions, 'id'>, LogNodeOptions<Result> {
+  /**
+   * How many entries behind the snapshot are kept all the same, for members that are a little behind.
+   * @defaultValue a tenth of `snapshotEveryEntries`
+   */
+  readonly trailingEntries?: number;
+}
+
+const KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
+
+/** {@link MultiPaxosNodeOptions}, checked and complete. */
+export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
+  readonly paxos: ResolvedMultiPaxosOptions;
+  readonly channel: Channel;
+}
+
+/** @throws InvalidOptionError */
+export function resolveNodeOptions<Result>(options: MultiPaxosNodeOptions<Result>): ResolvedNodeOptions<Result> {
+  checkOptionKeys('MultiPaxosNode.open', options, KEYS);
+  const node = resolveLogNodeOptions(options, 'multi-paxos');
+  const paxos = resolveOptions({
+    trailingEntries: Math.floor(node.snapshotEveryEntries / 10),
+    ...options,
+    id: options.transport.id,
+    seed: options.seed ?? systemSeed(),
+    incarnation: options.incarnation ?? systemSeed(),
+    ...(options.quorums === undefined ? {} : { quorums: checkedQuorums(options.quorums) }),
+  });
+  const channel = options.transport.channel(node.group, { codec: multiPaxosCodec() });
+  checkFits('maxAcceptBytes', paxos.maxAcceptBytes, maxPayloadBytes(channel));
+  return { ...node, paxos, channel };
+}
+
+type Quorums = ResolvedMultiPaxosOptions['quorums'];
+
+/** The machine takes quorums as they are. What a program gives may be plain data that nobody has looked at. */
+function checkedQuorums(quorums: Quorums): Quorums {
+  return (voters) => {
+    const { phase1, phase2 } = flexible(quorums(voters));
+    const stranger = [...phase1.members, ...phase2.members].find((id) => !voters.includes(id));
+    if (stranger === undefined) return { phase1, phase2 };
+    throw new InvalidOptionError('quorums', stranger, `one of the voters: ${voters.join()}`);
+  };
+}

@@ -1,0 +1,105 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { isQuorum } from '../../../base/quorum/decide.js';
+import { idsOf } from '../../../io/driver/members.js';
+import type { HostStatus } from '../../log/log-host.js';
+import type { ProtocolStanding } from '../../log/problems.js';
+import type { LogNodeStatus } from '../../log/replicated-log.js';
+import type { Ballot } from '../ballot.js';
+import type { MultiPaxosRole } from './commands.js';
+import { quorumsOf } from './context.js';
+import type { ResolvedMultiPaxosOptions } from './options.js';
+import { currentMembership, type MultiPaxosState, type PeerState } from './state.js';
+import { isWaiting } from './too-large.js';
+import { lastIndex } from './vote-log.js';
+
+/** Where a {@link MultiPaxosNode} stands. Plain data, as of the call; good for a page or a metric. */
+export interface MultiPaxosNodeStatus extends LogNodeStatus {
+  /** What this node does. One that is over, failed or closed, is a `follower` that knows no leader. */
+  readonly role: MultiPaxosRole;
+  /** The ballot of the leader, or the one in which this node wants to lead. */
+  readonly ballot: Ballot | null;
+  /** The highest ballot that this node promised. */
+  readonly promised: Ballot | null;
+  /** On leaders: how far each other member is. */
+  readonly peers: readonly MultiPaxosPeerStatus[];
+  readonly queues: MultiPaxosQueues;
+}
+
+/** How much waits in a {@link MultiPaxosNode}. Each has a limit, named in the options. */
+export interface MultiPaxosQueues {
+  /** Proposals of callers here that are not answered. */
+  readonly proposals: number;
+  /** Reads of callers here that are not answered. */
+  readonly reads: number;
+  /** On leaders: bytes of proposals that are not chosen, durable and applied; see `maxOpenBytes`. */
+  readonly openBytes: number;
+  /** Entries that are chosen and not applied yet. */
+  readonly unappliedEntries: number;
+  /** Bytes of the log in memory; see `logMemoryBytes`. */
+  readonly logBytes: number;
+}
+
+/** What a leader knows of another member. */
+export interface MultiPaxosPeerStatus {
+  readonly id: NodeId;
+  /** What it has accepted, or knows to be chosen, up to here; durable. */
+  readonly acceptedIndex: number;
+  /** How many entries it lacks, as far as is known. */
+  readonly lag: number;
+  /** An entry that it lacks and that is too large for a message to it, so that it waits for a snapshot; `null` for none. */
+  readonly tooLargeIndex: number | null;
+  /** Milliseconds since it was last heard from, or since this node leads if that is later. */
+  readonly silentMs: number;
+}
+
+type MachineStatus = Omit<MultiPaxosNodeStatus, keyof HostStatus | 'queues'>;
+
+/** What the machine's state says of the status. */
+export function machineStatus(id: NodeId, state: MultiPaxosState, now: number): MachineStatus {
+  const { role, leader, ballot, promised, admitted, change, chosenIndex, acceptedIndex, log } = state;
+  const { voters, learners } = currentMembership(state).data;
+  const peerStatus = (peer: PeerState): MultiPaxosPeerStatus => ({
+    id: peer.id,
+    acceptedIndex: peer.acceptedIndex,
+    lag: acceptedIndex - peer.acceptedIndex,
+    tooLargeIndex: isWaiting(peer) ? peer.nextIndex : null,
+    silentMs: now - peer.heardAt,
+  });
+  return {
+    id,
+    role: leader === id ? 'leader' : role,
+    leader,
+    ballot,
+    promised,
+    admitted,
+    changing: change !== null,
+    members: voters.map((member) => member.id),
+    learners: learners.map((member) => member.id),
+    addresses: Object.fromEntries([...voters, ...learners].map((member) => [member.id, member.address])),
+    commitIndex: chosenIndex,
+    lastIndex: lastIndex(log),
+    snapshotIndex: log.snapshotIndex,
+    peers: state.peers.map(peerStatus),
+  };
+}
+
+/** What the machine's state says of the reasons why nothing happens. */
+export function standing(
+  options: ResolvedMultiPaxosOptions,
+  state: MultiPaxosState,
+  silentSince: number,
+): ProtocolStanding {
+  const membership = currentMembership(state).data;
+  const quorums = quorumsOf(options, membership);
+  const { role, peers, promises } = state;
+  return {
+    isMember: idsOf(membership.voters, membership.learners).includes(options.id),
+    foundersNeeded: membership.voters.length,
+    voters: idsOf(membership.voters),
+    isQuorum: (ids) => quorums !== null && isQuorum(quorums.phase1, ids) && isQuorum(quorums.phase2, ids),
+    silent:
+      role === 'leader'
+        ? peers.filter((peer) => peer.heardAt < silentSince).map((peer) => peer.id)
+        : promises.filter(({ next }) => next !== null).map(({ id }) => id),
+  };
+}

@@ -1,0 +1,264 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
+import { maxPayloadBytes, requireOwn } from '../../../io/driver/group.js';
+import { idsOf, type Member } from '../../../io/driver/members.js';
+import { tell } from '../../../io/driver/node-events.js';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
+import { payloadBytes } from '../../consensus/entry-size.js';
+import { commitRoleOf } from '../../log/commit-notices.js';
+import { LogHost } from '../../log/log-host.js';
+import type { Membership } from '../../log/membership.js';
+import type { ReadyOptions } from '../../log/ready.js';
+import type { LogNodeEvents, MembershipRequest, ReplicatedLog } from '../../log/replicated-log.js';
+import { roundNumber } from '../../log/round-trips.js';
+import type { Ballot } from '../ballot.js';
+import { CheckpointTransfers } from './checkpoints.js';
+import type { MultiPaxosCommand, MultiPaxosOutput, MultiPaxosRole } from './commands.js';
+import type { LogEntry, MultiPaxosRecord } from './entry.js';
+import { found, recover } from './journal.js';
+import { MultiPaxosMachine } from './machine.js';
+import type { MultiPaxosMessage } from './messages.js';
+import { resolveNodeOptions, type MultiPaxosNodeOptions, type ResolvedNodeOptions } from './node-options.js';
+import { machineStatus, standing, type MultiPaxosNodeStatus } from './node-status.js';
+import { parseMultiPaxosMessage } from './parse.js';
+import { decodeEntry, encodeRecords, snapshotHeader } from './record-codec.js';
+import { currentMembership, type MultiPaxosState } from './state.js';
+import { firstNumberFrom } from './vote-log.js';
+
+/** What a {@link MultiPaxosNode} tells, with the arguments of its listeners. */
+export interface MultiPaxosNodeEvents extends LogNodeEvents {
+  /** The role of this node changed. */
+  role: [change: { readonly role: MultiPaxosRole; readonly ballot: Ballot | null; readonly leader: NodeId | null }];
+  /** Another node leads now, or none does. */
+  leader: [leader: NodeId | null];
+  /** Other members were chosen. */
+  members: [members: Membership];
+}
+
+type Host<Result> = LogHost<
+  MultiPaxosMessage,
+  MultiPaxosCommand,
+  MultiPaxosOutput,
+  MultiPaxosRecord,
+  MultiPaxosState,
+  LogEntry,
+  Result
+>;
+
+/**
+ * One node of a replicated log on Multi-Paxos: runs a {@link MultiPaxosMachine} on a transport, a journal and a clock, and
+ * drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and changes of members work on the leader; elsewhere
+ * they are refused with a {@link NotLeaderError} that says who leads. Reads work on every node that knows of a leader.
+ */
+export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEvents> implements ReplicatedLog<Result> {
+  readonly #options: ResolvedNodeOptions<Result>;
+  readonly #state: MultiPaxosState;
+  readonly #host: Host<Result>;
+  readonly #transfers: CheckpointTransfers;
+
+  /**
+   * Brings the state back from the journal, restores the state machine, and takes part. A node whose journal is blank becomes
+   * a founding member when `members` says so, and takes part once the others know its journal. One that comes back without
+   * the journal that they know ends with the event `failed` and the code `journal-lost`.
+   *
+   * @throws InvalidOptionError naming the option, the value and what is allowed
+   * @throws DisjointQuorumsError when `quorums` gives some that do not meet
+   * @throws MalformedError when the journal holds what Multi-Paxos did not write
+   * @throws QuorateError with code `journal-mismatch` when another member wrote it
+   */
+  static async open<Result>(options: MultiPaxosNodeOptions<Result>): Promise<MultiPaxosNode<Result>> {
+    const resolved = resolveNodeOptions(options);
+    const { journal, group, paxos, stateMachine } = resolved;
+    const state = await recover(journal, group, paxos, stateMachine);
+    requireOwn(state.identity, paxos.id);
+    await found(journal, group, state, resolved);
+    return new MultiPaxosNode(resolved, state);
+  }
+
+  private constructor(options: ResolvedNodeOptions<Result>, state: MultiPaxosState) {
+    super();
+    this.#options = options;
+    this.#state = state;
+    this.#transfers = new CheckpointTransfers(options);
+    try {
+      this.#host = this.#openHost();
+    } catch (error) {
+      this.#transfers.close();
+      throw error;
+    }
+  }
+
+  #openHost(): Host<Result> {
+    const [options, state] = [this.#options, this.#state];
+    const { paxos } = options;
+    return new LogHost({
+      ...options,
+      ...paxos,
+      machine: new MultiPaxosMachine(paxos, state),
+      parse: parseMultiPaxosMessage,
+      encode: encodeRecords,
+      decodeEntry,
+      maxProposedBytes: paxos.maxOpenBytes,
+      bytesOf: payloadBytes,
+      termOf: ({ ballot }) => (ballot.proposer === paxos.id ? ballot.round : null),
+      roundsOf: {
+        asked: (message) => (message.type === 'accept' ? roundNumber(message.ballot.round, message.round) : 0),
+        answered: (message) => (message.type === 'accepted' ? roundNumber(message.ballot.round, message.round) : 0),
+      },
+      commitRoleOf: (message) => (message.type === 'accept' ? commitRoleOf(message) : null),
+      currentMembers: () => membersOf(currentMembership(state).data),
+      standing: (silentMs) => standing(paxos, state, options.clock.now() - silentMs),
+      isNew: () => state.hasCommands === false,
+      isSending: () => this.#transfers.isSending(),
+      events: this,
+      deliver: (output) => this.#deliver(output),
+      dropped: (to, message) => this.#dropped(to, message),
+      ended: () => this.#transfers.close(),
+    });
+  }
+
+  async ready(options?: ReadyOptions): Promise<void> {
+    await this.#host.ready(options);
+  }
+
+  /**
+   * Replicates a command, as it is at the call, and resolves with what the state machine here returned for it. On the leader.
+   *
+   * @throws What certainly is not applied, outcome `failed`: `not-leader` (its `leader` says who leads, or `null`), `overloaded`
+   * (`maxOpenBytes` wait here), `replaced` (a new leader put another command in its place), `too-large`,
+   * `invalid-option`, `closed`; and what `checkCommand` of the state machine throws
+   * @throws What may be applied, outcome `unknown`: `timeout` (no decision within `callTimeoutMs`), `proposal-lost` (this node
+   * cannot tell any more), `closed` and `node-failed` while the call waited
+   * @throws The reason of the signal: the command may be applied all the same
+   */
+  async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    checkCallOptions('propose', options);
+    return this.#host.requireOpen().propose(command, options);
+  }
+
+  /**
+   * Resolves once the state machine here shows all that was acknowledged anywhere before the call. Works on every member.
+   *
+   * @throws What may be asked again: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` wait),
+   * `timeout`, `closed`, `node-failed`
+   * @throws The reason of the signal
+   */
+  async read(options?: CallOptions): Promise<void> {
+    checkCallOptions('read', options);
+    return this.#host.requireOpen().reads.read(options);
+  }
+
+  /**
+   * Changes who the members are, from any set to any other; on the leader. A new voter starts with a blank journal and without
+   * `members`, gets the log as a learner, and votes once it has caught up. Proposals that are made meanwhile wait for a round
+   * trip or two. One change at a time.
+   *
+   * @throws What was not begun, outcome `failed`: `not-leader`, `change-in-progress`, `invalid-change` (no such members can be),
+   * `invalid-option`, `closed`
+   * @throws What may yet come about, outcome `unknown`: `proposal-lost` when leadership was lost on the way, `timeout`
+   * when a new voter did not answer for `callTimeoutMs`, `closed` and `node-failed` while the call waited
+   * @throws The reason of the signal, which gives the change up if it has not begun
+   */
+  async changeMembers(change: MembershipRequest, options?: CallOptions): Promise<void> {
+    await this.#host.changeMembers(change, options);
+  }
+
+  status(): MultiPaxosNodeStatus {
+    const state = this.#state;
+    const { paxos, clock } = this.#options;
+    return this.#host.status(machineStatus(paxos.id, state, clock.now()), {
+      openBytes: state.openBytes,
+      unappliedEntries: state.chosenIndex - this.#host.log.index,
+      logBytes: state.log.bytes,
+    });
+  }
+
+  /**
+   * Takes a snapshot of the state machine, so that the log before it can go, or joins the one that is being taken. Resolves with
+   * the index that it covers once it is durable.
+   *
+   * @throws `closed`, `node-failed`
+   */
+  async snapshot(): Promise<number> {
+    return this.#host.snapshot();
+  }
+
+  /** Takes the error of `failed` or `snapshotFailed`, to which the program does not listen. @internal */
+  unheard(error: unknown): void {
+    this.#host.unheard(error);
+  }
+
+  async close(): Promise<void> {
+    this.#host.driver.close();
+  }
+
+  /** Closes it: for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  #deliver(output: MultiPaxosOutput): void {
+    switch (output.type) {
+      case 'accepted':
+        return this.#host.log.proposals.accepted(output.id, output.index, output.ballot.round);
+      case 'membership':
+        return this.#useMembership(output.membership);
+      case 'checkpoint':
+        return this.#storeSnapshot(output);
+      case 'fetchCheckpoint':
+        return this.#fetchCheckpoint(output);
+      case 'role':
+        return this.#tellRole(output);
+      default:
+        return this.#host.deliver(output);
+    }
+  }
+
+  /** It may have been too large: then it is sent again as the other member takes it. */
+  #dropped(peer: NodeId, message: MultiPaxosMessage): void {
+    if (message.type !== 'promised' && (message.type !== 'accept' || message.entries.length === 0)) return;
+    this.#host.driver.command({ type: 'limit', peer, maxBytes: maxPayloadBytes(this.#options.channel, [peer]) });
+  }
+
+  #useMembership(membership: Membership): void {
+    const members = membersOf(membership);
+    this.#host.addresses.add(members);
+    this.#host.addresses.keep(idsOf(members));
+    tell(() => this.emit('members', membership));
+  }
+
+  /** Of the log behind the snapshot less stays where commands are large. */
+  #storeSnapshot(output: MultiPaxosOutput & { type: 'checkpoint' }): void {
+    const { index, membership, firstIndex: first } = output.header;
+    const firstIndex = this.#host.snapshots.firstToKeep(index, first);
+    const keepFrom = firstNumberFrom(this.#state.log, firstIndex);
+    const header = snapshotHeader.encode({ index, firstIndex, voteCount: keepFrom - 1, membership });
+    this.#host.storeSnapshot({ index, header, keepFrom }, firstIndex, output.carry);
+  }
+
+  #fetchCheckpoint(output: MultiPaxosOutput & { type: 'fetchCheckpoint' }): void {
+    const { driver } = this.#host;
+    this.#transfers.fetch(output).then(
+      ({ index, membership }) => {
+        this.#host.install(index, () => driver.command({ type: 'installed', index, membership }));
+      },
+      (error: unknown) => {
+        driver.command({ type: 'installFailed' });
+        this.#host.installFailed(error);
+      },
+    );
+  }
+
+  #tellRole({ role, ballot, leader }: MultiPaxosOutput & { type: 'role' }): void {
+    tell(() => this.emit('role', { role, ballot, leader }));
+    if (this.#host.noteLeader(leader)) tell(() => this.emit('leader', leader));
+  }
+}
+
+function membersOf({ voters, learners }: Membership): Member[] {
+  return [...voters, ...learners];
+}
+
+/** What `Emitter` has besides. */
+// eslint-disable-next-line @typescript-eslint/no-unused-vars -- as the class that it belongs to
+export interface MultiPaxosNode<Result = unknown> extends NodeEmitter {}

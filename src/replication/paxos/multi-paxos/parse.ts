@@ -1,0 +1,112 @@
+import { isBytes } from '../../../base/core/bytes.js';
+import { isCount } from '../../../base/core/parsing.js';
+import { count, identity, parseKind, parseList, type Kinds } from '../../consensus/fields.js';
+import { parseMembership } from '../../log/membership.js';
+import { compareBallots, parseBallot, type Ballot } from '../ballot.js';
+import type { LogEntry, Vote } from './entry.js';
+import type { Accept, Accepted, MultiPaxosMessage, Promised } from './messages.js';
+
+/** The most entries or votes that one message may carry; what senders of this library keep far below. */
+const MAX_ENTRIES = 1 << 20;
+
+type Given = Readonly<Record<string, unknown>>;
+
+/** What the other messages have: those of phase 2 come so often that they have code of their own. */
+const KINDS: Kinds<Exclude<MultiPaxosMessage, Accept | Accepted>> = {
+  introduction: { identity },
+  introductionReply: { identity, known: identity },
+  prepare: { ballot: parseBallot, from: place },
+  promised: {
+    ballot: parseBallot,
+    from: place,
+    votes: (value) => parseList(value, parseVote, MAX_ENTRIES),
+    next: (value) => (value === null ? null : place(value)),
+  },
+  refused: { ballot: parseBallot, promised: parseBallot },
+  truncated: { ballot: parseBallot, snapshotIndex: place },
+  // Questions are numbered from 1: an answer to 0 would be one to those that were never asked.
+  readIndex: { ask: place, incarnation: count },
+  readIndexReply: { ask: place, incarnation: count, index: count },
+};
+
+/**
+ * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
+ * Unknown fields are ignored.
+ */
+export function parseMultiPaxosMessage(value: unknown): MultiPaxosMessage | undefined {
+  const given = Object(value) as Given;
+  if (given.type === 'accept') return parseAccept(given);
+  if (given.type === 'accepted') return parseAccepted(given);
+  const message = parseKind(value, KINDS);
+  if (message?.type === 'promised' && !isConsistent(message)) return undefined;
+  if (message?.type === 'refused' && compareBallots(message.promised, message.ballot) <= 0) return undefined;
+  return message;
+}
+
+function parseAccept({ ballot: unparsed, chosenIndex, round, entries: list }: Given): Accept | undefined {
+  const ballot = parseBallot(unparsed);
+  if (ballot === undefined || !isCount(chosenIndex) || !isCount(round)) return undefined;
+  const entries = parseList(list, (item) => parseEntry(item, unparsed, ballot), MAX_ENTRIES);
+  if (entries === undefined || entries.some(({ index }, i) => index !== entries[0]!.index + i)) return undefined;
+  return { type: 'accept', ballot, entries, chosenIndex, round };
+}
+
+function parseAccepted({ ballot: unparsed, acceptedIndex, round }: Given): Accepted | undefined {
+  const ballot = parseBallot(unparsed);
+  if (ballot === undefined || !isCount(acceptedIndex) || !isCount(round)) return undefined;
+  return { type: 'accepted', ballot, acceptedIndex, round };
+}
+
+/**
+ * Votes ascend from `from` on, so that there is at most one for each place, and none was cast above the promised ballot. Who
+ * has more to tell has told something: else it could be asked for ever.
+ */
+function isConsistent({ ballot, from, votes, next }: Promised): boolean {
+  let end = from;
+  for (const vote of votes) {
+    if (vote.entry.index < end || compareBallots(vote.ballot, ballot) > 0) return false;
+    end = vote.entry.index + 1;
+  }
+  return next === null || (votes.length > 0 && next >= end);
+}
+
+/** The vote that a value from outside is; `undefined` when it is none. */
+export function parseVote(value: unknown): Vote | undefined {
+  const given = Object(value) as Given;
+  const ballot = parseBallot(given.ballot);
+  const entry = ballot && parseEntry(given.entry, given.ballot, ballot);
+  return entry && { ballot, entry };
+}
+
+/**
+ * An entry that is accepted in a ballot: it was first proposed in that one or in one below. As a rule in that one, and then
+ * codecs give it the same object, which is parsed already.
+ */
+function parseEntry(value: unknown, unparsed: unknown, acceptedIn: Ballot): LogEntry | undefined {
+  const { type, index, data, ballot: own } = Object(value) as Given;
+  const ballot = own === unparsed ? acceptedIn : parseBallot(own);
+  if (!isPlace(index) || ballot === undefined || compareBallots(ballot, acceptedIn) > 0) return undefined;
+  switch (type) {
+    case 'command':
+      return isBytes(data) ? { type, index, ballot, data } : undefined;
+    case 'noop':
+      return { type, index, ballot, data: null };
+    case 'membership': {
+      const membership = parseMembership(data);
+      // Without voters nothing could ever be chosen again, nor who else votes.
+      return membership && membership.voters.length > 0 ? { type, index, ballot, data: membership } : undefined;
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** Whether a value is a place in the log, from 1, which has one behind it. */
+function isPlace(value: unknown): value is number {
+  return isCount(value) && value > 0 && value < Number.MAX_SAFE_INTEGER;
+}
+
+/** The place in the log that a value from outside is; `undefined` when it is none. */
+export function place(value: unknown): number | undefined {
+  return isPlace(value) ? value : undefined;
+}

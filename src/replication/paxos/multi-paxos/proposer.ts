@@ -1,0 +1,205 @@
+import { committedIndex, isQuorum } from '../../../base/quorum/decide.js';
+import type { QuorumSystem } from '../../../base/quorum/system.js';
+import { payloadBytes } from '../../consensus/entry-size.js';
+import { noteRound } from '../../consensus/lease.js';
+import {
+  castVote,
+  coverVotes,
+  diskStalled,
+  isHeard,
+  learn,
+  output,
+  readVotes,
+  refuse,
+  saveChosen,
+  send,
+  type Node,
+} from './context.js';
+import { entryBytes, type LogEntry } from './entry.js';
+import type { Accepted } from './messages.js';
+import { becomeFollower } from './roles.js';
+import { currentMembership, storedIndex, type PeerState } from './state.js';
+import { fittingFor, isWaiting } from './too-large.js';
+import { entriesFrom, entryAt } from './vote-log.js';
+
+const NO_ENTRIES: readonly LogEntry[] = [];
+
+/** Leaders: gives each payload the next free place, or has it wait until there can be one. */
+export function propose(node: Node, id: number, payloads: readonly Uint8Array[]): void {
+  const { state, options } = node;
+  if (state.leader !== options.id) return refuse(node, id);
+  const ballot = state.ballot!;
+  const index = state.acceptedIndex + 1;
+  let bytes = 0;
+  for (const data of payloads) bytes += payloadBytes(data);
+  if (state.openBytes > 0 && state.openBytes + bytes > options.maxOpenBytes) return refuse(node, id, 'overloaded');
+  state.openBytes += bytes;
+  if (isChangingMembers(node)) {
+    state.waiting.push({ id, payloads });
+    return;
+  }
+  for (let i = 0; i < payloads.length; i++) {
+    castVote(node, { type: 'command', index: index + i, ballot, data: payloads[i]! });
+  }
+  coverVotes(node, index, bytes);
+  output(node, { type: 'accepted', id, index, ballot });
+}
+
+/**
+ * Whether the last thing proposed is a change of members that is not chosen, or is and those members have not promised yet.
+ * Nothing is proposed behind it until then, since nobody knows yet whose votes would count.
+ */
+export function isChangingMembers({ state }: Node): boolean {
+  const { role, log, electedIn, acceptedIndex, chosenIndex } = state;
+  if (role !== 'leader' || currentMembership(state).index !== electedIn) return true;
+  return acceptedIndex > chosenIndex && entryAt(log, acceptedIndex)!.type === 'membership';
+}
+
+/** More is chosen, durable, or applied: what is all of that is open no more. */
+export function settle({ state }: Node): void {
+  if (state.role !== 'leader') return;
+  const settled = Math.min(state.chosenIndex, state.lastApplied, storedIndex(state));
+  for (; state.settledIndex < settled; state.settledIndex++) {
+    state.openBytes -= entryBytes(entryAt(state.log, state.settledIndex + 1)!);
+  }
+}
+
+/** Leaders: phase 2a. Sends each member what it lacks, and what is chosen where nothing else tells it. */
+export function replicate(node: Node): void {
+  const { state } = node;
+  const { log, acceptedIndex } = state;
+  let entries = NO_ENTRIES; // members that are equally far get the same array: it is never changed
+  for (const peer of state.peers) {
+    while (peer.nextIndex <= acceptedIndex && !isWaiting(peer) && hasRoom(node, peer)) {
+      if (peer.nextIndex < log.memoryFrom) {
+        readLog(node, peer);
+        break;
+      }
+      if (entries[0]?.index !== peer.nextIndex) {
+        entries = entriesFrom(log, peer.nextIndex, acceptedIndex, node.options.maxAcceptBytes);
+      }
+      sendEntries(node, peer, entries);
+    }
+    if (peer.known && peer.toldChosen < state.chosenIndex) sendAccept(node, peer, NO_ENTRIES, 0);
+  }
+}
+
+/** How many messages with what is chosen already may be on the way to a member that is behind. */
+const MAX_CATCHING_UP = 8;
+
+/**
+ * What is open goes out at once, and there is a limit on that. What is chosen already is news only to a member that is
+ * behind, which gets a few messages at a time, so that it does not take the network from the others.
+ */
+function hasRoom({ state }: Node, peer: PeerState): boolean {
+  const nothingOnTheWay = peer.acceptedIndex === peer.nextIndex - 1;
+  if (nothingOnTheWay || !peer.known) return nothingOnTheWay;
+  return peer.nextIndex > state.chosenIndex || (peer.catchingUp?.length ?? 0) < MAX_CATCHING_UP;
+}
+
+function readLog(node: Node, peer: PeerState): void {
+  if (peer.readingLog || peer.nextIndex < node.state.log.firstIndex) return; // a heartbeat tells it of the checkpoint
+  peer.readingLog = true;
+  readVotes(node, peer.id, peer.nextIndex, node.options.maxAcceptBytes);
+}
+
+/** Sends entries that the journal returned, if they still are what the member needs next. */
+export function logReadForPeer(node: Node, peer: PeerState, entries: readonly LogEntry[]): void {
+  peer.readingLog = false;
+  if (entries[0]?.index === peer.nextIndex && hasRoom(node, peer)) sendEntries(node, peer, entries);
+}
+
+function sendEntries(node: Node, peer: PeerState, all: readonly LogEntry[]): void {
+  const entries = fittingFor(node, peer.id, all);
+  if (entries.length === 0) {
+    peer.tooLarge = peer.nextIndex;
+    return output(node, { type: 'tooLarge', peer: peer.id, index: peer.nextIndex });
+  }
+  const last = entries[entries.length - 1]!.index;
+  if (peer.nextIndex <= node.state.chosenIndex) (peer.catchingUp ??= []).push(last);
+  peer.nextIndex = last + 1;
+  sendAccept(node, peer, entries, 0);
+}
+
+function sendAccept(node: Node, peer: PeerState, entries: readonly LogEntry[], round: number): void {
+  const { ballot, chosenIndex } = node.state;
+  peer.toldChosen = chosenIndex;
+  send(node, peer.id, { type: 'accept', ballot: ballot!, entries, chosenIndex, round });
+}
+
+/** Leaders: a numbered heartbeat to each member; its answers confirm that this node led when it was sent. */
+export function heartbeat(node: Node): void {
+  const { state, options, now } = node;
+  const { snapshotIndex, firstIndex } = state.log;
+  state.timers.heartbeat = now + options.heartbeatIntervalMs;
+  state.chosenBefore = state.chosenIndex;
+  for (const peer of state.peers) {
+    if (peer.acceptedIndex === peer.acceptedBefore) sendAgain(peer);
+    peer.acceptedBefore = peer.acceptedIndex;
+    if (peer.known && (peer.nextIndex < firstIndex || (isWaiting(peer) && peer.nextIndex <= snapshotIndex))) {
+      send(node, peer.id, { type: 'truncated', ballot: state.ballot!, snapshotIndex });
+    }
+  }
+  saveChosen(node);
+  startRound(node);
+}
+
+/** What is on the way counts as lost. */
+export function sendAgain(peer: PeerState): void {
+  peer.nextIndex = peer.acceptedIndex + 1;
+  peer.catchingUp = [];
+}
+
+/** Leaders: asks all members whether they still follow. */
+export function startRound(node: Node): void {
+  const { state } = node;
+  state.round++;
+  noteRound(node);
+  for (const peer of state.peers) sendAccept(node, peer, NO_ENTRIES, state.round);
+}
+
+/** Leaders: a member has accepted in this ballot all that is not known there to be chosen, up to an index. */
+export function handleAccepted(node: Node, peer: PeerState, message: Accepted): void {
+  const { round } = message;
+  node.turn.answered = true;
+  // Behind a change of members more may be known to be chosen than this leader has proposed.
+  const acceptedIndex = Math.min(message.acceptedIndex, node.state.acceptedIndex);
+  // A member that has started anew may have forgotten what it knew to be chosen: the latest heartbeat says where it stands.
+  peer.acceptedIndex = round > peer.round ? acceptedIndex : Math.max(peer.acceptedIndex, acceptedIndex);
+  peer.round = Math.max(peer.round, round);
+  while (peer.catchingUp !== undefined && peer.catchingUp[0]! <= peer.acceptedIndex) peer.catchingUp.shift();
+  if (!peer.known || peer.nextIndex <= peer.acceptedIndex) sendAgain(peer);
+  peer.known = true;
+}
+
+const numbers: number[] = [];
+
+/** The highest number that a quorum of phase 2 has reached, this node having reached `own`. */
+export function reachedByQuorum(node: Node, own: number, of: (peer: PeerState) => number): number {
+  const { phase2 }: { readonly phase2: QuorumSystem } = node.quorums!;
+  const { members } = phase2;
+  for (let i = 0; i < members.length; i++) numbers[i] = members[i] === node.options.id ? own : 0;
+  for (const peer of node.state.peers) {
+    const place = members.indexOf(peer.id);
+    if (place >= 0) numbers[place] = of(peer); // others are learners
+  }
+  return committedIndex(phase2, numbers);
+}
+
+const acceptedIndexOf = (peer: PeerState): number => peer.acceptedIndex;
+
+/**
+ * A value is chosen when a quorum of phase 2 has accepted it in one ballot. Only votes in the ballot of this leader are
+ * counted here, so that those of several ballots are never added up.
+ */
+export function advanceChosen(node: Node): void {
+  learn(node, reachedByQuorum(node, storedIndex(node.state), acceptedIndexOf));
+}
+
+/** A leader whom no quorum answers, or whose disk hangs, gives way: others may have a better one. */
+export function checkQuorum(node: Node): void {
+  const { state, options, now } = node;
+  state.timers.quorum = now + options.electionTimeoutMs;
+  const heard = state.peers.filter((peer) => isHeard(node, peer)).map(({ id }) => id);
+  if (diskStalled(node) || !isQuorum(node.quorums!.phase2, [...heard, options.id])) becomeFollower(node, null);
+}

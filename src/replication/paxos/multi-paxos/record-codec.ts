@@ -1,0 +1,90 @@
+import { ByteReader, ByteWriter } from '../../../base/codec/bytes.js';
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { copyBytes } from '../../../base/core/bytes.js';
+import { MalformedError } from '../../../base/core/errors.js';
+import type { JournalRecord } from '../../../base/core/journal.js';
+import { isCount } from '../../../base/core/parsing.js';
+import { count, identity, nodeId, parseFields, parseKind, truth, type Kinds } from '../../consensus/fields.js';
+import { parseMembership } from '../../log/membership.js';
+import { HeaderCodec } from '../../log/snapshot-header.js';
+import { parseBallotOrNone } from '../ballot.js';
+import type { SnapshotHeader } from './commands.js';
+import { readBallot, readEntry, writeBallot, writeEntry } from './entry-codec.js';
+import type { LogEntry, MultiPaxosRecord, VoteRecord } from './entry.js';
+import { parseVote, place } from './parse.js';
+
+/*
+ * Votes are nearly all that is written, and have a form of their own; their number is the index in the journal. All other
+ * records are MessagePack, whose maps begin with a byte from 0x80 on.
+ *
+ *   vote:  1, ballot, chosenIndex (float64), index of the entry (float64), the entry
+ */
+const VOTE = 1;
+
+const KINDS: Kinds<Exclude<MultiPaxosRecord, VoteRecord>> = {
+  ballots: { promised: parseBallotOrNone, begun: parseBallotOrNone, chosenIndex: count },
+  founding: { membership: parseMembership, identity, admitted: truth },
+  introduced: {},
+  acquaintance: { member: nodeId, identity },
+};
+
+const codec = messagePackCodec();
+const writer = new ByteWriter();
+
+/** The bytes of records, as they go into the journal of a group. Votes share one piece of memory, and are copied into it. */
+export function encodeRecords(group: string, records: readonly MultiPaxosRecord[]): JournalRecord[] {
+  writer.begin();
+  const ends = records.map((record) => {
+    if (record.type === 'vote') writeVote(record);
+    return writer.length;
+  });
+  const votes = copyBytes(writer.written());
+  return records.map((record, i): JournalRecord => {
+    if (record.type !== 'vote') return { group, index: 0, data: codec.encode(record) };
+    return { group, index: record.number, data: votes.subarray(ends[i - 1] ?? 0, ends[i]) };
+  });
+}
+
+function writeVote({ ballot, chosenIndex, entry }: VoteRecord): void {
+  writer.byte(VOTE);
+  writeBallot(writer, ballot);
+  writer.number(chosenIndex);
+  writer.number(entry.index);
+  writeEntry(writer, entry, ballot);
+}
+
+/**
+ * The record of bytes from a journal. A command's payload aliases them.
+ *
+ * @throws MalformedError when they are no record of this version
+ */
+export function decodeRecord({ index, data }: JournalRecord): MultiPaxosRecord {
+  const record = index > 0 ? readVote(index, data) : parseKind(codec.decode(data), KINDS);
+  if (record === undefined) throw new MalformedError(`journal record with index ${index} is not one of Multi-Paxos`);
+  return record;
+}
+
+/** The entry of a vote in a journal. */
+export function decodeEntry(record: JournalRecord): LogEntry {
+  const decoded = decodeRecord(record);
+  if (decoded.type === 'vote') return decoded.entry;
+  throw new MalformedError(`journal record with index ${record.index} is not a vote`);
+}
+
+function readVote(number: number, data: Uint8Array): VoteRecord | undefined {
+  const reader = new ByteReader(data);
+  if (reader.byte() !== VOTE) return undefined;
+  const ballot = readBallot(reader);
+  const chosenIndex = reader.number();
+  const vote = parseVote({ ballot, entry: readEntry(reader, reader.number(), ballot) });
+  reader.end();
+  if (vote === undefined || !isCount(chosenIndex)) return undefined;
+  return { type: 'vote', number, ballot: vote.ballot, entry: vote.entry, chosenIndex };
+}
+
+/** What a checkpoint begins with. */
+export const snapshotHeader: HeaderCodec<SnapshotHeader> = /* @__PURE__ */ new HeaderCodec('Multi-Paxos', (value) => {
+  const fields = { index: place, firstIndex: place, voteCount: count, membership: parseMembership };
+  const header = parseFields<SnapshotHeader>(value, fields);
+  return header !== undefined && header.firstIndex <= header.index + 1 ? header : undefined;
+});

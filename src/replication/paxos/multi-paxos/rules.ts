@@ -1,0 +1,181 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { honourOldLease } from '../../consensus/lease.js';
+import { compareBallots } from '../ballot.js';
+import { CANDIDATE, handleAccept, handlePrepare, logReadForCandidate, sendAccepted } from './acceptor.js';
+import { handleIntroduction, handleIntroductionReply, introduce } from './admission.js';
+import type { MultiPaxosCommand } from './commands.js';
+import { saveBallots, type Node } from './context.js';
+import { askForPromises, campaign, handlePromised, handleRefused } from './election.js';
+import { applying } from './learner.js';
+import { advanceMembership, cancelChange, changeMembers, followMembership } from './membership.js';
+import type { Accept, Accepted, Introduction, IntroductionReply, MultiPaxosMessage, Prepare } from './messages.js';
+import {
+  advanceChosen,
+  checkQuorum,
+  handleAccepted,
+  heartbeat,
+  logReadForPeer,
+  propose,
+  replicate,
+  sendAgain,
+  settle,
+} from './proposer.js';
+import { reads } from './reads.js';
+import { otherMembers, resetElectionTimer } from './roles.js';
+import { compacted, fetchCheckpoint, handleTruncated, installed, snapshotTaken, storeSnapshot } from './snapshots.js';
+import { releaseSettled, type PeerState } from './state.js';
+import { helpWaiting } from './too-large.js';
+
+/** A message to one of the three roles. */
+export function receive(node: Node, from: NodeId, message: MultiPaxosMessage): void {
+  if (from === node.options.id) return;
+  if (message.type === 'introduction') return handleIntroduction(node, from, message);
+  if (message.type === 'introductionReply') return handleIntroductionReply(node, from, message);
+  if (node.state.admitted) takePart(node, from, message);
+}
+
+function takePart(
+  node: Node,
+  from: NodeId,
+  message: Exclude<MultiPaxosMessage, Introduction | IntroductionReply>,
+): void {
+  switch (message.type) {
+    case 'prepare':
+      return isProposer(from, message) ? handlePrepare(node, from, message) : undefined;
+    case 'accept':
+      if (!isProposer(from, message)) return;
+      handleAccept(node, from, message);
+      return message.round > 0 ? reads.askAgain(node, from) : undefined;
+    case 'promised':
+      return handlePromised(node, from, message);
+    case 'accepted':
+      return receiveAccepted(node, from, message);
+    case 'refused':
+      return handleRefused(node, message);
+    case 'truncated':
+      return handleTruncated(node, from, message);
+    case 'readIndex':
+      return reads.handleQuestion(node, from, message);
+    case 'readIndexReply':
+      return reads.handleAnswer(node, from, message);
+  }
+}
+
+/** A ballot names its proposer, and nobody else can propose in it. */
+function isProposer(from: NodeId, { ballot }: Prepare | Accept): boolean {
+  return ballot.proposer === from;
+}
+
+function receiveAccepted(node: Node, from: NodeId, message: Accepted): void {
+  const { state, now } = node;
+  const peer = peerOf(node, from);
+  if (peer === undefined || compareBallots(message.ballot, state.ballot) !== 0) return;
+  peer.heardAt = now;
+  handleAccepted(node, peer, message);
+}
+
+/** Only leaders have peers. */
+function peerOf({ state }: Node, id: NodeId): PeerState | undefined {
+  return state.peers.find((peer) => peer.id === id);
+}
+
+/** What the local host asks, or answers. Answers that nothing waits for any more are ignored. */
+export function runCommand(node: Node, command: MultiPaxosCommand): void {
+  switch (command.type) {
+    case 'propose':
+      return propose(node, command.id, command.payloads);
+    case 'read':
+      return reads.read(node, command.id);
+    case 'changeMembers':
+      return changeMembers(node, command.id, command.change);
+    case 'cancelChange':
+      return cancelChange(node, command.id);
+    case 'firstCommand':
+      node.state.firstCommand = command.data;
+      return;
+    case 'applied':
+      return applying.applied(node, command.index);
+    case 'snapshot':
+      return snapshotTaken(node, command.index);
+    case 'snapshotNotTaken':
+      node.state.snapshotAsked = false;
+      return;
+    case 'compacted':
+      return compacted(node, command.index, command.firstIndex);
+    case 'installed':
+      return installed(node, command.index, command.membership);
+    case 'limit':
+      return limited(node, command.peer, command.maxBytes);
+    case 'installFailed':
+      node.state.installing = false;
+      return;
+    case 'logRead': {
+      if (command.reader === node.options.id) return applying.read(node, command.entries);
+      if (command.reader === CANDIDATE) return logReadForCandidate(node, command.entries);
+      const peer = peerOf(node, command.reader);
+      return peer?.readingLog === true ? logReadForPeer(node, peer, command.entries) : undefined;
+    }
+  }
+}
+
+/** A connection came or went: what was on the way to that member may be lost, and it may take larger messages now. */
+export function peerChanged(node: Node, id: NodeId): void {
+  delete node.state.limits?.[id];
+  const peer = peerOf(node, id);
+  if (peer === undefined) return;
+  peer.tooLarge = 0;
+  sendAgain(peer);
+}
+
+/** Nothing new is no reason to send anything again. */
+function limited(node: Node, id: NodeId, maxBytes: number): void {
+  const limits = (node.state.limits ??= {});
+  if (limits[id] === maxBytes || !otherMembers(node).includes(id)) return;
+  peerChanged(node, id);
+  limits[id] = maxBytes;
+}
+
+/** Deadlines that are reached. The first wake of an incarnation arms the election timer. */
+export function wake(node: Node): void {
+  const { timers } = node.state;
+  if (timers.election === -Infinity) start(node);
+  if (node.now >= timers.introduction) introduce(node);
+  if (node.now >= timers.election) campaign(node);
+  if (node.now >= timers.quorum) checkQuorum(node);
+  if (node.now >= timers.heartbeat) (node.state.role === 'leader' ? heartbeat : askForPromises)(node);
+}
+
+function start(node: Node): void {
+  resetElectionTimer(node);
+  honourOldLease(node);
+}
+
+/** Builds what all inputs of the turn lead to together. */
+export function finishTurn(node: Node): void {
+  const { state, turn } = node;
+  if (state.role === 'leader') finishLeading(node);
+  else sendAccepted(node);
+  turn.answered = false;
+  turn.accepted = false;
+  turn.unstored = null;
+  if (state.asked.length > 0) reads.askLeader(node);
+  settle(node);
+  if (state.applying < state.chosenIndex) applying.advance(node);
+  if (state.snapshotTaken > 0) storeSnapshot(node);
+  releaseSettled(state);
+  saveBallots(node);
+  if (turn.fetch !== null) fetchCheckpoint(node, turn.fetch);
+}
+
+/** Followers are told what is chosen before anything follows from it here, since that may end the ballot. */
+function finishLeading(node: Node): void {
+  const { answered } = node.turn;
+  if (answered) advanceChosen(node);
+  advanceMembership(node);
+  if (node.state.role !== 'leader') return;
+  replicate(node);
+  helpWaiting(node);
+  if (node.state.role !== 'leader') return;
+  followMembership(node);
+  if (answered && node.state.role === 'leader') reads.confirm(node);
+}

@@ -1,0 +1,326 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { seedRandom, streamOf } from '../../../base/core/random.js';
+import { RECENT_BYTES } from '../../consensus/retention.js';
+import type { LogMachineState } from '../../consensus/state.js';
+import type { Membership } from '../../log/membership.js';
+import { compareBallots, type Ballot } from '../ballot.js';
+import type { MultiPaxosRole, SnapshotHeader } from './commands.js';
+import type { MultiPaxosRecord, Vote, VoteRecord } from './entry.js';
+import { resolveOptions, type MultiPaxosOptions } from './options.js';
+import {
+  compact,
+  emptyVotes,
+  entryAt,
+  lastInBallot,
+  lastIndex,
+  releaseBelow,
+  releaseMemory,
+  vote,
+  type VoteLog,
+} from './vote-log.js';
+
+/** Everything that a node of Multi-Paxos knows: plain data. */
+export interface MultiPaxosState extends LogMachineState {
+  /** The acceptor: the highest ballot that it promised. Persistent. */
+  promised: Ballot | null;
+  /** The acceptor: its votes. Persistent. */
+  log: VoteLog;
+  /** The proposer: the highest ballot that it began. Persistent, so that none is ever begun twice. */
+  begun: Ballot | null;
+  /** The learner: everything up to here is chosen, and the votes here are for what was chosen. */
+  chosenIndex: number;
+  /** What was recorded to be chosen, apart from votes: counts once all votes are replayed. */
+  recordedIndex: number;
+  /** Whether a command is known to be chosen, or a snapshot covers some. */
+  hasCommands?: boolean;
+  /** Who the members are, as far as is known to be chosen: as of the snapshot, and each change behind it. Never empty. */
+  memberships: KnownMembership[];
+
+  role: MultiPaxosRole;
+  /** The ballot of the leader, or the one that this node wants to lead in; `null` while there is neither. */
+  ballot: Ballot | null;
+  /** For each place up to here: accepted in `ballot`, or known to be chosen. */
+  acceptedIndex: number;
+  /** The highest ballot that was heard of: the next one to begin is above it. */
+  heardOf: Ballot | null;
+
+  /** Whom votes are told that are being read from the journal. */
+  telling: { readonly to: NodeId; readonly ballot: Ballot; readonly from: number } | null;
+  /** On candidates: what was promised to it so far. */
+  promises: PromiseState[];
+  /** On candidates: for each place from `chosenIndex + 1` on the vote of the highest ballot that was reported. */
+  reported: (Vote | null)[];
+  /** On leaders: the last place that it found when it began. What was chosen before is chosen again up to there. */
+  startIndex: number;
+  /** On leaders: the other members, by id. */
+  peers: PeerState[];
+  /** On leaders: proposals that wait until a change of members is chosen, and those members have promised. */
+  waiting: { readonly id: number; readonly payloads: readonly Uint8Array[] }[];
+  /** On leaders: the change of members that is under way. */
+  change: PendingChange | null;
+  /** On leaders: the place of the membership in which it was elected. */
+  electedIn: number;
+  /** On leaders: what was chosen at the heartbeat before. */
+  chosenBefore: number;
+  /** On leaders: bytes of entries that are not chosen, durable here, and applied here. */
+  openBytes: number;
+
+  /** How large the entries of a message may be, by the member that it is for, where the host has said so. */
+  limits?: Record<NodeId, number>;
+  /** Up to where the journal says what is chosen. */
+  savedIndex?: number;
+  /** Whether a checkpoint of another member is on its way here: nothing is applied meanwhile. */
+  installing: boolean;
+
+  timers: Timers;
+  /** The number of the write of the ballots, while it is outstanding; else 0. */
+  ballotsWrite: number;
+  /** Writes of votes that are outstanding, in their order. */
+  unstored: UnstoredVotes[];
+}
+
+/** Deadlines by name; `Infinity` while not armed. */
+export interface Timers {
+  /** When to want to lead. */
+  election: number;
+  /** When the leader shows that it is alive, or a candidate asks again. */
+  heartbeat: number;
+  /** When the leader checks that a quorum still answers. */
+  quorum: number;
+  /** When a founding member tells the others again by which journal they should know it. */
+  introduction: number;
+}
+
+/** Members that were chosen at a place in the log, for those behind it. */
+export interface KnownMembership {
+  /** 0 for the founding members. */
+  readonly index: number;
+  readonly data: Membership;
+}
+
+/** A change of members that was asked for. */
+export interface PendingChange extends Membership {
+  readonly id: number;
+  /** Whether a step of it was proposed. */
+  begun: boolean;
+}
+
+/** What an acceptor promised to a candidate. */
+export interface PromiseState {
+  readonly id: NodeId;
+  /** Where its next votes begin; `null` when all have come. */
+  next: number | null;
+}
+
+/** What a leader knows of another member. Invariant: `acceptedIndex < nextIndex`. */
+export interface PeerState {
+  readonly id: NodeId;
+  /** The next entry to send. */
+  nextIndex: number;
+  /** What it said last: accepted in this ballot, or known there to be chosen, up to here. */
+  acceptedIndex: number;
+  /** Whether it has said where it stands. Until then one message at a time. */
+  known: boolean;
+  /** The chosen index that it was last told. */
+  toldChosen: number;
+  /** The last entry of each message on the way that has what is chosen already, ascending. */
+  catchingUp?: number[];
+  /** An entry that it lacks and that fits into no message to it; 0 for none. */
+  tooLarge?: number;
+  /** Whether entries for it are being read from the journal. */
+  readingLog: boolean;
+  /** The latest heartbeat round that it answered. */
+  round: number;
+  /** What `acceptedIndex` was at the last heartbeat: no more since then, and what was on the way is lost. */
+  acceptedBefore: number;
+  /** When it was last heard from in this ballot. */
+  heardAt: number;
+}
+
+/** Votes that are durable once the write with that number is. */
+export interface UnstoredVotes {
+  write: number;
+  /** The first place that they are for. */
+  index: number;
+  /** What their entries count for. */
+  bytes: number;
+  /** When the write was issued; for the oldest one, when the disk last finished anything, if that is later. */
+  at: number;
+}
+
+/**
+ * The state of a node that has never run, and knows no members.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function initialState(options: MultiPaxosOptions): MultiPaxosState {
+  const { id, seed, logMemoryBytes } = resolveOptions(options);
+  return {
+    promised: null,
+    log: emptyVotes(logMemoryBytes),
+    begun: null,
+    chosenIndex: 0,
+    recordedIndex: 0,
+    hasCommands: false,
+    firstCommand: null,
+    memberships: [{ index: 0, data: { voters: [], learners: [] } }],
+    identity: null,
+    admitted: true,
+    introduced: true,
+    acquaintances: {},
+    introductions: {},
+    role: 'follower',
+    leader: null,
+    ballot: null,
+    acceptedIndex: 0,
+    heardOf: null,
+    telling: null,
+    promises: [],
+    reported: [],
+    startIndex: 0,
+    peers: [],
+    round: 0,
+    reads: [],
+    rounds: [],
+    leaseUntil: -Infinity,
+    waiting: [],
+    change: null,
+    electedIn: 0,
+    chosenBefore: 0,
+    openBytes: 0,
+    settledIndex: 0,
+    lastApplied: 0,
+    applying: 0,
+    readingForApply: false,
+    limits: {},
+    snapshotAsked: false,
+    savedIndex: 0,
+    snapshotTaken: 0,
+    installing: false,
+    asked: [],
+    askCount: 0,
+    askedAt: -Infinity,
+    leaderContact: -Infinity,
+    timers: { election: -Infinity, heartbeat: Infinity, quorum: Infinity, introduction: -Infinity },
+    random: seedRandom(seed, streamOf(id)),
+    writeCount: 0,
+    ballotsWrite: 0,
+    unstored: [],
+  };
+}
+/** Folds one journal record in, in the order in which they were written. */
+export function replay(state: MultiPaxosState, record: MultiPaxosRecord): void {
+  switch (record.type) {
+    case 'vote':
+      return replayVote(state, record);
+    case 'ballots':
+      state.promised = record.promised;
+      state.begun = record.begun;
+      state.recordedIndex = record.chosenIndex;
+      return;
+    case 'founding':
+      if (state.chosenIndex === 0) state.memberships = [{ index: 0, data: record.membership }];
+      state.identity = record.identity;
+      state.admitted = record.admitted;
+      state.introduced = false;
+      return;
+    case 'introduced':
+      state.admitted = true;
+      state.introduced = true;
+      return;
+    case 'acquaintance':
+      state.acquaintances[record.member] = record.identity;
+  }
+}
+
+function replayVote(state: MultiPaxosState, { ballot, entry, number, chosenIndex }: VoteRecord): void {
+  if (compareBallots(ballot, state.promised) > 0) state.promised = ballot; // to accept is to promise
+  vote(state.log, ballot, entry, number);
+  learnChosen(state, chosenIndex);
+  state.acceptedIndex = state.chosenIndex;
+  releaseMemory(state.log, state.chosenIndex);
+}
+
+/** All records are replayed: what they say together. */
+export function finishReplay(state: MultiPaxosState): void {
+  const { snapshotIndex, firstIndex, runs } = state.log;
+  const first = Math.min(runs[0]?.index ?? Infinity, snapshotIndex + 1); // an earlier checkpoint may have kept less than the last
+  if (first > firstIndex) compact(state.log, snapshotIndex, first);
+  learnChosen(state, state.recordedIndex);
+  state.acceptedIndex = Math.max(state.acceptedIndex, state.chosenIndex);
+}
+
+/** Folds a checkpoint in, which comes before the records that it left. */
+export function replaySnapshot(
+  state: MultiPaxosState,
+  { index, firstIndex, voteCount, membership }: SnapshotHeader,
+): void {
+  state.log.voteCount = voteCount;
+  startFrom(state, index, firstIndex, membership);
+}
+
+/** The state machine has the state of a snapshot, and the log begins at `firstIndex`. */
+export function startFrom(state: MultiPaxosState, index: number, firstIndex: number, data: Membership): void {
+  state.memberships = [{ index, data }, ...state.memberships.filter((membership) => membership.index > index)];
+  state.chosenIndex = Math.max(state.chosenIndex, index);
+  state.hasCommands = true;
+  state.lastApplied = index;
+  state.applying = index;
+  compact(state.log, index, firstIndex);
+  state.acceptedIndex = Math.max(state.acceptedIndex, state.chosenIndex);
+}
+
+/** Everything up to an index is chosen, and the votes here are for it. Returns whether the members changed. */
+export function learnChosen(state: MultiPaxosState, index: number): boolean {
+  const { memberships } = state;
+  const before = memberships.length;
+  for (; state.chosenIndex < index; state.chosenIndex++) {
+    const entry = entryAt(state.log, state.chosenIndex + 1);
+    if (entry?.type === 'command') state.hasCommands = true;
+    if (entry?.type === 'membership') memberships.push({ index: entry.index, data: entry.data });
+  }
+  return memberships.length > before;
+}
+
+/** Who the members are, behind all that is known to be chosen. */
+export function currentMembership({ memberships }: MultiPaxosState): KnownMembership {
+  return memberships[memberships.length - 1]!;
+}
+
+/** Who the members are for places behind `index`. */
+export function membershipAt({ memberships }: MultiPaxosState, index: number): Membership {
+  return memberships.findLast((membership) => membership.index <= index)!.data;
+}
+
+/** Follows, or begins, another ballot. The acceptor may have votes in it already. */
+export function enterBallot(state: MultiPaxosState, ballot: Ballot): void {
+  if (compareBallots(state.ballot, ballot) === 0) return;
+  state.ballot = ballot;
+  state.acceptedIndex = state.chosenIndex;
+  extendAccepted(state);
+}
+
+/** Finds how far the votes in the ballot go without a gap. */
+export function extendAccepted(state: MultiPaxosState): void {
+  state.acceptedIndex = lastInBallot(state.log, state.acceptedIndex + 1, state.ballot);
+}
+
+/** How far `acceptedIndex` is durable: a vote whose write is outstanding does not count, whatever stood there before. */
+export function storedIndex({ unstored, acceptedIndex }: MultiPaxosState): number {
+  let stored = acceptedIndex;
+  for (let i = 0; i < unstored.length; i++) stored = Math.min(stored, unstored[i]!.index - 1);
+  return stored;
+}
+
+/**
+ * Takes entries out of memory that can be read back from the journal. What all members have goes as soon as that is most of
+ * it: the engine's garbage collection costs as much as there is to keep. The rest stays while there is room.
+ */
+export function releaseSettled(state: MultiPaxosState): void {
+  const { log, peers, chosenIndex, lastApplied } = state;
+  if (log.bytes <= Math.min(log.memoryBytes, RECENT_BYTES)) return;
+  const upTo = Math.min(chosenIndex, lastApplied, storedIndex(state));
+  const idle = Math.min(upTo, ...peers.map(({ acceptedIndex }) => acceptedIndex));
+  if (lastIndex(log) - idle < log.entries.length / 2) releaseBelow(log, idle + 1);
+  releaseMemory(log, upTo);
+}

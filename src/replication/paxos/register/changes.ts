@@ -1,0 +1,83 @@
+import { describeValue } from '../../../base/core/errors.js';
+import type { Once, RegisterFailure } from './commands.js';
+import { smallestLimit, type Context } from './context.js';
+import type { Accepted } from './messages.js';
+import { earlierResult, remember } from './once.js';
+import type { ResolvedRegisterOptions } from './options.js';
+import { copyOf, getOwn, sizeOf } from './value.js';
+
+/** Something that a host, or the node itself, wants of a register. */
+export interface Change {
+  /** By what the host knows it; 0 when nobody waits, or does no more. */
+  id: number;
+  /** `spread` changes nothing, but has what there is accepted by all. */
+  readonly kind: 'change' | 'read' | 'delete' | 'spread';
+  /** The name of the change function; empty for other kinds. */
+  readonly name: string;
+  readonly argument: unknown;
+  readonly once: Once | null;
+  /** When it is given up. */
+  readonly deadline: number;
+}
+
+/** What came of a change. */
+export interface Result {
+  /** Of the register behind it. */
+  readonly value: unknown;
+  readonly failure: RegisterFailure | 'superseded' | null;
+  /** What the change function threw. */
+  readonly cause: string | null;
+}
+
+/** What came of several changes that were made one after the other. */
+export interface Changed extends Omit<Accepted, 'accepted'> {
+  readonly results: readonly Result[];
+}
+
+/** Changes as they were proposed under a ballot. */
+export interface Attempt extends Changed {
+  /** Of the ballot. */
+  readonly round: number;
+}
+
+/** Makes changes one after the other, beginning with what was found. Those that fail leave it as it is. */
+export function applyChanges(registers: Context, found: Accepted, batch: readonly Change[]): Changed {
+  const { options } = registers;
+  const limit = smallestLimit(registers);
+  let { value, applied } = found;
+  const results = batch.map((change): Result => {
+    const { once } = change;
+    const earlier = once && earlierResult(value, applied, once);
+    if (earlier !== null) return earlier;
+    const result = fitting(applyChange(options, value, change), value, limit - sizeOf(applied));
+    value = result.value;
+    if (once !== null) applied = remember(applied, once, result.failure !== null, options.maxClients);
+    return result;
+  });
+  return { value, applied, results };
+}
+
+/** A value that a member does not take could not be agreed on, nor could any behind it. */
+function fitting(result: Result, before: unknown, maxBytes: number): Result {
+  if (result.value === before || maxBytes === Infinity || sizeOf(result.value) <= maxBytes) return result;
+  return { value: before, failure: 'too-large', cause: `${maxBytes}` };
+}
+
+function applyChange(options: ResolvedRegisterOptions, value: unknown, { kind, name, argument }: Change): Result {
+  if (kind === 'delete') return { value: null, failure: null, cause: null };
+  if (kind !== 'change') return { value, failure: null, cause: null };
+  const change = getOwn(options.changes, name) as ((value: unknown, argument: unknown) => unknown) | undefined;
+  if (change === undefined) return { value, failure: 'rejected', cause: `there is no change function ${name}` };
+  try {
+    const next = change(copyOf(value, 'shared'), copyOf(argument, 'shared'));
+    const size = sizeOf(next);
+    if (size === Infinity) {
+      const must = `${name} must return the next value as plain data, or null to delete the register`;
+      return { value, failure: 'rejected', cause: `${must}; it returned ${describeValue(next)}` };
+    }
+    if (size > options.maxValueBytes) return { value, failure: 'too-large', cause: null };
+    return { value: next, failure: null, cause: null };
+  } catch (error) {
+    return { value, failure: 'rejected', cause: error instanceof Error ? error.message : String(error) };
+  }
+}

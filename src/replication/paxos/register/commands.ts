@@ -1,0 +1,56 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+
+/**
+ * Tells a change that is asked for again from a new one, on whichever node: after an unknown outcome, say. It is then made
+ * once at most.
+ */
+export interface Once {
+  /** Whoever asks, one change of a register at a time: a name as node ids are. */
+  readonly client: string;
+  /** From 1, and higher for each new change that the client makes to the register; the same when it asks again. */
+  readonly sequence: number;
+}
+
+/** What the host of a {@link RegisterMachine} asks for: each is answered once by an output with its `id`, if it has one. */
+export type RegisterCommand =
+  /** What a message to another member carries may have so many bytes. */
+  | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
+  /** Change a register by one of the functions of `changes`. */
+  | {
+      readonly type: 'change';
+      readonly id: number;
+      readonly key: string;
+      readonly name: string;
+      readonly argument: unknown;
+      /** `null` for a change that nobody will ask for again. */
+      readonly once: Once | null;
+    }
+  /** The value of a register. */
+  | { readonly type: 'read'; readonly id: number; readonly key: string }
+  /** Delete a register: its value is `null` then, and it is forgotten once all nodes know. */
+  | { readonly type: 'delete'; readonly id: number; readonly key: string };
+
+/**
+ * Why a command had no effect and will have none.
+ * - `rejected`: the change function threw, or returned what is no plain data;
+ * - `too-large`: the value would be larger than `maxValueBytes`, or than a member takes;
+ * - `overloaded`: `maxPendingChanges` wait already;
+ * - `full`: there are `maxRegisters` already;
+ * - `timeout`: nothing was proposed in time, since too few nodes answered;
+ * - `exhausted`: there is no higher ballot any more, which only a forged message can bring about.
+ */
+export type RegisterFailure = 'rejected' | 'too-large' | 'overloaded' | 'full' | 'timeout' | 'exhausted';
+
+/** What a {@link RegisterMachine} tells its host. */
+export type RegisterOutput =
+  /** It is done. `value` is what the register holds behind this change; `null` when it is not there. */
+  | { readonly type: 'done'; readonly id: number; readonly value: unknown }
+  /** It had no effect. `cause` is what a change function threw, or the limit of a member that the value does not fit. */
+  | { readonly type: 'failed'; readonly id: number; readonly reason: RegisterFailure; readonly cause: string | null }
+  /**
+   * It may have taken effect, or may yet: it was proposed and not confirmed in time (`timeout`), or it was asked for again
+   * after its client had made a later change (`superseded`). The others are rare: see {@link RegisterFailure}.
+   */
+  | { readonly type: 'unknown'; readonly id: number; readonly reason: 'timeout' | 'exhausted' | 'full' | 'superseded' }
+  /** This node takes part from now on: the others have told it all that it may have forgotten. */
+  | { readonly type: 'admitted' };

@@ -1,0 +1,80 @@
+import { OverloadedError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { RegisterOutput } from './commands.js';
+import type { ResolvedRegisterOptions } from './options.js';
+
+/**
+ * A change function threw, or returned what cannot be kept; the register stays as it was. Code `change-rejected`. The message
+ * has that of the function.
+ */
+export class ChangeRejectedError extends QuorateError {
+  static override get name(): string {
+    return 'ChangeRejectedError';
+  }
+
+  /** What the function threw, as text. */
+  readonly reason: string;
+
+  constructor(reason: string) {
+    super('change-rejected', `the change was rejected: ${reason}`);
+    this.reason = reason;
+  }
+}
+
+/** What a node is called for. */
+export type CallType = 'change' | 'read' | 'delete';
+
+const CALLS: Readonly<Record<CallType, string>> = { change: 'the change', read: 'the read', delete: 'the deletion' };
+
+/**
+ * The error for a call that came to nothing, or of which nobody knows what came.
+ *
+ * @param limits - what members take in a message, as far as that is known
+ */
+export function callError(
+  type: CallType,
+  output: RegisterOutput & { type: 'failed' | 'unknown' },
+  options: ResolvedRegisterOptions,
+  limits: Readonly<Record<NodeId, number>> = {},
+): QuorateError {
+  const { changeTimeoutMs, maxPendingChanges, maxRegisters, maxValueBytes } = options;
+  switch (output.reason) {
+    case 'rejected':
+      return new ChangeRejectedError(output.cause ?? '');
+    case 'too-large':
+      return new QuorateError(
+        'too-large',
+        output.cause === null
+          ? `the value would have more than ${maxValueBytes} bytes, see maxValueBytes`
+          : `the value would have more than ${output.cause} bytes, which is what member ${smallest(limits)} takes in a message: see the limit of its transport (maxFrameBytes over TCP and WebSocket)`,
+      );
+    case 'overloaded':
+      return new OverloadedError('pending changes', maxPendingChanges);
+    case 'full':
+      return new QuorateError('too-many-registers', `there are ${maxRegisters} registers already: delete some`, {
+        outcome: output.type,
+      });
+    case 'timeout':
+      return new TimeoutError(CALLS[type], changeTimeoutMs, { outcome: output.type });
+    case 'exhausted':
+      return new QuorateError(
+        'ballots-exhausted',
+        'a member sent the highest possible ballot, which only a broken or foreign program does; check who can connect',
+        {
+          outcome: output.type,
+        },
+      );
+    case 'superseded':
+      return new QuorateError(
+        'superseded',
+        'the client has made a later change, and the result of this one is no longer kept',
+        {
+          outcome: 'unknown',
+        },
+      );
+  }
+}
+
+function smallest(limits: Readonly<Record<NodeId, number>>): NodeId | undefined {
+  return Object.entries(limits).sort(([, a], [, b]) => a - b)[0]?.[0];
+}

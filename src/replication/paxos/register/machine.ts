@@ -1,0 +1,74 @@
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
+import { takeIn, type TurnRules } from '../../consensus/turn.js';
+import type { RegisterCommand, RegisterOutput } from './commands.js';
+import { newTurn, noteStored, takeMessages, type Context } from './context.js';
+import type { RegisterMessage } from './messages.js';
+import { resolveRegisterOptions, type RegisterOptions } from './options.js';
+import { finishTurn, receive, runCommand, wake } from './rules.js';
+import type { RegisterRecord, RegisterState } from './state.js';
+
+const RULES: TurnRules<Context, RegisterMessage, RegisterCommand> = {
+  receive,
+  runCommand,
+  stored: noteStored,
+  peerChanged: () => {}, // questions are repeated anyway
+  wake,
+};
+
+/**
+ * One node of a set of registers as a {@link Machine}: "CASPaxos: Replicated State Machines without logs" by Rystsov. Each
+ * register, named by a key, is agreed on for itself; each node proposes and accepts. There is no leader to wait for, and no
+ * log to drop.
+ *
+ * It does no I/O. Use a `RegisterNode` to run one, and this to simulate, check or embed one.
+ */
+export class RegisterMachine implements Machine<
+  RegisterMessage,
+  RegisterCommand,
+  RegisterOutput,
+  RegisterRecord,
+  RegisterState
+> {
+  readonly #registers: Context;
+  #stepped = false;
+
+  /**
+   * @param state - from `initialRegisterState`, brought up to date by `replayRegister`; or that of another machine, which then
+   * goes on here. The machine changes it.
+   * @throws InvalidOptionError naming the option, the value and what is allowed
+   */
+  constructor(options: RegisterOptions, state: RegisterState) {
+    this.#registers = { options: resolveRegisterOptions(options), state, turn: newTurn(), now: 0, order: null };
+  }
+
+  /** The next deadline. */
+  get wakeAt(): number {
+    let earliest = Infinity;
+    const { timers } = this.#registers.state;
+    for (const name in timers) earliest = Math.min(earliest, timers[name]!);
+    return earliest;
+  }
+
+  /** Takes one input in. */
+  step(input: Input<RegisterMessage, RegisterCommand>, now: number): void {
+    this.#stepped = true;
+    takeIn(this.#registers, RULES, input, now);
+  }
+
+  /** What to do since the last take. */
+  take(): Effects<RegisterMessage, RegisterOutput, RegisterRecord> {
+    if (!this.#stepped) return NOTHING;
+    this.#stepped = false;
+    const registers = this.#registers;
+    finishTurn(registers);
+    const messages = takeMessages(registers);
+    const { writes, outputs } = registers.turn;
+    registers.turn = newTurn();
+    return writes.length + outputs.length + messages.length === 0 ? NOTHING : { writes, messages, outputs };
+  }
+
+  /** The live state: copy it before the next step, and do not change it. */
+  state(): RegisterState {
+    return this.#registers.state;
+  }
+}

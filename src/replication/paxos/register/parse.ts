@@ -1,0 +1,99 @@
+import { isNodeId } from '../../../base/core/node-id.js';
+import {
+  parseFields,
+  parseKind,
+  parseList,
+  truth,
+  type Fields,
+  type Kinds,
+  type Parse,
+} from '../../consensus/fields.js';
+import { parseBallot, parseBallotOrNone } from '../ballot.js';
+import type { Accepted, OfRegister, RegisterItems, RegisterMessage, Registers } from './messages.js';
+import { CLIENT } from './once.js';
+import type { RegisterRecord } from './state.js';
+import { sizeOf } from './value.js';
+
+/** The longest key of a register, in characters. */
+const MAX_KEY_LENGTH = 256;
+
+/** The most proposers and clients whose last changes a register remembers. */
+const MAX_APPLIED = 2048;
+
+/** Whether a value can name a register: 1 to 256 well-formed characters, and not `__proto__`, which objects cannot hold. */
+export function isRegisterKey(value: unknown): value is string {
+  if (typeof value !== 'string' || value.length === 0 || value.length > MAX_KEY_LENGTH) return false;
+  return value !== '__proto__' && sizeOf(value) < Infinity;
+}
+
+const key: Parse<string> = (given) => (isRegisterKey(given) ? given : undefined);
+/** A key behind which to go on, or the beginning. */
+const place: Parse<string> = (given) => (given === '' ? given : key(given));
+const value: Parse<unknown> = (given) => (sizeOf(given) < Infinity ? given : undefined);
+
+function applied(given: unknown): Accepted['applied'] | undefined {
+  if (typeof given !== 'object' || given === null) return undefined;
+  const entries = Object.entries(given);
+  const isName = (name: string): boolean => isNodeId(name.startsWith(CLIENT) ? name.slice(CLIENT.length) : name);
+  const fits = ([name, last]: [string, unknown]): boolean => isName(name) && Number.isSafeInteger(last);
+  return entries.length <= MAX_APPLIED && entries.every(fits) ? Object.fromEntries(entries) : undefined;
+}
+
+// Without `...`: bundlers keep an object that is spread together, with all that it names, for those who use no registers too.
+const QUESTION: Fields<OfRegister> = { key, ballot: parseBallot };
+const PROPOSAL: Fields<RegisterItems['accept']> = { key, ballot: parseBallot, value, applied, next: parseBallotOrNone };
+const REPORT: Fields<RegisterItems['report']> = {
+  key,
+  ballot: parseBallot,
+  accepted: parseBallotOrNone,
+  value,
+  applied,
+};
+const ACCEPTANCE: Fields<RegisterItems['accepted']> = { key, ballot: parseBallot, undecided: truth };
+const REFUSAL: Fields<RegisterItems['refused']> = { key, ballot: parseBallot, promised: parseBallot };
+const REGISTER: Fields<Registers['registers'][number]> = { accepted: parseBallot, value, applied, key };
+
+function listOf<Item>(fields: Fields<Item>): Parse<Item[]> {
+  return (given) => parseList(given, (item) => parseFields(item, fields));
+}
+
+const MESSAGES: Kinds<RegisterMessage> = {
+  read: { items: /* @__PURE__ */ listOf(QUESTION) },
+  prepare: { items: /* @__PURE__ */ listOf(QUESTION) },
+  accept: { items: /* @__PURE__ */ listOf(PROPOSAL) },
+  collect: { items: /* @__PURE__ */ listOf(QUESTION) },
+  report: { items: /* @__PURE__ */ listOf(REPORT) },
+  accepted: { items: /* @__PURE__ */ listOf(ACCEPTANCE) },
+  refused: { items: /* @__PURE__ */ listOf(REFUSAL) },
+  recover: { ballot: parseBallot, after: place },
+  registers: {
+    ballot: parseBallot,
+    after: place,
+    refusedBy: parseBallotOrNone,
+    admitted: truth,
+    registers: /* @__PURE__ */ listOf(REGISTER),
+    next: (given) => (given === null ? null : key(given)),
+  },
+};
+
+const RECORDS: Kinds<RegisterRecord> = {
+  promised: { key, ballot: parseBallot },
+  accepted: { key, accepted: parseBallotOrNone, value, applied, next: parseBallotOrNone },
+  collected: { key, accepted: parseBallotOrNone, floor: parseBallot },
+  fence: { ballot: parseBallot },
+  reserved: { ballot: parseBallot },
+  admitted: {},
+};
+
+/**
+ * The message that a value from outside is, made anew so that nothing else comes along; `undefined` when it is none.
+ * Unknown fields are ignored.
+ */
+export function parseRegisterMessage(given: unknown): RegisterMessage | undefined {
+  return parseKind(given, MESSAGES);
+}
+
+/** The record that a value from a journal is; `undefined` when it is none. */
+export function parseRecord(given: unknown): RegisterRecord | undefined {
+  return parseKind(given, RECORDS);
+}

@@ -1,0 +1,142 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { tally } from '../../../base/quorum/decide.js';
+import { compareBallots } from '../ballot.js';
+import { applyChanges } from './changes.js';
+import { bytesOf, newBallot, send, type Context } from './context.js';
+import { collectWhenAllKnow } from './deletion.js';
+import { NOTHING_ACCEPTED, type Acceptance, type OfRegister, type Report } from './messages.js';
+import { fail, finish, retryTimer, type FastPath, type Question, type Round } from './round.js';
+import { promisedFor } from './state.js';
+import { getOwn } from './value.js';
+
+/** Begins the next round of a register, unless one is under way. */
+export function begin(registers: Context, key: string): void {
+  const { state } = registers;
+  const round = getOwn(state.rounds, key);
+  if (!state.admitted || round === undefined || round.batch.length > 0) return;
+  round.batch = round.queue;
+  round.queue = [];
+  if (round.batch.every(({ kind }) => kind === 'read')) return askForAccepted(registers, key, round, 'read');
+  const fastPath = getOwn(state.fastPaths, key);
+  delete state.fastPaths[key];
+  if (fastPath === undefined || !isUsable(registers, key, fastPath)) return prepare(registers, key, round);
+  round.found = fastPath.found;
+  round.holders = {};
+  propose(registers, key, round, { key, ballot: fastPath.ballot! });
+}
+
+/** Whether phase 1 is done: a quorum has promised, and this node has not promised another proposer since. */
+function isUsable({ state, options }: Context, key: string, { ballot, votes }: FastPath): boolean {
+  if (ballot === null || compareBallots(promisedFor(state, key), ballot) !== 0) return false;
+  return tally(options.quorums.phase1, votes) === 'won';
+}
+
+/** Phase 1: asks for promises, and for what was accepted. */
+export function prepare(registers: Context, key: string, round: Round): void {
+  askForAccepted(registers, key, round, 'prepare');
+}
+
+function askForAccepted(registers: Context, key: string, round: Round, type: 'read' | 'prepare'): void {
+  const ballot = newBallot(registers);
+  if (ballot === null) return fail(registers, key, round, 'exhausted');
+  round.found = NOTHING_ACCEPTED;
+  round.holders = {};
+  ask(registers, round, { type, item: { key, ballot } });
+}
+
+/** Asks all members. */
+function ask(registers: Context, round: Round, question: Question): void {
+  round.question = question;
+  round.votes = {};
+  round.isOld = false;
+  round.mustStay = false;
+  if (round.refusals > 0) delete registers.state.timers[retryTimer(question.item.key)];
+  const bytes = bytesOf(question.item);
+  for (const member of registers.options.members) send(registers, member, question.type, question.item, bytes);
+}
+
+/** The round in which a question was asked, unless it is over: answers count for the ballot that they were given to. */
+export function roundOf({ state }: Context, { key, ballot }: OfRegister): Round | undefined {
+  const round = getOwn(state.rounds, key);
+  return compareBallots(round?.question?.item.ballot ?? null, ballot) === 0 ? round : undefined;
+}
+
+/** A member tells what it has accepted, in answer to a read or with its promise. */
+export function handleReport(registers: Context, from: NodeId, report: Report): void {
+  const { key, accepted, value, applied } = report;
+  const round = roundOf(registers, report);
+  if (round === undefined || round.question!.type === 'accept') return;
+  round.votes[from] = true;
+  const order = compareBallots(accepted, round.found.accepted);
+  if (order > 0) {
+    round.found = { accepted, value, applied };
+    round.holders = {};
+  }
+  if (order >= 0) round.holders[from] = true;
+  if (tally(registers.options.quorums.phase1, round.votes) !== 'won') return;
+  if (round.question!.type === 'prepare') propose(registers, key, round, round.question!.item);
+  else if (isChosen(registers, round)) {
+    finish(registers, key, round, applyChanges(registers, round.found, round.batch).results);
+  } else prepare(registers, key, round);
+}
+
+/**
+ * Whether what was found is chosen, so that no later read can miss it: all have it who can accept together. Or there is
+ * nothing where anything that was chosen would have been found.
+ */
+function isChosen({ options }: Context, { found, holders }: Round): boolean {
+  return found.accepted === null || tally(options.quorums.phase2, holders) === 'won';
+}
+
+/** Phase 2: changes what was accepted last, and has that accepted. */
+function propose(registers: Context, key: string, round: Round, { ballot }: OfRegister): void {
+  const { options } = registers;
+  const { found, attempts, batch } = round;
+  // An earlier proposal was refused or lost, and has yet become a part of the value: it must not be applied once more.
+  const earlier = attempts.find((attempt) => attempt.round === found.applied[options.id]);
+  const changed = earlier ?? applyChanges(registers, found, batch);
+  const { results } = changed;
+  const isNew = earlier === undefined && (changed.value !== found.value || changed.applied !== found.applied);
+  if (!isNew && isChosen(registers, round) && !mustBeAccepted(round, earlier !== undefined)) {
+    return finish(registers, key, round, results);
+  }
+  round.results = results;
+  if (isNew) round.attempts = [...attempts, { round: ballot.round, ...changed }];
+  const value = isNew ? changed.value : found.value;
+  const applied = isNew ? { ...changed.applied, [options.id]: ballot.round } : found.applied;
+  const next = value === null ? null : newBallot(registers);
+  ask(registers, round, { type: 'accept', item: { key, ballot, value, applied, next } });
+}
+
+/**
+ * Whether a value must be accepted anew though it does not change and is chosen: when all are to have it; and when an earlier
+ * proposal, which is not part of it, could still be found by others if nothing were accepted above it.
+ */
+function mustBeAccepted({ batch, attempts }: Round, isPart: boolean): boolean {
+  return batch.some(({ kind }) => kind === 'spread') || (attempts.length > 0 && !isPart);
+}
+
+/** A member has accepted: with a quorum of them the value is chosen. Later ones still promise the next ballot. */
+export function handleAccepted(registers: Context, from: NodeId, acceptance: Acceptance): void {
+  const { key, ballot, undecided } = acceptance;
+  const { state, options } = registers;
+  const round = roundOf(registers, acceptance);
+  if (round?.question?.type === 'accept') {
+    round.votes[from] = true;
+    round.mustStay ||= undecided;
+    if (tally(options.quorums.phase2, round.votes) !== 'won') return;
+    const { value, applied, next } = round.question.item;
+    state.fastPaths[key] = {
+      ballot: next,
+      found: { accepted: ballot, value, applied },
+      votes: round.votes,
+      mustStay: round.mustStay,
+    };
+    finish(registers, key, round, round.results);
+  }
+  const fastPath = getOwn(state.fastPaths, key);
+  if (fastPath === undefined || compareBallots(fastPath.found.accepted, ballot) !== 0) return;
+  fastPath.votes[from] = true;
+  fastPath.mustStay ||= undecided;
+  collectWhenAllKnow(registers, key, fastPath);
+}

@@ -1,0 +1,194 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { seedRandom, type RandomState } from '../../../base/core/random.js';
+import { compareBallots, type Ballot } from '../ballot.js';
+import { NOTHING_ACCEPTED, type Accepted, type ItemType, type RegisterItems } from './messages.js';
+import { resolveRegisterOptions, type RegisterOptions } from './options.js';
+import type { Recovery } from './recovery.js';
+import type { FastPath, Round } from './round.js';
+import { getOwn } from './value.js';
+
+/** What an acceptor knows of one register. */
+export interface Register extends Accepted {
+  /** The highest ballot that it promised: it accepts nothing below. */
+  readonly promised: Ballot;
+}
+
+/** What must be durable before anything that follows from it leaves the node. */
+export type RegisterRecord =
+  /** Phase 1: this ballot was promised. */
+  | { readonly type: 'promised'; readonly key: string; readonly ballot: Ballot }
+  /** Phase 2: a value was accepted, and the ballot `next` promised. */
+  | ({ readonly type: 'accepted'; readonly key: string; readonly next: Ballot | null } & Accepted)
+  /** A register of which this was the last was forgotten; `floor` is what it had promised. */
+  | {
+      readonly type: 'collected';
+      readonly key: string;
+      readonly accepted: Ballot | null;
+      readonly floor: Ballot;
+    }
+  /** For each register, those included that are not there yet, this ballot was promised. */
+  | { readonly type: 'fence'; readonly ballot: Ballot }
+  /** This proposer may have used ballots up to this one. */
+  | { readonly type: 'reserved'; readonly ballot: Ballot }
+  /** This node takes part. */
+  | { readonly type: 'admitted' };
+
+/** An answer of this node's acceptor to its own proposer. */
+export interface OwnAnswer {
+  readonly type: ItemType;
+  readonly item: RegisterItems[ItemType];
+  /** The write that must be durable first. */
+  readonly after: number;
+}
+
+/** What one turn wrote that is not durable yet. */
+export interface UnstoredTurn {
+  /** Its last write. */
+  write: number;
+  /** About how many bytes this run has written up to that one: one subtraction tells what waits, however many turns do. */
+  end: number;
+}
+
+/** The state of a {@link RegisterMachine}. Plain data. */
+export interface RegisterState {
+  /** By key. Look it up as an own property: a register may be named as what all objects have. */
+  registers: Record<string, Register>;
+  /** How many registers there are: counting them takes time. */
+  registerCount: number;
+  /** What is promised for registers that are not there: whatever those that were forgotten had promised. */
+  floor: Ballot | null;
+  /** The highest ballot that was used or seen here, for whatever register. */
+  highest: Ballot | null;
+  /** Ballots up to this one may be used: a restart begins above it. */
+  reserved: Ballot | null;
+  /** The write of the last reservation. */
+  reservedWrite: number;
+  /** Whether this node takes part: one without its journal has forgotten what it promised. */
+  admitted: boolean;
+  /** What is asked of the others before this node takes part. */
+  recovery: Recovery | null;
+  /** The registers that this node has in hand, by key. */
+  rounds: Record<string, Round>;
+  /** Where phase 1 was done together with the last phase 2, by key. */
+  fastPaths: Record<string, FastPath>;
+  /** How many changes and reads are under way. */
+  pending: number;
+  /** What a message may carry, in bytes, by the member that it is for, where the host has said so. */
+  limits?: Record<NodeId, number>;
+  /** In the order of their writes. */
+  ownAnswers: OwnAnswer[];
+  writeCount: number;
+  /** Writes up to this one are durable. */
+  stored: number;
+  /** About how many bytes those are. */
+  storedBytes: number;
+  /** The other writes, by turn. */
+  unstored: UnstoredTurn[];
+  random: RandomState;
+  /** All deadlines by name, `Infinity` for one that is not armed; besides those named here, `retry KEY` for refused rounds. */
+  timers: Record<string, number> & { start: number; repeat: number; recover: number; collect: number };
+}
+
+/** The state of a node whose journal is blank. Replay what the journal has, with {@link replayRegister}. */
+export function initialRegisterState(options: RegisterOptions): RegisterState {
+  const { seed, id, members } = resolveRegisterOptions(options);
+  return {
+    registers: {},
+    registerCount: 0,
+    floor: null,
+    highest: null,
+    reserved: null,
+    reservedWrite: 0,
+    admitted: false,
+    recovery: null,
+    rounds: {},
+    fastPaths: {},
+    pending: 0,
+    limits: {},
+    ownAnswers: [],
+    writeCount: 0,
+    stored: 0,
+    storedBytes: 0,
+    unstored: [],
+    random: seedRandom(seed, members.indexOf(id)),
+    timers: { start: -Infinity, repeat: Infinity, recover: Infinity, collect: Infinity },
+  };
+}
+
+/** What is promised for a register. */
+export function promisedFor(state: RegisterState, key: string): Ballot | null {
+  return getOwn(state.registers, key)?.promised ?? state.floor;
+}
+
+/** The higher of two ballots. */
+function higher<T extends Ballot | null>(a: Ballot | null, b: T): T {
+  return compareBallots(a, b) > 0 ? (a as T) : b;
+}
+
+/**
+ * Folds one record of the journal in. A record that is older than what the state has changes nothing, so that a checkpoint
+ * may be newer than the records behind it.
+ */
+export function replayRegister(state: RegisterState, record: RegisterRecord): void {
+  switch (record.type) {
+    case 'promised':
+      return promise(state, record.key, record.ballot);
+    case 'accepted':
+      return accept(state, record);
+    case 'collected':
+      return collect(state, record);
+    case 'fence':
+      state.floor = higher(state.floor, record.ballot);
+      for (const key of Object.keys(state.registers)) promise(state, key, record.ballot);
+      return;
+    case 'reserved':
+      state.reserved = record.ballot;
+      return observe(state, record.ballot); // what an earlier incarnation may have used is never used again
+    case 'admitted':
+      state.admitted = true;
+  }
+}
+
+function promise(state: RegisterState, key: string, ballot: Ballot): void {
+  const register = getOwn(state.registers, key);
+  if (register === undefined) state.registerCount++;
+  const promised = higher(register?.promised ?? null, ballot);
+  const { accepted, value, applied } = register ?? NOTHING_ACCEPTED;
+  state.registers[key] = { promised, accepted, value, applied };
+}
+
+function accept(state: RegisterState, record: RegisterRecord & { type: 'accepted' }): void {
+  const { key, accepted, value, applied, next } = record;
+  const register = getOwn(state.registers, key);
+  if (register !== undefined && compareBallots(register.accepted, accepted) >= 0) return;
+  if (register === undefined) state.registerCount++;
+  const promised = higher(next, higher(register?.promised ?? null, accepted!)); // accepting is promising, too
+  state.registers[key] = { promised, accepted, value, applied };
+}
+
+function collect(state: RegisterState, { key, accepted, floor }: RegisterRecord & { type: 'collected' }): void {
+  state.floor = higher(state.floor, floor);
+  const register = getOwn(state.registers, key);
+  if (register === undefined || compareBallots(register.accepted, accepted) !== 0) return;
+  delete state.registers[key];
+  state.registerCount--;
+}
+
+/** The records that lead to the present state: what a checkpoint holds, and each of them small enough for a message. */
+export function* recordsOf(state: RegisterState): Generator<RegisterRecord> {
+  if (state.floor !== null) yield { type: 'fence', ballot: state.floor };
+  if (state.admitted) yield { type: 'admitted' };
+  if (state.reserved !== null) yield { type: 'reserved', ballot: state.reserved };
+  for (const key of Object.keys(state.registers)) {
+    const register = getOwn(state.registers, key); // it may be gone by now: whoever writes a checkpoint takes his time
+    if (register === undefined) continue;
+    const { promised, accepted, value, applied } = register;
+    if (accepted === null) yield { type: 'promised', key, ballot: promised };
+    else yield { type: 'accepted', key, accepted, value, applied, next: promised };
+  }
+}
+
+/** Takes note of a ballot, so that the next one of this node is above it. */
+export function observe(state: RegisterState, ballot: Ballot): void {
+  state.highest = higher(state.highest, ballot);
+}

@@ -1,0 +1,66 @@
+import { isBytes } from '../../../base/core/bytes.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+
+/** What an object has under a key, and not what all objects have. */
+export function getOwn<T>(object: Readonly<Record<string, T>>, key: string): T | undefined {
+  return Object.hasOwn(object, key) ? object[key] : undefined;
+}
+
+/** How deep a value may be nested. Transports refuse messages that are nested deeper than 64, and messages take some. */
+const MAX_DEPTH = 50;
+
+/**
+ * About how many bytes a value takes in a message, rather too many than too few; `Infinity` for what is no plain data: null,
+ * booleans, finite numbers, well-formed strings, bytes, arrays and plain objects are. O(size).
+ */
+export function sizeOf(value: unknown, depth = 0): number {
+  switch (typeof value) {
+    case 'boolean':
+      return 1;
+    case 'number':
+      return Number.isFinite(value) ? 9 : Infinity;
+    case 'string':
+      return 5 + utf8Length(value);
+    case 'object':
+      return value === null ? 1 : sizeOfObject(value, depth);
+    default:
+      return Infinity;
+  }
+}
+
+function sizeOfObject(value: object, depth: number): number {
+  if (isBytes(value)) return 5 + value.length;
+  if (depth === MAX_DEPTH) return Infinity;
+  let size = 5;
+  if (Array.isArray(value)) {
+    for (const item of value) size += sizeOf(item, depth + 1);
+    return size;
+  }
+  if (!isPlain(value)) return Infinity;
+  for (const name of Object.keys(value)) {
+    size += 5 + utf8Length(name) + sizeOf((value as Record<string, unknown>)[name], depth + 1);
+  }
+  return Object.hasOwn(value, '__proto__') ? Infinity : size; // codecs refuse that name
+}
+
+/** The length in UTF-8; `Infinity` with half a pair of surrogates, which would arrive as another character. */
+function utf8Length(text: string): number {
+  let length = text.length;
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit < 0x80) continue;
+    length += unit < 0x800 ? 1 : 2;
+    if (unit < 0xd800 || unit > 0xdfff) continue;
+    const next = text.charCodeAt(++i); // NaN behind the end
+    if (unit > 0xdbff || !(next >= 0xdc00 && next <= 0xdfff)) return Infinity;
+  }
+  return length;
+}
+
+/** A copy of plain data, which shares nothing with it but perhaps the bytes: copying those takes longest. */
+export function copyOf(value: unknown, bytes: 'copied' | 'shared' = 'copied'): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (isBytes(value)) return bytes === 'copied' ? new Uint8Array(value) : value;
+  if (Array.isArray(value)) return value.map((item) => copyOf(item, bytes));
+  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, copyOf(item, bytes)]));
+}

@@ -1,0 +1,62 @@
+import { addEffect } from '../../../base/core/machine.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { QuorumSystem } from '../../../base/quorum/system.js';
+import type { EffectsInTheMaking } from '../../consensus/turn.js';
+import type { Ballot } from '../ballot.js';
+import type { Acceptor, Proposal } from './acceptor.js';
+import type { PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
+import type { ResolvedPaxosOptions } from './options.js';
+import type { Promises } from './proposer.js';
+import type { PaxosState } from './state.js';
+
+/** The rules in which Fast Paxos differs. */
+export interface PaxosRules {
+  /** Phase 2 (b). */
+  readonly accept: (acceptor: Acceptor, proposal: Proposal) => Acceptor | null;
+  /** Phase 2 (a): the value that must be proposed after these promises; `null` when any may be. */
+  readonly valueToKeep: (promises: Promises) => Uint8Array | null;
+  /** Who must accept in a ballot. */
+  readonly acceptors: (ballot: Ballot | null) => QuorumSystem;
+  /** Whether a proposer may begin in the fast round. */
+  readonly hasFastRound: boolean;
+}
+
+/** What a machine has at hand when it takes a step. */
+export interface Paxos extends EffectsInTheMaking<PaxosMessage, PaxosOutput, PaxosRecord> {
+  readonly options: ResolvedPaxosOptions;
+  readonly rules: PaxosRules;
+  readonly state: PaxosState;
+  /** The time of this step. */
+  now: number;
+}
+
+/** Makes a record durable. */
+export function write(paxos: Paxos, record: PaxosRecord): void {
+  paxos.writes = addEffect(paxos.writes, record);
+  paxos.state.writeCount++;
+}
+
+/**
+ * Sends a message that may leave once all that was written up to now is durable. What a node tells itself waits just so:
+ * its own promise counts no earlier than that of another.
+ */
+export function sendDurably(paxos: Paxos, to: NodeId, message: PaxosMessage): void {
+  const after = paxos.state.writeCount;
+  if (to === paxos.options.id) paxos.state.toSelf.push({ message, after });
+  else paxos.messages = addEffect(paxos.messages, { to, message, after });
+}
+
+/** Sends a message that speaks of nothing that is not durable yet to all other nodes. */
+export function tellOthers(paxos: Paxos, message: PaxosMessage): void {
+  for (const to of othersOf(paxos.options)) paxos.messages = addEffect(paxos.messages, { to, message, after: 0 });
+}
+
+/** All members but this node. */
+export function othersOf({ id, members }: ResolvedPaxosOptions): NodeId[] {
+  return members.filter((member) => member !== id);
+}
+
+/** Tells the host something that does not depend on the disk. */
+export function output(paxos: Paxos, told: PaxosOutput): void {
+  paxos.outputs = addEffect(paxos.outputs, { output: told, after: 0 });
+}

@@ -1,0 +1,24 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { isQuorum } from '../../../base/quorum/decide.js';
+import type { QuorumSystem } from '../../../base/quorum/system.js';
+import { compareBallots, type Ballot } from '../ballot.js';
+
+/** The highest ballot in which each acceptor is known to have accepted. */
+export type Acceptances = Record<NodeId, Ballot | null>;
+
+/** An acceptor says that it has accepted in a ballot. Late word of a lower one changes nothing. */
+export function noteAccepted(acceptances: Acceptances, acceptor: NodeId, ballot: Ballot | null): void {
+  if (compareBallots(ballot, acceptances[acceptor] ?? null) >= 0) acceptances[acceptor] = ballot;
+}
+
+/**
+ * Whether the proposal of a ballot is chosen: a quorum has accepted it ("Paxos Made Simple", sections 2.2 and 2.3). Each
+ * ballot counts for itself: acceptances in several ballots, even of one value, do not add up.
+ */
+export function isChosen(acceptances: Acceptances, ballot: Ballot | null, phase2: QuorumSystem): boolean {
+  const acceptors = Object.keys(acceptances);
+  return isQuorum(
+    phase2,
+    acceptors.filter((acceptor) => compareBallots(acceptances[acceptor]!, ballot) === 0),
+  );
+}

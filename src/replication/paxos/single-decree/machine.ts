@@ -1,0 +1,69 @@
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { takeEffects } from '../../consensus/turn.js';
+import { accept } from './acceptor.js';
+import { inquireOf } from './admission.js';
+import type { Paxos, PaxosRules } from './context.js';
+import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
+import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
+import { valueToKeep } from './proposer.js';
+import { proceed, propose, receive } from './rules.js';
+import type { PaxosState } from './state.js';
+
+/**
+ * One node of single-decree Paxos as a {@link Machine}: proposer, acceptor and learner of one value, after "Paxos Made
+ * Simple" (Lamport 2001), section 2. The three roles are in `proposer.ts`, `acceptor.ts` and `learner.ts`; `rules.ts` is
+ * where they meet. Quorums are those of Flexible Paxos.
+ *
+ * It does no I/O. Use a `PaxosNode` to run one, and this to simulate, check or embed one. For more than one value a
+ * replicated log is the better choice: here each costs two phases.
+ */
+export class PaxosMachine implements Machine<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState> {
+  readonly #paxos: Paxos;
+
+  /** Use {@link createPaxos}. @internal */
+  constructor(options: ResolvedPaxosOptions, state: PaxosState, rules: PaxosRules) {
+    this.#paxos = { options, rules, state, now: 0, ...NOTHING };
+  }
+
+  /** The next deadline. */
+  get wakeAt(): number {
+    const { attempt, inquiry } = this.#paxos.state.timers;
+    return Math.min(attempt, inquiry);
+  }
+
+  /** Takes one input in. */
+  step(input: Input<PaxosMessage, PaxosCommand>, now: number): void {
+    const paxos = this.#paxos;
+    paxos.now = now;
+    if (input.type === 'stored') paxos.state.storedCount = input.upTo;
+    if (input.type === 'command') propose(paxos, input.command.value);
+    const isMember = (id: NodeId): boolean => paxos.options.members.includes(id);
+    if (input.type === 'peer' && input.up && isMember(input.id)) inquireOf(paxos, input.id);
+    if (input.type === 'message' && isMember(input.from)) receive(paxos, input.from, input.message);
+    proceed(paxos);
+  }
+
+  /** What to do since the last take. */
+  take(): Effects<PaxosMessage, PaxosOutput, PaxosRecord> {
+    return takeEffects(this.#paxos);
+  }
+
+  /** The live state: copy it before the next step, and do not change it. */
+  state(): PaxosState {
+    return this.#paxos.state;
+  }
+}
+
+/**
+ * A machine for a state: from {@link initialPaxosState}, brought up to date by {@link replayPaxos}; or the state of another
+ * machine, which then goes on here. The machine changes it.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member
+ */
+export function createPaxos(options: PaxosOptions, state: PaxosState): PaxosMachine {
+  const resolved = resolveOptions(options);
+  const { phase2 } = resolved.quorums;
+  return new PaxosMachine(resolved, state, { accept, valueToKeep, acceptors: () => phase2, hasFastRound: false });
+}

@@ -1,0 +1,312 @@
+import { checkBytes, copyBytes } from '../../../base/core/bytes.js';
+import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkBoolean, checkNumber, checkOptionKeys } from '../../../base/core/options.js';
+import { reporter, type ReportOptions } from '../../../base/core/report.js';
+import { systemSeed } from '../../../base/core/system.js';
+import type { Channel } from '../../../base/core/transport.js';
+import { onDeadline } from '../../../base/waiting/index.js';
+import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
+import { maxPayloadBytes, newIdentity, requireOwn } from '../../../io/driver/group.js';
+import { setAddresses } from '../../../io/driver/member-addresses.js';
+import type { Member } from '../../../io/driver/members.js';
+import { tell, tellFailure } from '../../../io/driver/node-events.js';
+import {
+  checkReporting,
+  resolveNodeOptions as resolveCommon,
+  type NodeOptions,
+} from '../../../io/driver/node-options.js';
+import { replayGroup } from '../../../io/driver/replay-group.js';
+import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.js';
+import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
+import type { Ballot } from '../ballot.js';
+import { createPaxos } from './machine.js';
+import type { PaxosCommand, PaxosMessage, PaxosOutput, PaxosRecord } from './messages.js';
+import { resolveOptions, type PaxosOptions, type ResolvedPaxosOptions } from './options.js';
+import { parsePaxosMessage } from './parse.js';
+import { decodeRecord, encodeRecord } from './record-codec.js';
+import { initialPaxosState, replayPaxos, type PaxosState } from './state.js';
+
+/** Options of a {@link PaxosNode}. */
+export interface PaxosNodeOptions extends NodeOptions, ReportOptions, Omit<PaxosOptions, 'id' | 'members'> {
+  /**
+   * All nodes of the decree, by id, with the addresses at which the others reach them (`null` when the transport knows them
+   * already). The same on each, at every start: who the members are does not change, or two values could be chosen.
+   */
+  readonly members: Readonly<Record<NodeId, string | null>>;
+  /**
+   * Whether this is the first start of nodes of which none has ever run. One with a blank journal else takes part
+   * once all others have noted which journal is its own: one that lost its journal has forgotten what it promised, and must
+   * not vote as if it were new. For that all members must be up once. With `true` it does not wait. Use it on the first
+   * start only, where not all members can be up; whoever sets it answers for it that nothing was lost.
+   * @defaultValue `false`
+   */
+  readonly newCluster?: boolean;
+  /**
+   * How long a proposal may stay undecided before it is given up with outcome `unknown`.
+   * @defaultValue 10000: a hundred times `attemptMs`, time for several attempts with a member that is slow
+   */
+  readonly callTimeoutMs?: number;
+  /**
+   * How many calls may wait for the value at once; further ones are refused as `overloaded`.
+   * @defaultValue 10000: each takes a few hundred bytes
+   */
+  readonly maxPendingCalls?: number;
+}
+
+const KEYS = `transport journal clock group onError log members newCluster callTimeoutMs maxPendingCalls quorums
+  attemptMs inquiryMs seed`;
+
+/** {@link PaxosNodeOptions}, checked and complete. */
+interface ResolvedNodeOptions extends Required<NodeOptions>, ReportOptions {
+  readonly members: readonly Member[];
+  readonly paxos: ResolvedPaxosOptions;
+  readonly channel: Channel;
+  readonly newCluster: boolean;
+  readonly callTimeoutMs: number;
+  readonly maxPendingCalls: number;
+}
+
+/** @throws InvalidOptionError, and DisjointQuorumsError when quorums of the two phases do not meet */
+function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
+  checkOptionKeys('PaxosNode.open', options, KEYS);
+  const node = resolveCommon(options, 'paxos');
+  const { newCluster = false, callTimeoutMs = 10_000, maxPendingCalls = 10_000, seed = systemSeed() } = options;
+  const { id } = node.transport;
+  return {
+    ...node,
+    ...checkReporting(options),
+    paxos: resolveOptions({ ...options, id, members: node.members.map((member) => member.id), seed }),
+    channel: node.transport.channel(node.group),
+    newCluster: checkBoolean('newCluster', newCluster),
+    callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, integer: false }),
+    maxPendingCalls: checkNumber('maxPendingCalls', maxPendingCalls, { min: 1 }),
+  };
+}
+
+/** What a {@link PaxosNode} tells, with the arguments of its listeners. */
+export interface PaxosNodeEvents {
+  /** This node learned which value is chosen: once in a run, and never when the journal knew it already. */
+  chosen: [value: Uint8Array];
+  /**
+   * `by` knows this node with another journal: it neither votes nor proposes, but still learns what is chosen. Without
+   * a listener it is reported: see `onError`.
+   */
+  denied: [by: NodeId];
+  /** The journal failed: open the node again. Without a listener or `onError` the error is uncaught. */
+  failed: [error: unknown];
+}
+
+/** Where a {@link PaxosNode} stands. */
+export interface PaxosNodeStatus extends NodeStatus {
+  readonly members: readonly NodeId[];
+  /** What is chosen, as far as this node knows; `null` while it does not. */
+  readonly chosen: Uint8Array | null;
+  /** The highest ballot that it takes part in. */
+  readonly promised: Ballot | null;
+  /** The ballot in which it has last accepted a value. */
+  readonly accepted: Ballot | null;
+  /** Calls that wait for the value. */
+  readonly pendingCalls: number;
+}
+
+/**
+ * One node of single-decree Paxos, as proposer, acceptor and learner: its members agree on one value, once and for all.
+ * Runs a {@link PaxosMachine} on a transport, a journal and a clock. Made by {@link PaxosNode.open}.
+ *
+ * For what is decided once: who is the first leader, which configuration counts, whether a transaction commits. Not for a
+ * value that changes, nor for many decisions in a row: those are registers and a replicated log.
+ */
+export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposable {
+  readonly #options: ResolvedNodeOptions;
+  readonly #state: PaxosState;
+  readonly #driver: ChannelDriver<PaxosMessage, PaxosCommand, PaxosOutput, PaxosRecord, PaxosState>;
+  readonly #proposals: OpenCalls<number, OpenCall<Uint8Array>>;
+  /** Callers that wait for the value and propose none. */
+  readonly #learners = new Set<OpenCall<Uint8Array>>();
+  /** A copy, which callers may change without a harm. */
+  #chosen: Uint8Array | null;
+  #lastCall = 0;
+  #deniedBy: NodeId | null = null;
+  #stopping: Promise<void> | null = null;
+
+  /**
+   * Brings the state back from the journal, and takes part. A node whose journal is blank takes part once all other members
+   * have noted which journal is its own.
+   *
+   * @throws InvalidOptionError naming the option, the value and what is allowed
+   * @throws DisjointQuorumsError when a quorum of phase 1 and one of phase 2 have no common member
+   * @throws MalformedError when the group of the journal was not written by a PaxosNode
+   */
+  static async open(options: PaxosNodeOptions): Promise<PaxosNode> {
+    const resolved = resolveNodeOptions(options);
+    const { journal, group, paxos, newCluster } = resolved;
+    const state = initialPaxosState(paxos);
+    await replayGroup(journal, group, (record) => replayPaxos(state, decodeRecord(record)));
+    requireOwn(state.identity, paxos.id);
+    if (state.identity === null) {
+      const record: PaxosRecord = { type: 'identity', identity: newIdentity(paxos.id), admitted: newCluster };
+      await journal.append([encodeRecord(group, record)]);
+      replayPaxos(state, record);
+    }
+    return new PaxosNode(resolved, state);
+  }
+
+  private constructor(options: ResolvedNodeOptions, state: PaxosState) {
+    super();
+    const { paxos, transport, journal, group, clock, callTimeoutMs, members } = options;
+    this.#options = options;
+    this.#state = state;
+    this.#chosen = state.chosen && copyBytes(state.chosen);
+    this.#proposals = new OpenCalls(clock, 'the proposal', callTimeoutMs);
+    setAddresses(transport, members);
+    this.#driver = new ChannelDriver({
+      ...options,
+      machine: createPaxos(paxos, state),
+      parse: parsePaxosMessage,
+      store: (writes) => journal.append(writes.map((record) => encodeRecord(group, record))),
+      deliver: (output) => this.#deliver(output),
+      ended: (reason) => this.#ended(reason),
+      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
+    });
+  }
+
+  /**
+   * Proposes a value, and resolves with the one that is chosen: this one, or that of another proposer. Of several values
+   * that are proposed on one node the first counts. Two round trips and two writes when nobody else proposes.
+   *
+   * @throws InvalidOptionError when it is no Uint8Array
+   * @throws QuorateError. Its `outcome` tells whether the value may still be chosen. `failed`: `too-large`, `overloaded`,
+   * `closed`, `journal-lost`; `unknown`: `timeout`, and `closed`, `node-failed`, `journal-lost` while it was under way
+   */
+  async propose(value: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
+    checkCallOptions('propose', options);
+    this.#checkCall();
+    checkBytes('value', value);
+    const most = maxPayloadBytes(this.#options.channel);
+    if (value.length > most) throw tooLargeError(value.length, most);
+    if (this.#chosen !== null) return this.#chosen;
+    if (this.#deniedBy !== null) throw this.#journalLost(this.#deniedBy, 'failed');
+    const begin = (call: OpenCall<Uint8Array>): void => {
+      this.#proposals.add(++this.#lastCall, call);
+      this.#driver.command({ type: 'propose', value: copyBytes(value) });
+    };
+    return openCall(this.#proposals.deadline(), options, begin, this.#options.clock);
+  }
+
+  /** Resolves with the value that is chosen, whoever proposes it and however long that takes. Proposes nothing. */
+  async learn(options?: CallOptions): Promise<Uint8Array> {
+    checkCallOptions('learn', options);
+    this.#checkCall();
+    return this.#chosen ?? this.#awaitValue(options);
+  }
+
+  async #awaitValue(options?: CallOptions): Promise<Uint8Array> {
+    let learner: OpenCall<Uint8Array> | undefined;
+    try {
+      const begin = (call: OpenCall<Uint8Array>): void => void this.#learners.add((learner = call));
+      return await openCall(Infinity, options, begin, this.#options.clock);
+    } finally {
+      if (learner !== undefined) this.#learners.delete(learner);
+    }
+  }
+
+  /** Where this node stands, as of now. */
+  status(): PaxosNodeStatus {
+    const { acceptor, admitted } = this.#state;
+    const { id, members } = this.#options.paxos;
+    return {
+      id,
+      members,
+      chosen: this.#chosen,
+      admitted,
+      promised: acceptor.promised,
+      accepted: acceptor.accepted?.ballot ?? null,
+      pendingCalls: this.#pendingCalls,
+      ...this.#driver.status,
+    };
+  }
+
+  /**
+   * Closes it in good order: takes no more calls, and lets the proposals that are open end. What takes longer than
+   * `callTimeoutMs` is cut off, and rejects with outcome `unknown`. Called again it is the same stop.
+   */
+  async stop(): Promise<void> {
+    return (this.#stopping ??= this.#stop());
+  }
+
+  async #stop(): Promise<void> {
+    const { clock, callTimeoutMs } = this.#options;
+    const late = new AbortController();
+    const cancel = onDeadline(clock, callTimeoutMs, () => late.abort());
+    try {
+      if (this.#proposals.size > 0) await this.#awaitValue({ signal: late.signal });
+    } catch (error) {
+      if (error !== late.signal.reason && error !== this.#driver.over) throw error;
+    } finally {
+      cancel();
+      await this.close();
+    }
+  }
+
+  /** Stops taking part at once. Calls under way reject with outcome `unknown`. Closing twice is harmless. */
+  async close(): Promise<void> {
+    this.#driver.close();
+  }
+
+  /** Closes it: for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  get #pendingCalls(): number {
+    return this.#proposals.size + this.#learners.size;
+  }
+
+  #checkCall(): void {
+    this.#driver.requireOpen();
+    if (this.#stopping !== null) throw new ClosedError('the node');
+    const { maxPendingCalls } = this.#options;
+    if (this.#pendingCalls >= maxPendingCalls) throw new OverloadedError('the number of calls', maxPendingCalls);
+  }
+
+  #deliver(output: PaxosOutput): void {
+    if (output.type === 'denied') return this.#denied(output.by);
+    if (this.#chosen !== null) return; // a proposal came when the value was known
+    const value = copyBytes(output.value);
+    this.#chosen = value;
+    for (const call of [...this.#proposals.takeAll(), ...this.#learners]) call.resolve(value);
+    tell(() => this.emit('chosen', value));
+  }
+
+  #denied(by: NodeId): void {
+    this.#deniedBy = by;
+    const neverTried = this.#state.attempts === 0;
+    this.#proposals.rejectAll(this.#journalLost(by, neverTried ? 'failed' : 'unknown'));
+    const report = reporter(this.#options, 'a Paxos node does not take part');
+    tell(() => this.emit('denied', by) || report(this.#journalLost(by, 'failed')));
+  }
+
+  #journalLost(by: NodeId, outcome: Outcome): QuorateError {
+    const found = `${this.#options.paxos.id} has a new journal, but ${by} knows it by another one`;
+    const why = 'that one holds its promises, and without them the node must neither vote nor propose';
+    const remedy = 'give it that journal back, or propose on another node; this one still learns what is chosen';
+    return new QuorateError('journal-lost', `${found}: ${why}; ${remedy}`, { outcome });
+  }
+
+  #ended(reason: Error): void {
+    this.#proposals.rejectAll(reason);
+    this.#proposals.close();
+    for (const call of this.#learners) call.reject(reason);
+  }
+}
+
+function tooLargeError(bytes: number, limit: number): QuorateError {
+  const remedy = 'store it elsewhere, and propose its name or hash';
+  const room = `at most ${limit} fit into a message (maxFrameBytes of the transport over TCP)`;
+  return new QuorateError('too-large', `the value has ${bytes} bytes; ${room}: ${remedy}`);
+}
+
+/** What `Emitter` has besides. */
+export interface PaxosNode extends NodeEmitter {}

@@ -1,0 +1,33 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { compareBallots, type Ballot } from '../ballot.js';
+import type { Proposal } from './acceptor.js';
+
+/** An attempt of a proposer to have a value chosen: one ballot. */
+export interface Attempt {
+  /** `null` in the fast round of Fast Paxos. */
+  readonly ballot: Ballot | null;
+  /** What each acceptor that promised the ballot had accepted until then. */
+  readonly promises: Promises;
+  /** What it proposes; `null` in phase 1, while that is open. */
+  value: Uint8Array | null;
+  /** The highest ballot to which an acceptor has promised itself instead: the next attempt must be above. */
+  outbid: Ballot | null;
+}
+
+/** What acceptors had accepted when they promised a ballot. */
+export type Promises = Record<NodeId, Proposal | null>;
+
+/**
+ * Phase 2 (a): a proposer may propose "the value of the highest-numbered proposal among the responses", for it may have
+ * been chosen.
+ *
+ * @returns that value; `null` when the responses report none, so that it may propose "any value"
+ */
+export function valueToKeep(promises: Promises): Uint8Array | null {
+  let highest: Proposal | null = null;
+  for (const accepted of Object.values(promises)) {
+    if (accepted === null) continue;
+    if (highest === null || compareBallots(accepted.ballot, highest.ballot) > 0) highest = accepted;
+  }
+  return highest?.value ?? null;
+}

@@ -1,0 +1,32 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { MalformedError } from '../../../base/core/errors.js';
+import type { JournalRecord } from '../../../base/core/journal.js';
+import { bytes, identity, nodeId, parseKind, truth, type Kinds } from '../../consensus/fields.js';
+import { parseBallot } from '../ballot.js';
+import type { PaxosRecord } from './messages.js';
+
+const codec = messagePackCodec();
+
+const KINDS: Kinds<PaxosRecord> = {
+  promised: { ballot: parseBallot },
+  accepted: { ballot: parseBallot, value: bytes },
+  chosen: { value: bytes },
+  identity: { identity, admitted: truth },
+  introduced: { member: nodeId, identity },
+};
+
+/** The bytes of a record, as it goes into the journal of a group. */
+export function encodeRecord(group: string, record: PaxosRecord): JournalRecord {
+  return { group, index: 0, data: codec.encode(record) };
+}
+
+/**
+ * The record of bytes from a journal. A value aliases them.
+ *
+ * @throws MalformedError when they are no record of a decree
+ */
+export function decodeRecord({ group, data }: JournalRecord): PaxosRecord {
+  const record = parseKind(codec.decode(data), KINDS);
+  if (record === undefined) throw new MalformedError(`group ${group} of the journal was not written by a PaxosNode`);
+  return record;
+}

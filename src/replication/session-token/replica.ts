@@ -1,0 +1,311 @@
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import { isPlain } from '../../base/core/is-plain.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkClock } from '../../base/core/system.js';
+import { checkSignal, deferred, waitAtMost } from '../../base/waiting/index.js';
+import {
+  comparePositions,
+  formatToken,
+  MAX_SHARDS,
+  parseToken,
+  withRetired,
+  type Position,
+  type SessionToken,
+} from './token.js';
+
+/** Options of {@link SessionReplica}. */
+export interface SessionReplicaOptions {
+  /**
+   * How far each shard of this replica is now, by name: all changes up to there are applied. Called often, so it must be quick. It gets the
+   * names of the shards that the session has seen, for replicas that learn of shards by and by.
+   */
+  readonly positions: (shards: readonly string[]) => SessionToken;
+  /**
+   * Calls `listener` whenever a position may have changed; returns a function that ends it. A replicated state has it:
+   * `(listener) => member.onApplied(listener)`.
+   */
+  readonly onChange: (listener: () => void) => () => void;
+  /**
+   * Makes a call, and resolves once `positions` counts what it changed. For replicas that send writes elsewhere, and have the answer before
+   * the change.
+   *
+   * @defaultValue makes the call: right for replicas that change their own data
+   */
+  readonly settle?: <Value>(call: () => Value | Promise<Value>) => Promise<Value>;
+  /**
+   * Resolves when a crash can no longer take away what `positions` counts now. Otherwise sessions could wait for changes that are gone.
+   * Called after each call, also after reads.
+   *
+   * @defaultValue none: right for replicas that count only what is durable, as a Raft log does
+   */
+  readonly flush?: () => Promise<void>;
+  /**
+   * Where an earlier epoch of a shard ended: the last index that the present history has of it. Sessions that saw more get the error
+   * `session-lost`. @defaultValue nothing is ever lost, which holds as long as the shard is not restored from a backup
+   */
+  readonly endOf?: (shard: string, epoch: number) => number | undefined;
+  /**
+   * Whether no replica has to wait for a shard any more, now or later: all have its changes, or `positions` counts them under another
+   * name. Answers then tell sessions to drop it. A wrong `true` breaks the guarantees.
+   *
+   * @defaultValue none is: right where the shards stay the same
+   */
+  readonly isRetired?: (shard: string) => boolean;
+  /**
+   * How long the token of an answer may be, in bytes. Set it where something would drop a longer one without a word: 4000 for cookies.
+   *
+   * @defaultValue as long as 1000 shards make it
+   */
+  readonly maxTokenBytes?: number;
+  /**
+   * How long a call waits for this replica to catch up, in milliseconds.
+   * @defaultValue 1000: longer than replicas of one place are behind, and short enough to ask another one then
+   */
+  readonly timeoutMs?: number;
+  /** How many calls may wait. @defaultValue 1000: each change looks at all of them, in about 0.1 ms */
+  readonly maxWaiting?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+const KEYS = 'positions onChange settle flush endOf isRetired maxTokenBytes timeoutMs maxWaiting clock';
+
+/** A replica may stand in for the options, itself or spread into them: its other fields are not mistakes. */
+function checkKeys(options: SessionReplicaOptions): void {
+  const others = { data: undefined, _events: undefined, _eventsCount: undefined };
+  if (isPlain(options))
+    checkOptionKeys<SessionReplicaOptions, typeof KEYS>('SessionReplica', { ...options, ...others }, KEYS);
+}
+
+/** What {@link SessionReplica.run} resolves with. */
+export interface SessionAnswer<Value> {
+  readonly value: Value;
+  /** For the client's `Session`. */
+  readonly token: string;
+}
+
+/**
+ * The server's end: makes the calls of a session on one replica, once that has all that the session has seen. With it a client that
+ * changes from replica to replica reads what it wrote, and never sees older data than before (read your writes, monotonic reads); and
+ * its writes come after what it has read and written before (writes follow reads, monotonic writes).
+ *
+ * It is no linearizability: what others wrote may be missing until the session has seen some of it.
+ */
+export class SessionReplica {
+  readonly #options: Required<Omit<SessionReplicaOptions, 'onChange'>>;
+  /** Each looks whether its call can be made by now. */
+  readonly #waiting = new Set<() => void>();
+  readonly #stopListening: () => void;
+  #scheduled = false;
+  #closed = false;
+
+  /** @throws InvalidOptionError */
+  constructor(options: SessionReplicaOptions) {
+    const { positions, onChange, settle, endOf, isRetired, maxTokenBytes, timeoutMs, maxWaiting, clock } = checkOptions(
+      'options',
+      options,
+    );
+    checkKeys(options);
+    this.#options = {
+      positions: checkFunction('positions', positions),
+      flush: async () => options.flush?.(), // a method of merged replicas
+      settle: settle === undefined ? async (call) => call() : checkFunction('settle', settle),
+      endOf: endOf === undefined ? () => undefined : checkFunction('endOf', endOf),
+      isRetired: isRetired === undefined ? () => false : checkFunction('isRetired', isRetired),
+      maxTokenBytes: maxTokenBytes === undefined ? Infinity : checkNumber('maxTokenBytes', maxTokenBytes, { min: 2 }),
+      timeoutMs: checkNumber('timeoutMs', timeoutMs ?? 1000, { min: 0, integer: false }),
+      maxWaiting: checkNumber('maxWaiting', maxWaiting ?? 1000, { min: 1 }),
+      clock: checkClock(clock),
+    };
+    this.#stopListening = checkFunction('onChange', onChange)(() => this.#changed());
+  }
+
+  /** How many calls wait for this replica to catch up. */
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /**
+   * Waits until this replica has what the session has seen, makes the call, and returns its value with the token to send back. When the
+   * call throws, send `token` of this replica with the error, if the error says something about the data.
+   *
+   * @param token - what the client sent; `undefined` or the empty text if it sent none
+   * @throws ReplicaBehindError when it is still behind after `timeoutMs`: it says how far it is. The call was not made
+   * @throws QuorateError with code `session-lost` when no replica will ever have it, `token-too-large`, `overloaded`, `closed`
+   * @throws MalformedError for what is not a token
+   */
+  async run<Value>(
+    token: string | undefined,
+    call: () => Value | Promise<Value>,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): Promise<SessionAnswer<Value>> {
+    const signal = checkSignal(checkOptionKeys('run', options, 'signal')?.signal);
+    const seen = parseToken(token ?? '');
+    await this.#reached(seen, signal);
+    this.#format(this.#options.positions([]), 'failed'); // no call is made that cannot be answered
+    const value = await this.#options.settle(call);
+    const answer = { value, token: this.#tokenFor(seen) };
+    await this.#options.flush();
+    return answer;
+  }
+
+  /** How far this replica is, as a token. @throws QuorateError with code `token-too-large` */
+  get token(): string {
+    return this.#format(this.#options.positions([]), 'failed');
+  }
+
+  /** Rejects the calls that wait. Harmless when called twice. */
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#stopListening();
+    this.#checkAll();
+  }
+
+  /** Closes it: for `using`. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** How far this replica is after a call, and which shards the session can drop. */
+  #tokenFor(seen: SessionToken): string {
+    const { isRetired, maxTokenBytes } = this.#options;
+    const positions = this.#options.positions([]);
+    const retired = Object.entries(seen)
+      .filter(([shard, { epoch, index }]) => epoch + index > 0 && !Object.hasOwn(positions, shard) && isRetired(shard))
+      .map(([shard]) => shard);
+    return withRetired(this.#format(positions, 'unknown'), retired, maxTokenBytes);
+  }
+
+  #format(positions: SessionToken, outcome: Outcome): string {
+    const { maxTokenBytes } = this.#options;
+    const shards = Object.keys(positions).length;
+    if (shards > MAX_SHARDS)
+      throw tokenTooLargeError(`would name ${shards} shards, and has room for ${MAX_SHARDS}`, outcome);
+    const text = formatToken(positions);
+    if (text.length <= maxTokenBytes) return text;
+    throw tokenTooLargeError(`would take ${text.length} bytes, and maxTokenBytes is ${maxTokenBytes}`, outcome);
+  }
+
+  async #reached(token: SessionToken, signal: AbortSignal | undefined): Promise<void> {
+    if (this.#closed) throw new ClosedError('the replica');
+    const { clock, timeoutMs, maxWaiting } = this.#options;
+    if (this.#missing(token) === null) return;
+    if (this.#waiting.size >= maxWaiting) throw new OverloadedError('the calls that wait for this replica', maxWaiting);
+    const reached = deferred<true>();
+    const check = (): void => {
+      try {
+        if (this.#closed) throw new ClosedError('the replica');
+        if (this.#missing(token) === null) reached.resolve(true);
+      } catch (error) {
+        reached.reject(error);
+      }
+    };
+    this.#waiting.add(check);
+    try {
+      if (await waitAtMost({ clock, timeoutMs, signal }, reached.promise)) return;
+    } finally {
+      this.#waiting.delete(check);
+    }
+    const behind = this.#missing(token);
+    if (behind !== null) throw new ReplicaBehindError(behind.shard, behind.position, token[behind.shard]!, timeoutMs);
+  }
+
+  /** The first shard that has not come as far as the token. Shards of other replicas do not count. */
+  #missing(token: SessionToken): { readonly shard: string; readonly position: Position } | null {
+    const positions = this.#options.positions(Object.keys(token));
+    for (const [shard, needed] of Object.entries(token)) {
+      const position = Object.hasOwn(positions, shard) ? positions[shard] : undefined;
+      if (position === undefined) continue;
+      if (comparePositions(position, needed) < 0) return { shard, position };
+      const end = position.epoch > needed.epoch ? this.#options.endOf(shard, needed.epoch) : undefined;
+      if (end !== undefined && needed.index > end) throw sessionLostError(shard, needed, end);
+    }
+    return null;
+  }
+
+  /** Looks once after all that changes in one turn: a log tells before it has moved its index. */
+  #changed(): void {
+    if (this.#scheduled || this.#waiting.size === 0) return;
+    this.#scheduled = true;
+    queueMicrotask(() => {
+      this.#scheduled = false;
+      this.#checkAll();
+    });
+  }
+
+  #checkAll(): void {
+    for (const check of this.#waiting) check();
+  }
+}
+
+/**
+ * A replica has not seen yet what the session has. Code `replica-behind`, outcome `failed`: the call was not made. Ask another replica,
+ * or the one that takes the writes.
+ */
+export class ReplicaBehindError extends QuorateError {
+  static override get name(): string {
+    return 'ReplicaBehindError';
+  }
+
+  /** The shard that is behind. */
+  readonly shard: string;
+  /** How far the replica is. */
+  readonly position: Position;
+  /** What the session has seen. */
+  readonly needed: Position;
+
+  constructor(shard: string, position: Position, needed: Position, timeoutMs: number) {
+    const [has, needs] = [position, needed].map(({ epoch, index }) => `index ${index} of epoch ${epoch}`);
+    const problem = `shard ${JSON.stringify(shard)} is at ${has} here after ${timeoutMs} ms, and the session has seen ${needs}`;
+    super('replica-behind', `${problem}; ask another replica, or the one that takes the writes`);
+    this.shard = shard;
+    this.position = position;
+    this.needed = needed;
+  }
+}
+
+/** What the session has seen was lost, and no replica will ever have it. Code `session-lost`. */
+function sessionLostError(shard: string, { epoch, index }: Position, end: number): QuorateError {
+  const problem = `the session has seen index ${index} of epoch ${epoch} of shard ${JSON.stringify(shard)}, which ended at ${end}`;
+  return new QuorateError('session-lost', `${problem}: the rest was lost; begin a new session with an empty token`);
+}
+
+/** The positions of a replica do not fit into a token, and a shorter one would promise less. Code `token-too-large`. */
+function tokenTooLargeError(problem: string, outcome: Outcome): QuorateError {
+  const remedy =
+    'use fewer shards; with merged values, write the values of earlier runs again, so that these runs are forgotten';
+  return new QuorateError('token-too-large', `the session token ${problem}: ${remedy}`, { outcome });
+}
+
+/** What {@link positionsOf} needs of a member: those of `quorate/state` have it. */
+export interface AppliedLogMember {
+  /** Says how far it is. */
+  readonly status: () => { readonly appliedIndex: number };
+  /** Tells a listener each time that it went on; what it returns ends that. */
+  readonly onApplied: (listener: () => void) => () => void;
+  /** Makes a call, and resolves once the member has applied what it changed. Without it calls must change nothing by other members. */
+  readonly applied?: NonNullable<SessionReplicaOptions['settle']>;
+}
+
+/**
+ * The positions of a member of a replicated state, for {@link SessionReplica}: `new SessionReplica(positionsOf(member))`.
+ *
+ * @param shard - names the state, where sessions use several
+ * @param epoch - raise it on all members when the state is founded again from a backup
+ */
+export function positionsOf(
+  member: AppliedLogMember,
+  shard = 'state',
+  epoch = 0,
+): Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'settle'> {
+  checkFunction('member.onApplied', checkOptions('member', member, MEMBER).onApplied, `that of ${MEMBER}`);
+  return {
+    positions: () => ({ [shard]: { epoch, index: member.status().appliedIndex } }),
+    onChange: (listener) => member.onApplied(listener),
+    settle: (call) => (member.applied === undefined ? Promise.resolve(call()) : member.applied(call)),
+  };
+}
+
+const MEMBER = 'a member of a replicated state, as openMember resolves with';

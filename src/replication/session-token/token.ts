@@ -1,0 +1,181 @@
+import { InvalidOptionError, MalformedError, OverloadedError } from '../../base/core/errors.js';
+import { wellFormed } from '../../base/core/key.js';
+import { checkList, checkRecord } from '../../base/core/options.js';
+import { isCount } from '../../base/core/parsing.js';
+
+/** How far a shard had come: a place in the order of its changes. */
+export interface Position {
+  /**
+   * Counts how often the shard began another history, such as after a restore from a backup. A whole number from 0. Compared first:
+   * an index says nothing about another epoch.
+   */
+  readonly epoch: number;
+  /** The last change that is included: a whole number from 0. */
+  readonly index: number;
+}
+
+/** What a session has seen: the position of each shard that it used, by the shard's name. Plain data. */
+export type SessionToken = Readonly<Record<string, Position>>;
+
+/** How many shards a token may name: what a request header has room for. */
+export const MAX_SHARDS = 1000;
+
+const VERSION = '1';
+
+/**
+ * Stands in place of the position of a shard that sessions are to drop. No position is written like this. To earlier versions it is
+ * the position 0.0, which asks nothing of a replica and takes nothing from a session.
+ */
+const RETIRED = '=00.0';
+
+/** Negative when `a` comes first, positive when `b` does, 0 when they are equal. By epoch, then by index. */
+export function comparePositions(a: Position, b: Position): number {
+  return a.epoch - b.epoch || a.index - b.index;
+}
+
+/** Takes a token in either form. @throws MalformedError for a text, and InvalidOptionError for a value, that is not one */
+function shardsOf(token: SessionToken | string): [string, Position][] {
+  return checkRecord('token', typeof token === 'string' ? parseToken(token) : token, 'a session token');
+}
+
+/** What the texts of two tokens have seen together, as a text. @throws MalformedError */
+export function joinTokens(a: string, b: SessionToken | string): string;
+/** What two tokens have seen together: for each shard the later position. */
+export function joinTokens(a: SessionToken, b: SessionToken | string): SessionToken;
+export function joinTokens(a: SessionToken | string, b: SessionToken | string): SessionToken | string {
+  const joined = new Map(shardsOf(a));
+  for (const [shard, position] of shardsOf(b)) {
+    const before = joined.get(shard);
+    if (before === undefined || comparePositions(before, position) < 0) joined.set(shard, position);
+  }
+  const token = Object.fromEntries(joined);
+  return typeof a === 'string' ? formatToken(token) : token;
+}
+
+/**
+ * The text of a token after a shard was split: each part inherits the position of the whole, so that no session reads
+ * from a part that is older than what it saw. For servers that get tokens from before the split.
+ *
+ * @param token - what the client sent; `undefined` or the empty text if it sent none
+ * @param parts - the names of the parts; the old name may be one of them
+ * @throws MalformedError for a text that is not a token
+ */
+export function splitToken(token: string | undefined, shard: string, parts: readonly string[]): string;
+/** The same for a token that was parsed. */
+export function splitToken(token: SessionToken, shard: string, parts: readonly string[]): SessionToken;
+export function splitToken(
+  token: SessionToken | string = '',
+  shard: string,
+  parts: readonly string[],
+): SessionToken | string {
+  const { [shard]: position, ...others } = Object.fromEntries(shardsOf(token));
+  if (!isPosition(position)) return token;
+  const inherited = checkList('parts', parts, 'names of shards').map((part) => [part, position!] as const);
+  const split = joinTokens(others, Object.fromEntries(inherited));
+  return typeof token === 'string' ? formatToken(split) : split;
+}
+
+/**
+ * A token as a text of printable ASCII characters, for headers and cookies: `1:orders=2.50;users=1.900`.
+ *
+ * @throws InvalidOptionError when it is not a token, or names more than 1000 shards
+ */
+export function formatToken(token: SessionToken | string): string {
+  const shards = shardsOf(token).sort(([a], [b]) => (a < b ? -1 : 1));
+  if (shards.length > MAX_SHARDS) throw new InvalidOptionError('token', token, `of at most ${MAX_SHARDS} shards`);
+  const parts = shards.map(([shard, position]) => {
+    if (!isPosition(position)) throw new InvalidOptionError(`token.${shard}`, position, 'a position: { epoch, index }');
+    if (wellFormed(shard) !== shard) throw new InvalidOptionError('a shard', shard, 'a well-formed Unicode text');
+    return `${encodeURIComponent(shard)}=${position.epoch}.${position.index}`;
+  });
+  return `${VERSION}:${parts.join(';')}`;
+}
+
+/**
+ * The token of a text from outside. The empty text is the token of a session that has seen nothing.
+ *
+ * @throws MalformedError when {@link formatToken} did not write it
+ */
+export function parseToken(text: string): SessionToken {
+  if (text === '') return {};
+  if (typeof text !== 'string' || !text.startsWith(`${VERSION}:`)) throw malformed();
+  const parts = partsOf(text);
+  if (parts.length > MAX_SHARDS) throw malformed();
+  return Object.fromEntries(parts.map(parseShard));
+}
+
+/** The text of a token, with as many retired shards as the limits leave room for. */
+export function withRetired(text: string, retired: readonly string[], maxBytes: number): string {
+  if (retired.length === 0) return text;
+  const parts = partsOf(text);
+  let bytes = text.length;
+  for (const shard of retired) {
+    const part = encodeURIComponent(shard) + RETIRED;
+    bytes += 1 + part.length;
+    if (bytes > maxBytes || parts.length === MAX_SHARDS) break;
+    parts.push(part);
+  }
+  return `${VERSION}:${parts.join(';')}`;
+}
+
+/** The retired shards in a text that {@link parseToken} takes. */
+function retiredIn(text: string): string[] {
+  return partsOf(text)
+    .filter((part) => part.endsWith(RETIRED))
+    .map((part) => parseShard(part)[0]);
+}
+
+function partsOf(text: string): string[] {
+  const parts = text.slice(VERSION.length + 1).split(';', MAX_SHARDS + 1);
+  return parts[0] === '' ? [] : parts;
+}
+
+const SHARD = /^([^=;]*)=(\d{1,16})\.(\d{1,16})$/;
+
+function parseShard(part: string): [string, Position] {
+  const [, name, epoch, index] = SHARD.exec(part) ?? [];
+  const position = { epoch: Number(epoch), index: Number(index) };
+  if (name === undefined || !isPosition(position)) throw malformed();
+  try {
+    return [decodeURIComponent(name), position];
+  } catch {
+    throw malformed();
+  }
+}
+
+function malformed(): MalformedError {
+  return new MalformedError(
+    'a session token is a text such as 1:orders=2.50: send `token` of the `Session`, unchanged',
+  );
+}
+
+function isPosition(value: Position | undefined): boolean {
+  return typeof value === 'object' && isCount((value as Position | null)?.epoch) && isCount(value.index);
+}
+
+/**
+ * The client's end: what one user, browser or job has seen so far. Send `token` with each call, reads and writes, and give each token
+ * that comes back to `receive`, also that of an error which the service itself answered, such as "not found".
+ */
+export class Session {
+  #seen: SessionToken = {};
+
+  /** What to send: a text for {@link parseToken}; empty before the first answer. */
+  get token(): string {
+    return Object.keys(this.#seen).length === 0 ? '' : formatToken(this.#seen);
+  }
+
+  /**
+   * Takes the token of an answer in. Answers may come in any order: a session never goes back. It drops shards that the answer
+   * calls retired, which no replica would wait for.
+   *
+   * @throws MalformedError for what is not a token
+   * @throws OverloadedError when the session has then seen more than 1000 shards: begin another one
+   */
+  receive(token: string): void {
+    const seen = new Map(Object.entries(joinTokens(this.#seen, parseToken(token))));
+    for (const shard of retiredIn(token)) seen.delete(shard);
+    if (seen.size > MAX_SHARDS) throw new OverloadedError('the shards of a session', MAX_SHARDS);
+    this.#seen = Object.fromEntries(seen);
+  }
+}

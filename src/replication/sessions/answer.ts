@@ -1,0 +1,117 @@
+import { MalformedError, QuorateError, type Outcome } from '../../base/core/errors.js';
+import { isCount } from '../../base/core/parsing.js';
+import { isLimits, type SessionLimits } from './limits.js';
+
+/**
+ * Why a command was not answered with its result.
+ *
+ * - `session-expired`: the session is not open, or not any more; not applied now.
+ * - `already-answered`: the client said that it has the answer; not applied again, and forgotten.
+ * - `overloaded`: too far ahead of the oldest command without an answer; not applied, may be repeated.
+ * - `result-not-kept`: applied once, but its result cannot be remembered: too large, or no value of the codec.
+ * - `malformed`: no command of sessions; not applied.
+ * - `too-many-sessions`: all that there may be are in use; not opened.
+ */
+export type SessionRefusal =
+  'session-expired' | 'already-answered' | 'overloaded' | 'result-not-kept' | 'malformed' | 'too-many-sessions';
+
+/** What a state machine with sessions answers. Plain data as long as the results are, so that it can cross the wire. */
+export type SessionAnswer<Result = unknown> =
+  | { readonly type: 'result'; readonly result: Result }
+  | {
+      readonly type: 'opened';
+      /** The number of the session. */
+      readonly session: number;
+      /** Whether commands of it were applied before: then somebody else uses the same id. */
+      readonly used: boolean;
+      /** The limits at this point of the log. */
+      readonly limits: SessionLimits;
+      /** The version of the rules that the log follows; left out by the first one. */
+      readonly rules?: number;
+    }
+  /** Kept alive, closed, or the limits are set. */
+  | { readonly type: 'done' }
+  | {
+      readonly type: 'refused';
+      readonly code: SessionRefusal;
+      /** A refusal that clients of the first version do not know: they go by `code`. */
+      readonly reason?: SessionRefusal;
+    };
+
+const reasons: Readonly<Record<SessionRefusal, string>> = {
+  'session-expired': 'the session is not open any more: it was closed, idle for too long, or gave way to others',
+  'already-answered': 'the command was answered before: another client uses the same session',
+  overloaded: 'too many commands of the session are without an answer; try again later',
+  'result-not-kept':
+    'the command was applied once, but its result is too large or no value of the codec; read the state',
+  malformed:
+    'the state machine could not read the command: propose it through a session or by plainCommand, and with the same version',
+  'too-many-sessions':
+    'all sessions that there may be are in use: close those that are not needed, or propose sessionLimits with more maxSessions',
+};
+
+/** The session is not open any more. Code `session-expired`. Open another one. */
+export class SessionExpiredError extends QuorateError {
+  static override get name(): string {
+    return 'SessionExpiredError';
+  }
+
+  /** @param outcome - `unknown` when an earlier attempt at the same command may have been applied */
+  constructor(outcome: Outcome, cause?: unknown) {
+    super('session-expired', reasons['session-expired'], { outcome, cause });
+  }
+}
+
+/**
+ * The error for a refusal.
+ *
+ * @param outcome - what is known of earlier attempts at the same command
+ */
+export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateError {
+  if (code === 'session-expired') return new SessionExpiredError(outcome);
+  if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]); // an attempt that opened it would have shown
+  const applied = code === 'already-answered' || code === 'result-not-kept';
+  return new QuorateError(code, reasons[code], { outcome: applied ? 'unknown' : outcome });
+}
+
+/** The error for an answer to another kind of command. */
+export function strange({ type }: SessionAnswer): QuorateError {
+  return new QuorateError('malformed', `the state machine answered with ${type}`, { outcome: 'unknown' });
+}
+
+/**
+ * What the state machine returned for a command that was proposed without a session: `resultOf(await
+ * log.propose(plainCommand(payload)))`; `undefined` for commands that have no result, such as those of `sessionLimits`. Not
+ * needed with a `Session`, which does the same.
+ *
+ * @throws QuorateError with the code of the refusal: `malformed` (failed) for bytes without an envelope, and (unknown) for what is not
+ * an answer of a state machine with sessions
+ */
+export function resultOf<Result>(answer: SessionAnswer<Result>): Result {
+  const parsed = parseAnswer<Result>(answer);
+  if (parsed.type === 'refused') throw refusalError(parsed.code, 'failed');
+  return parsed.type === 'result' ? parsed.result : (undefined as Result);
+}
+
+/**
+ * The answer in a value from outside. Unknown fields are ignored.
+ *
+ * @throws MalformedError, with outcome `unknown`, when it is none
+ */
+export function parseAnswer<Result>(value: unknown): SessionAnswer<Result> {
+  const answer = (value ?? {}) as Record<string, unknown>;
+  if (answer['type'] === 'result') return { type: 'result', result: answer['result'] as Result }; // as most are
+  const { type, session, used, limits, rules, code, reason } = answer;
+  if (type === 'done') return { type };
+  if (type === 'opened' && Number.isSafeInteger(session) && typeof used === 'boolean' && isLimits(limits)) {
+    return { type, session: session as number, used, limits, ...(isCount(rules) && { rules }) };
+  }
+  if (type === 'refused' && isRefusal(code)) return { type, code: isRefusal(reason) ? reason : code };
+  throw new MalformedError('the answer is none of a state machine with sessions: wrap it by withSessions', {
+    outcome: 'unknown',
+  });
+}
+
+function isRefusal(value: unknown): value is SessionRefusal {
+  return typeof value === 'string' && Object.hasOwn(reasons, value);
+}

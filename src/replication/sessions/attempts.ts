@@ -1,0 +1,240 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../base/core/errors.js';
+import { causesOf } from '../../base/core/reason.js';
+import { backOffMs, Deadlines, holdProcess } from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { RequestError } from '../../io/requests/request.js';
+import { currentTrace } from '../../io/requests/traced.js';
+import { parseAnswer, refusalError, type SessionAnswer } from './answer.js';
+
+/**
+ * Whatever takes a command to a log whose state machine is wrapped by {@link withSessions}: a `ReplicatedLog` is one, and
+ * so is an object with a function that asks the leader over the network.
+ */
+export interface Proposer<Result = unknown> {
+  /**
+   * Proposes a command, once for each call, and resolves with the answer. Errors say by their `outcome` whether the command
+   * may still be applied.
+   */
+  propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>>;
+}
+
+/** How commands are repeated. */
+export interface RepeatOptions {
+  /** Times the pauses, and stamps commands. @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Spreads the pauses, uniform in [0, 1). @defaultValue `systemRandom` */
+  readonly random?: () => number;
+  /**
+   * How long to pause before the first repetition, in milliseconds; each further pause is twice as long. Of each pause a
+   * half at most is taken off by chance.
+   *
+   * @defaultValue 20: several round trips
+   */
+  readonly minPauseMs?: number;
+  /** The longest pause, in milliseconds. @defaultValue 1000: a new leader is found that soon after an election */
+  readonly maxPauseMs?: number;
+  /**
+   * How long a call may go on with all its attempts, and the wait for its turn, in milliseconds; 1 to 2^31 - 1. Then it rejects
+   * with a `TimeoutError` whose `cause` is the last failure: a wrong address for instance.
+   *
+   * @defaultValue none: calls outlast any outage, and only a signal or closing the session ends them before there is an answer
+   */
+  readonly callTimeoutMs?: number;
+  /**
+   * Whether a command that met with this error is proposed again. Called after each failure, so it is also the place to log
+   * them.
+   *
+   * @defaultValue {@link isWorthRepeating}
+   */
+  readonly repeat?: (error: unknown) => boolean;
+}
+
+/** {@link RepeatOptions} with all that is needed. */
+export type RepeatRules = Required<RepeatOptions>;
+
+/** How much earlier than asked for the timers of platforms may fire. */
+const EARLY_MS = 1;
+
+/**
+ * Whether it makes sense to repeat a command of a session after an error: its outcome is unknown, or it failed for a reason
+ * that passes, `not-leader` and `overloaded` for instance, or because the peer that was asked has closed: another may lead
+ * by then. Not after errors of other origin, nor after an answer that is none: a state machine that knows no sessions would
+ * apply each attempt. Nor after an answer that fits into no message: the next one would not, either.
+ */
+export function isWorthRepeating(error: unknown): boolean {
+  const own = causesOf(error).find((cause) => isQuorateError(cause));
+  if (own === undefined || own.code === 'malformed' || isTooLarge(own)) return false;
+  return own.outcome === 'unknown' || isTemporary(own) || (own.code === 'closed' && own instanceof RequestError);
+}
+
+function isTooLarge(error: QuorateError): boolean {
+  const { reason } = ((error instanceof RequestError && error.details) || {}) as { readonly reason?: unknown };
+  return error.code === 'reply-dropped' && reason === 'too-large';
+}
+
+/** Who proposes commands, and learns how each ended: one object for all of them. */
+export interface CallOwner<Call, Result> {
+  readonly proposer: Proposer<Result>;
+  readonly rules: RepeatRules;
+  readonly open: OpenAttempts;
+  /** The bytes of the next attempt: stamp and lowest sequence are those of its time. */
+  encode(call: Call): Uint8Array;
+  answered(call: Call, answer: SessionAnswer<Result>): void;
+  failed(call: Call, error: unknown): void;
+}
+
+/**
+ * Proposes one command, again and again, until it is answered, must not be repeated, or has taken too long. That time begins when
+ * this is made; `cancel` must be called in the end.
+ */
+export class Attempts<Call, Result> {
+  readonly #owner: CallOwner<Call, Result>;
+  readonly #call: Call;
+  readonly #options: CallOptions | undefined;
+  /** A command that waits for its turn is begun by the end of another one, whose trace is not its own. */
+  readonly #inOwnTrace = currentTrace();
+  /** When it is given up. */
+  readonly deadline: number;
+  /** Whether `cancel` was called. */
+  isEnded = false;
+  #attempts = 0;
+  /** An attempt had an unknown outcome: from then on the command may have been applied. */
+  #unknown = false;
+  #isUnderWay = false;
+  #over = false;
+  #lastFailure: unknown;
+  #cancelPause: Cancel | null = null;
+
+  constructor(owner: CallOwner<Call, Result>, call: Call, options: CallOptions | undefined) {
+    const { rules, open } = owner;
+    this.#owner = owner;
+    this.#call = call;
+    this.#options = options;
+    this.deadline = rules.clock.now() + rules.callTimeoutMs;
+    open.add(this);
+  }
+
+  /**
+   * Makes the first attempt, or goes on after a failure with something else to propose. Not when the time is up: the timer is about
+   * to say so, and the command has then certainly not been applied.
+   */
+  start(): void {
+    this.#over = false;
+    if (this.#owner.rules.clock.now() + EARLY_MS > this.deadline) return;
+    if (this.#inOwnTrace === undefined) this.#attempt();
+    else this.#inOwnTrace(() => this.#attempt());
+  }
+
+  /** Gives up: neither `answered` nor `failed` is called any more. An attempt under way may still have its effect. */
+  cancel(): void {
+    if (!this.isEnded) this.#owner.open.remove();
+    this.#over = this.isEnded = true;
+    this.#cancelPause?.();
+  }
+
+  /** Not async, which would cost each command a frame and a promise. */
+  #attempt(): void {
+    this.#attempts++;
+    this.#isUnderWay = true;
+    try {
+      const answer = this.#owner.proposer.propose(this.#owner.encode(this.#call), this.#options);
+      Promise.resolve(answer).then(
+        (value) => this.#resolved(value),
+        (error: unknown) => this.#rejected(error),
+      );
+    } catch (error) {
+      this.#rejected(error);
+    }
+  }
+
+  #resolved(value: unknown): void {
+    try {
+      const answer = parseAnswer<Result>(value);
+      this.#isUnderWay = false;
+      if (!this.#over) this.#answered(answer);
+    } catch (error) {
+      this.#rejected(error);
+    }
+  }
+
+  #rejected(error: unknown): void {
+    this.#isUnderWay = false;
+    if (!this.#over) this.#failed(error);
+  }
+
+  /** A refusal is an answer, too: the log has decided. Only one that passes is worth another attempt. */
+  #answered(answer: SessionAnswer<Result>): void {
+    if (answer.type !== 'refused') {
+      this.#over = true;
+      return this.#owner.answered(this.#call, answer);
+    }
+    const error = refusalError(answer.code, this.#unknown ? 'unknown' : 'failed');
+    if (answer.code === 'overloaded') this.#failed(error);
+    else this.#fail(error);
+  }
+
+  #failed(error: unknown): void {
+    const { repeat, clock, random, minPauseMs, maxPauseMs } = this.#owner.rules;
+    if (!repeat(error)) return this.#fail(this.#unknown ? asUnknown(error) : error);
+    this.#lastFailure = error;
+    this.#unknown ||= !isQuorateError(error) || error.outcome === 'unknown';
+    const pauseMs = backOffMs({ backoffMs: minPauseMs, maxBackoffMs: maxPauseMs }, this.#attempts, random);
+    this.#cancelPause = clock.after(pauseMs, () => this.#attempt());
+  }
+
+  /** The time is up. */
+  timeOut(): void {
+    const outcome: Outcome = this.#unknown || this.#isUnderWay ? 'unknown' : 'failed';
+    const details = { outcome, cause: this.#lastFailure };
+    this.#fail(new TimeoutError('the call of the session', this.#owner.rules.callTimeoutMs, details));
+  }
+
+  #fail(error: unknown): void {
+    this.#over = true;
+    this.#owner.failed(this.#call, error);
+  }
+}
+
+/** The last attempt failed, but an earlier one may have been applied. */
+function asUnknown(error: unknown): unknown {
+  if (!isQuorateError(error) || error.outcome === 'unknown') return error;
+  const message = `${error.message}; an earlier attempt may have been applied`;
+  return new QuorateError(error.code, message, { cause: error, outcome: 'unknown' });
+}
+
+type Timed = Pick<Attempts<never, never>, 'deadline' | 'isEnded' | 'timeOut'>;
+
+/** The commands that have not ended: the process stays alive for them, and one timer ends those that take too long. */
+export class OpenAttempts {
+  readonly #clock: Clock;
+  readonly #deadlines: Deadlines<Timed>;
+  #count = 0;
+  #releaseProcess: Cancel = () => {};
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#count,
+      isOpen: (command) => !command.isEnded,
+      expire: (command) => command.timeOut(),
+    });
+  }
+
+  add(command: Timed): void {
+    if (this.#count++ === 0) this.#releaseProcess = holdProcess(this.#clock);
+    if (command.deadline < Infinity) this.#deadlines.add(command, command.deadline);
+  }
+
+  /** One of them has ended. The timer stays for the next one: a new one for each command would cost more than the rest of a session. */
+  remove(): void {
+    if (--this.#count === 0) this.#releaseProcess();
+  }
+
+  /** Stops the timer, once all have ended. */
+  close(): void {
+    this.#deadlines.close();
+  }
+}

@@ -1,0 +1,79 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import { isWorthRepeating, type RepeatOptions, type RepeatRules } from './attempts.js';
+import { isSessionId } from './session-command.js';
+
+/** Options of `openSession`. */
+export interface SessionOptions extends RepeatOptions, ReportOptions {
+  /** Gives up opening. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * What the session is called: 1 to 128 printable ASCII characters. It must never be used again, not even by the same
+   * process after a restart; a message id of `quorate/id` is such a name, and says in a snapshot whose session it is.
+   *
+   * @defaultValue 128 random bits
+   */
+  readonly id?: string;
+  /**
+   * How far commands may run ahead of the oldest one without an answer. The limit of the log counts when it is lower.
+   *
+   * @defaultValue that of the log. 1 makes the log apply the commands of this session in the order of the calls
+   */
+  readonly maxOutstanding?: number;
+  /**
+   * How many commands may wait for their turn; more are refused.
+   *
+   * @defaultValue 4096: they hold memory only, and whoever awaits what it proposes never comes near
+   */
+  readonly maxWaiting?: number;
+  /**
+   * Whether an idle session is kept alive, by 20 commands in its timeout: one each three minutes.
+   *
+   * @defaultValue `false`: an idle client costs the log nothing, and finds its session expired after an hour
+   */
+  readonly keepAlive?: boolean;
+}
+
+/** {@link SessionOptions} with all that is needed. */
+export interface ResolvedOptions {
+  readonly id: string;
+  readonly rules: RepeatRules;
+  readonly signal: AbortSignal | undefined;
+  readonly maxOutstanding: number;
+  readonly maxWaiting: number;
+  readonly keepAlive: boolean;
+  readonly report: Report;
+}
+
+const KEYS =
+  'clock random minPauseMs maxPauseMs callTimeoutMs repeat signal id maxOutstanding maxWaiting keepAlive onError log';
+
+/** @throws InvalidOptionError */
+export function resolveOptions(options: SessionOptions): ResolvedOptions {
+  checkOptionKeys('openSession', options, KEYS);
+  const { random = systemRandom, repeat = isWorthRepeating, keepAlive = false, signal } = options;
+  const { id = randomId(random) } = options;
+  if (!isSessionId(id)) throw new InvalidOptionError('id', id, '1 to 128 printable ASCII characters without spaces');
+  const minPauseMs = checkNumber('minPauseMs', options.minPauseMs ?? 20, { min: 1, integer: false });
+  const maxPauseMs = checkNumber('maxPauseMs', options.maxPauseMs ?? 1000, { min: 1, integer: false });
+  const maxOutstanding = checkNumber('maxOutstanding', options.maxOutstanding ?? Number.MAX_SAFE_INTEGER, { min: 1 });
+  const maxWaiting = checkNumber('maxWaiting', options.maxWaiting ?? 4096, { min: 0 });
+  const callTimeoutMs = checkTimeout(options.callTimeoutMs);
+  const clock = checkClock(options.clock);
+  const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs };
+  const report = reporter(options, 'a session could not be kept alive');
+  return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, report };
+}
+
+/** Clocks shorten what is longer than 2^31 - 1. */
+function checkTimeout(callTimeoutMs: number | undefined): number {
+  if (callTimeoutMs === undefined) return Infinity;
+  return checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: 2 ** 31 - 1, integer: false });
+}
+
+function randomId(random: () => number): string {
+  const words = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32));
+  return words.map((word) => word.toString(16).padStart(8, '0')).join('');
+}

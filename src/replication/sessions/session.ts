@@ -1,0 +1,447 @@
+import { LinkedMap } from '../../base/collections/linked-map.js';
+import { NumberMap } from '../../base/collections/number-map.js';
+import { checkBytes, copyBytes } from '../../base/core/bytes.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ClosedError, isQuorateError, OverloadedError, QuorateError } from '../../base/core/errors.js';
+import { streamOf } from '../../base/core/random.js';
+import { checkSignal, onAbort, withLimit } from '../../base/waiting/index.js';
+import { checkMethods } from '../../io/driver/check-methods.js';
+import { isRoutine } from '../../io/driver/node-events.js';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import { openCall } from '../../io/requests/open-calls.js';
+import { parseAnswer, SessionExpiredError, strange, type SessionAnswer } from './answer.js';
+import { Attempts, OpenAttempts, type CallOwner, type Proposer, type RepeatRules } from './attempts.js';
+import { encodeSessionCommand, type SessionCommand } from './session-command.js';
+import { resolveOptions, type ResolvedOptions, type SessionOptions } from './session-options.js';
+
+/** How busy a {@link Session} is. */
+export interface SessionStatus {
+  /** Commands that are under way. */
+  readonly outstanding: number;
+  /** Commands that wait for their turn. */
+  readonly waiting: number;
+  /** Whether the log has forgotten the session, as far as is known here. */
+  readonly expired: boolean;
+}
+
+/** A client's session with a replicated log. Made by {@link openSession}. */
+export interface Session<Result = unknown> extends AsyncDisposable {
+  /** What it is called. */
+  readonly id: string;
+  /** The log index at which it was last opened: its number in the log. */
+  readonly number: number;
+  /**
+   * Has a command applied exactly once, and resolves with its result. It is repeated until there is an answer; commands that
+   * are too far ahead wait for their turn. Several that are under way may be applied in any order; see `maxOutstanding`.
+   *
+   * @throws SessionExpiredError when the log has forgotten the session: open another one. With outcome `unknown` when an earlier
+   * attempt at this command may have been applied. A log that follows the first rules (see `sessionRules`) may forget sessions that
+   * are in use: then this one is opened anew, and only an unknown outcome is told
+   * @throws QuorateError with code `result-not-kept` when it was applied, but its result is too large or cannot be encoded
+   * @throws QuorateError with code `already-answered` (unknown) when another client uses the session, which expires then
+   * @throws OverloadedError (failed) when `maxWaiting` commands wait
+   * @throws ClosedError (failed when closed before it was proposed, else unknown)
+   * @throws TimeoutError after `callTimeoutMs`, when that is set; its `cause` is the last failure
+   * @throws the reason of the signal; the command is applied once or not at all
+   * @throws whatever the log rejects with and is not worth repeating: `too-large`, `closed`
+   */
+  propose(payload: Uint8Array, options?: CallOptions): Promise<Result>;
+  /** How busy it is, as of now. */
+  status(): SessionStatus;
+  /**
+   * Closes the session: rejects what is under way, and tells the log to forget it. That is tried once; if it does not
+   * arrive, the session expires. Closing twice is harmless.
+   */
+  close(): Promise<void>;
+}
+
+/**
+ * How many keep-alives fit into the timeout of a session: many may be lost. And the log, which counts a sixteenth of the timeout at
+ * most for each, learns from them how time passes when nothing else happens.
+ */
+const KEEP_ALIVES = 20;
+
+/** Where sequence numbers may begin: they fit into four bytes for a hundred million commands. */
+const OFFSETS = 2 ** 27;
+
+/** How long closing waits for the log, in milliseconds. Without a majority there is no answer, and the session expires. */
+const CLOSE_WITHIN_MS = 1000;
+
+/**
+ * Opens a session with a log whose state machine is wrapped by {@link withSessions}. Opening is repeated until the log has
+ * answered, as commands are.
+ *
+ * Not needed for commands that may be applied twice; see {@link plainCommand}. Not a lock, and no sign that the client lives.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `session-in-use` when another client has used the id; with code `too-many-sessions` when all that
+ * there may be are in use
+ * @throws TimeoutError after `callTimeoutMs`, when that is set; its `cause` is the last failure
+ * @throws the reason of the signal. Where the log opens the session all the same it is closed again, unless it has an `id` of the
+ * caller's, which may be opened again: that one expires
+ */
+export async function openSession<Result>(
+  proposer: Proposer<Result>,
+  options: SessionOptions = {},
+): Promise<Session<Result>> {
+  checkMethods('proposer', proposer, ['propose'], 'a replicated log, such as a RaftNode, or an object with propose');
+  const resolved = resolveOptions(options);
+  let last: Promise<SessionAnswer> | undefined;
+  const watched: Proposer = { propose: (command, call) => (last = proposer.propose(command, call)) };
+  try {
+    return new ClientSession(proposer, resolved, await open(watched, resolved, resolved.signal));
+  } catch (error) {
+    const mayBeOpen = last !== undefined && !(isQuorateError(error) && error.outcome === 'failed');
+    if (mayBeOpen && options.id === undefined) closeUnused(proposer, resolved, last!).catch(itExpires);
+    throw error;
+  }
+}
+
+/** Closes a session that its client has given up, so that it takes the place of no other one until it expires. */
+async function closeUnused(
+  proposer: Proposer,
+  { id, rules: { clock } }: ResolvedOptions,
+  last: Promise<SessionAnswer>,
+): Promise<void> {
+  const late = await last.then(parseAnswer).catch(() => null);
+  const answer = late ?? (await proposeOnce(proposer, { type: 'open', stampMs: stampMs(clock), id }));
+  if (answer.type !== 'opened') return;
+  await proposeOnce(proposer, { type: 'close', stampMs: stampMs(clock), session: answer.session });
+}
+
+type Opened = SessionAnswer & { readonly type: 'opened' };
+
+/** Has the log open a session. */
+async function open(
+  proposer: Proposer,
+  { id, rules }: Pick<ResolvedOptions, 'id' | 'rules'>,
+  signal: AbortSignal | undefined,
+): Promise<Opened> {
+  const command = (): Uint8Array => encodeSessionCommand({ type: 'open', stampMs: stampMs(rules.clock), id });
+  const answer = await untilAnswered(proposer, rules, command, signal);
+  if (answer.type !== 'opened') throw strange(answer);
+  if (answer.used) {
+    const message = `commands of session ${id} were applied before; every session needs its own id`;
+    throw new QuorateError('session-in-use', message);
+  }
+  return answer;
+}
+
+function stampMs(clock: Clock): number {
+  return Math.min(Math.max(Math.floor(clock.wall()), 0), Number.MAX_SAFE_INTEGER);
+}
+
+async function untilAnswered<Result>(
+  proposer: Proposer<Result>,
+  rules: RepeatRules,
+  command: () => Uint8Array,
+  signal: AbortSignal | undefined,
+): Promise<SessionAnswer<Result>> {
+  const options = signal && { signal };
+  const open = new OpenAttempts(rules.clock);
+  let attempts: Attempts<null, Result> | undefined;
+  try {
+    return await openCall<SessionAnswer<Result>>(Infinity, options, ({ resolve, reject }) => {
+      const owner: CallOwner<null, Result> = {
+        proposer,
+        rules,
+        open,
+        encode: command,
+        answered: (_, answer) => resolve(answer),
+        failed: (_, error) => reject(error),
+      };
+      attempts = new Attempts(owner, null, options);
+      attempts.start();
+    });
+  } finally {
+    attempts?.cancel();
+    open.close();
+  }
+}
+
+/** A command that was proposed here, until its promise is settled. */
+class Call<Result> {
+  /** Once an attempt was sent, the caller may use these bytes for something else. */
+  payload: Uint8Array;
+  /** How many they are. */
+  readonly length: number;
+  /** The last attempt, which ends with the payload; `null` before the first. */
+  sent: Uint8Array | null = null;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (reason: unknown) => void;
+  /** No longer listens to the signal. */
+  unwatch: Cancel | undefined = undefined;
+  /** 0 while it waits for its turn. */
+  sequence = 0;
+  /** Begin when its turn has come. */
+  readonly attempts: Attempts<Call<Result>, Result>;
+
+  constructor(
+    owner: CallOwner<Call<Result>, Result>,
+    payload: Uint8Array,
+    options: CallOptions | undefined,
+    resolve: (result: Result) => void,
+    reject: (reason: unknown) => void,
+  ) {
+    this.payload = payload;
+    this.length = payload.length;
+    this.resolve = resolve;
+    this.reject = reject;
+    this.attempts = new Attempts(owner, this, options);
+  }
+}
+
+class ClientSession<Result> implements Session<Result> {
+  readonly #proposer: Proposer<Result>;
+  readonly #options: ResolvedOptions;
+  /** Commands under way, by sequence number. */
+  readonly #outstanding = new NumberMap<Call<Result>>();
+  /** The lowest sequence number whose answer is not here yet. */
+  #lowest = 1;
+  /** Commands that the log has not applied, since it had forgotten the session: they go first when that is open again. */
+  readonly #postponed = new Set<Call<Result>>();
+  /** Commands that wait for their turn, in the order of the calls. */
+  readonly #waiting = new LinkedMap<Call<Result>, Call<Result>>();
+  readonly #owner: CallOwner<Call<Result>, Result>;
+  /**
+   * Added to all sequence numbers in the log. A new log in place of this one may give the session's number to another session. Their
+   * sequence numbers are then far apart, so that one of them is refused, and none takes a result of the other for its own.
+   */
+  readonly #offset: number;
+  #opened!: Opened;
+  #nextSequence = 1;
+  #idleSince = 0;
+  #expired = false;
+  /** Gives up opening the session anew; `null` when that is not under way. */
+  #opening: AbortController | null = null;
+  #closing: Promise<void> | null = null;
+  #cancelKeepAlive: Cancel | null = null;
+
+  constructor(proposer: Proposer<Result>, options: ResolvedOptions, opened: Opened) {
+    this.#proposer = proposer;
+    this.#options = options;
+    this.#offset = streamOf(options.id) % OFFSETS;
+    const { rules } = options;
+    this.#owner = {
+      proposer,
+      rules,
+      open: new OpenAttempts(rules.clock),
+      encode: (call) => this.#encode(call),
+      answered: (call, answer) => this.#answered(call, answer),
+      failed: (call, error) => this.#failed(call, error),
+    };
+    this.#use(opened);
+  }
+
+  get id(): string {
+    return this.#options.id;
+  }
+
+  get number(): number {
+    return this.#opened.session;
+  }
+
+  propose(payload: Uint8Array, options?: CallOptions): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      checkBytes('payload', payload);
+      checkCallOptions('propose', options);
+      if (this.#closing !== null) throw new ClosedError('the session');
+      if (this.#expired && !this.#opensAnew) throw new SessionExpiredError('failed');
+      const signal = checkSignal(options?.signal);
+      const { maxWaiting } = this.#options;
+      const mayBegin = this.#mayBegin();
+      if (!mayBegin && this.#waiting.size >= maxWaiting) {
+        throw new OverloadedError('commands that wait in the session', maxWaiting);
+      }
+      const call = new Call(this.#owner, payload, options, resolve, reject);
+      call.unwatch = signal && onAbort(signal, () => this.#reject(call, signal.reason));
+      if (mayBegin) return this.#begin(call);
+      call.payload = copyBytes(payload);
+      this.#waiting.set(call, call);
+      this.#admit();
+    });
+  }
+
+  status(): SessionStatus {
+    const waiting = this.#waiting.size + this.#postponed.size;
+    return { outstanding: this.#outstanding.size, waiting, expired: this.#expired };
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** The log has opened the session. */
+  #use(opened: Opened): void {
+    this.#opened = opened;
+    this.#expired = false;
+    this.#idleSince = this.#options.rules.clock.now();
+    if (this.#options.keepAlive) this.#armKeepAlive();
+  }
+
+  /** Under the first rules sessions end that are in use. */
+  get #opensAnew(): boolean {
+    return this.#opened.rules === undefined;
+  }
+
+  /** Whether the next command need not wait. */
+  #mayBegin(): boolean {
+    const most = Math.min(this.#options.maxOutstanding, this.#opened.limits.maxOutstanding);
+    return !this.#expired && this.#nextSequence - this.#lowest < most;
+  }
+
+  /** Lets those go whose turn it is. */
+  #admit(): void {
+    if (this.#expired) return this.#openAnew();
+    for (let next = this.#waiting.first; next !== undefined && this.#mayBegin(); next = this.#waiting.first) {
+      this.#waiting.delete(next);
+      this.#begin(next);
+    }
+  }
+
+  #begin(call: Call<Result>): void {
+    call.sequence = this.#nextSequence++;
+    this.#outstanding.set(call.sequence, call);
+    call.attempts.start();
+  }
+
+  #encode(call: Call<Result>): Uint8Array {
+    const { sent, length } = call;
+    const payload = sent === null ? call.payload : sent.subarray(sent.length - length);
+    const stamp = stampMs(this.#options.rules.clock);
+    const [session, sequence, lowest] = [this.number, this.#offset + call.sequence, this.#offset + this.#lowest];
+    call.sent = encodeSessionCommand({ type: 'command', stampMs: stamp, session, sequence, lowest, payload });
+    return call.sent;
+  }
+
+  #answered(call: Call<Result>, answer: SessionAnswer<Result>): void {
+    if (this.#options.keepAlive) this.#idleSince = this.#options.rules.clock.now();
+    if (answer.type !== 'result') return this.#reject(call, strange(answer));
+    call.resolve(answer.result);
+    this.#end(call);
+  }
+
+  #failed(call: Call<Result>, error: unknown): void {
+    const isExpired = error instanceof SessionExpiredError;
+    if (isExpired || isQuorateError(error, 'already-answered')) this.#expire(); // another session has its number
+    if (!isExpired || error.outcome === 'unknown' || !this.#opensAnew) return this.#reject(call, error);
+    this.#takeBack(call);
+    this.#postponed.add(call);
+    this.#openAnew();
+  }
+
+  #reject(call: Call<Result>, reason: unknown): void {
+    call.reject(reason);
+    this.#end(call);
+  }
+
+  /** The promise of a call is settled. From here on its sequence number counts as answered: the log applies it no more. */
+  #end(call: Call<Result>): void {
+    call.unwatch?.();
+    call.attempts.cancel();
+    if (!this.#takeBack(call)) {
+      this.#waiting.delete(call);
+      this.#postponed.delete(call);
+    }
+    this.#admit();
+  }
+
+  /** Whether it was under way. */
+  #takeBack({ sequence }: Call<Result>): boolean {
+    const isUnderWay = this.#outstanding.delete(sequence);
+    while (this.#lowest < this.#nextSequence && this.#outstanding.get(this.#lowest) === undefined) this.#lowest++;
+    return isUnderWay;
+  }
+
+  /** What is under way learns it from the log, since it may have been applied before. */
+  #expire(): void {
+    this.#expired = true;
+    this.#cancelKeepAlive?.();
+    if (!this.#opensAnew) this.#rejectWaiting(() => new SessionExpiredError('failed'));
+  }
+
+  /** Opens the session again for commands that were certainly not applied, once nothing else is under way. */
+  #openAnew(): void {
+    const isNeeded = this.#waiting.size + this.#postponed.size > 0 && this.#closing === null;
+    if (!isNeeded) this.#opening?.abort();
+    if (!isNeeded) this.#opening = null;
+    else if (this.#opening === null && this.#outstanding.size === 0)
+      void this.#reopen((this.#opening = new AbortController()));
+  }
+
+  async #reopen(opening: AbortController): Promise<void> {
+    const { id, rules } = this.#options;
+    try {
+      const opened = await open(this.#proposer, { id, rules: { ...rules, callTimeoutMs: Infinity } }, opening.signal);
+      if (this.#opening !== opening) return;
+      this.#opening = null;
+      this.#use(opened);
+      const postponed = [...this.#postponed].sort((a, b) => a.sequence - b.sequence);
+      this.#postponed.clear();
+      for (const call of postponed) this.#begin(call);
+      this.#admit();
+    } catch (error) {
+      if (this.#opening !== opening) return;
+      this.#opening = null;
+      this.#rejectWaiting(() => new SessionExpiredError('failed', error));
+    }
+  }
+
+  #rejectWaiting(toReason: () => unknown): void {
+    const waiting = [...this.#postponed, ...this.#waiting.values()];
+    for (const call of waiting) this.#waiting.delete(call); // so that none of them gets its turn when another one ends
+    for (const call of waiting) this.#reject(call, toReason());
+  }
+
+  async #close(): Promise<void> {
+    this.#cancelKeepAlive?.();
+    this.#rejectWaiting(() => new ClosedError('the session'));
+    for (const call of this.#outstanding.values()) {
+      this.#reject(call, new ClosedError('the session', { outcome: 'unknown' }));
+    }
+    this.#owner.open.close();
+    if (this.#expired) return;
+    const { clock } = this.#options.rules;
+    const command = { type: 'close', stampMs: stampMs(clock), session: this.number } as const;
+    const limit = { clock, timeoutMs: CLOSE_WITHIN_MS, what: 'the end of the session' };
+    await withLimit(limit, (signal) => proposeOnce(this.#proposer, command, signal)).catch(itExpires);
+  }
+
+  get #keepAliveMs(): number {
+    return this.#opened.limits.sessionTimeoutMs / KEEP_ALIVES;
+  }
+
+  #armKeepAlive(): void {
+    const { clock } = this.#options.rules;
+    const dueIn = this.#idleSince + this.#keepAliveMs - clock.now();
+    this.#cancelKeepAlive = clock.after(Math.max(dueIn, 0), () => void this.#keepAlive());
+  }
+
+  /** One attempt each time: the next one is the repetition. */
+  async #keepAlive(): Promise<void> {
+    const { clock } = this.#options.rules;
+    if (clock.now() - this.#idleSince < this.#keepAliveMs) return this.#armKeepAlive();
+    this.#idleSince = clock.now();
+    this.#armKeepAlive();
+    const session = this.number;
+    const lowest = this.#lowest === 1 ? 1 : this.#offset + this.#lowest; // more than 1 marks the id as used
+    const command = { type: 'keepAlive', stampMs: stampMs(clock), session, lowest } as const;
+    const answer = await proposeOnce(this.#proposer, command).catch((error: unknown) => {
+      if (!isRoutine(error)) this.#options.report(error);
+    });
+    const isOver = answer?.type === 'refused' && answer.code === 'session-expired';
+    if (isOver && this.#closing === null && session === this.number) this.#expire();
+  }
+}
+
+async function proposeOnce(proposer: Proposer, command: SessionCommand, signal?: AbortSignal): Promise<SessionAnswer> {
+  return parseAnswer(await proposer.propose(encodeSessionCommand(command), signal && { signal }));
+}
+
+/** A session that cannot be closed does no harm: the log forgets it after its timeout. */
+function itExpires(): void {}

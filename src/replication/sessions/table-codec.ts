@@ -1,0 +1,117 @@
+import { joinBytes } from '../../base/core/bytes.js';
+import { limitCounts, limitsOf, MOST_RESULT_BYTES, MOST_RESULTS, MOST_SESSIONS } from './limits.js';
+import { unknownClock, type ClientClock } from './log-time.js';
+import { NO_RESULT, Remembered } from './remembered.js';
+import { FIRST_RULES, NEWEST_RULES } from './rules.js';
+import { idBytes, idOf, packCounts } from './session-command.js';
+import { malformed, type SnapshotReader } from './snapshot-reader.js';
+import { newSession, SessionTable, type SessionState } from './table.js';
+
+/*
+ * What a snapshot begins with: the letters QSES; then counts: the version of the rules, the log time, the limits, and how many
+ * sessions. A session, the one that was idle for longest first: its number, when it was used, its lowest sequence, how many
+ * results, the length of its id; and its id. A result: how far its sequence is above the lowest, its length, and its bytes.
+ * Lengths begin at 2: 0 says that the result cannot be kept, 1 that nothing was returned.
+ *
+ * From version 2 on there are more counts behind the number of sessions: when time was cut, and the clock of clients that
+ * found no place; and behind each id: the clock of its client, and whether it is spare. A clock: what it says at the log time at which it was
+ * last heard of, and how much further ahead it ever was.
+ */
+const MAGIC = Uint8Array.of(0x51, 0x53, 0x45, 0x53);
+const NOT_KEPT = 0;
+const NOTHING_RETURNED = 1;
+const LENGTHS = 2;
+const MOST_ID_BYTES = 128;
+
+/** The bytes of all sessions as of this call: one piece for each, made when it is taken. */
+export function encodeTable(table: SessionTable): Iterable<Uint8Array> {
+  const { rules, time, limits, size } = table;
+  const counts = [rules, time.nowMs, ...limitCounts(limits), size];
+  if (rules > FIRST_RULES) counts.push(time.cutAtMs, time.refused.usedAtMs, ...clockCounts(time.refused));
+  return piecesOf(packCounts(counts), table.snapshot(), rules);
+}
+
+function* piecesOf(head: Uint8Array, sessions: readonly SessionState[], rules: number): Generator<Uint8Array> {
+  yield MAGIC;
+  yield head;
+  for (const session of sessions) yield encodeSession(session, rules);
+}
+
+function encodeSession(session: SessionState, rules: number): Uint8Array {
+  const { number, id, usedAtMs, lowest, results, isSpare } = session;
+  const pieces = [packCounts([number, usedAtMs, lowest, results.size, id.length], idBytes(id))];
+  if (rules > FIRST_RULES) pieces.push(packCounts([...clockCounts(session), Number(isSpare)]));
+  const inOrder = results.values().sort((a, b) => a.order - b.order);
+  for (const { sequence, bytes } of inOrder) pieces.push(encodeResult(sequence - lowest, bytes));
+  return joinBytes(pieces);
+}
+
+function clockCounts({ usedAtMs, aheadMs, furthestMs }: ClientClock): number[] {
+  return [usedAtMs + aheadMs, furthestMs - aheadMs];
+}
+
+function encodeResult(ahead: number, bytes: Uint8Array | null): Uint8Array {
+  if (bytes === NO_RESULT) return packCounts([ahead, NOTHING_RETURNED]);
+  if (bytes === null) return packCounts([ahead, NOT_KEPT]);
+  return packCounts([ahead, bytes.length + LENGTHS], bytes);
+}
+
+/**
+ * The sessions that a snapshot begins with. No count is believed above what is ever written.
+ *
+ * @throws MalformedError
+ */
+export async function readTable(reader: SnapshotReader): Promise<SessionTable> {
+  const magic = await reader.bytes('its beginning', MAGIC.length);
+  if (!MAGIC.every((byte, i) => magic[i] === byte)) throw malformed('it does not begin like one');
+  const table = new SessionTable();
+  table.rules = await reader.count('its version');
+  if (table.rules < FIRST_RULES || table.rules > NEWEST_RULES) {
+    throw malformed(`its version is ${table.rules}, and this is ${NEWEST_RULES}; install the version that wrote it`);
+  }
+  table.time.nowMs = await reader.count('its time');
+  const counts: number[] = [];
+  for (const _ of limitCounts(table.limits)) counts.push(await reader.count('a limit'));
+  table.limits = limitsOf(counts) ?? fail('a limit is out of range');
+  const sessions = await reader.count('its number of sessions', MOST_SESSIONS);
+  if (table.rules > FIRST_RULES) {
+    table.time.cutAtMs = await reader.count('the time of a cut');
+    table.time.refused = await readClock(reader, await reader.count('the time of a clock'));
+  }
+  for (let i = 0; i < sessions; i++) table.add(await readSession(reader, table.rules));
+  return table;
+}
+
+async function readSession(reader: SnapshotReader, rules: number): Promise<SessionState> {
+  const number = await reader.count('the number of a session');
+  const usedAtMs = await reader.count('the time of a session');
+  const lowest = await reader.count('the lowest sequence of a session');
+  const remembered = await reader.count('the number of results', MOST_RESULTS);
+  const length = await reader.count('the length of an id', MOST_ID_BYTES);
+  const id = idOf(await reader.bytes('an id', length)) ?? fail('an id is none');
+  const clock = rules > FIRST_RULES ? await readClock(reader, usedAtMs) : unknownClock(usedAtMs);
+  const session = newSession(number, id, clock);
+  session.lowest = lowest;
+  session.isSpare = rules > FIRST_RULES && (await reader.count('whether a session is spare', 1)) === 1;
+  for (let i = 0; i < remembered; i++) {
+    const sequence = lowest + (await reader.count('a sequence', MOST_RESULTS));
+    session.results.set(sequence, Remembered.of(sequence, i, await readResult(reader)));
+  }
+  return session;
+}
+
+async function readClock(reader: SnapshotReader, usedAtMs: number): Promise<ClientClock> {
+  const aheadMs = (await reader.count('a clock')) - usedAtMs;
+  return { usedAtMs, aheadMs, furthestMs: aheadMs + (await reader.count('how far a clock was ahead')) };
+}
+
+async function readResult(reader: SnapshotReader): Promise<Uint8Array | null> {
+  const length = await reader.count('the length of a result', MOST_RESULT_BYTES + LENGTHS);
+  if (length === NOT_KEPT) return null;
+  if (length === NOTHING_RETURNED) return NO_RESULT;
+  return reader.bytes('a result', length - LENGTHS);
+}
+
+function fail(why: string): never {
+  throw malformed(why);
+}

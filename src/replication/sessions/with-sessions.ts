@@ -1,0 +1,289 @@
+import { messagePackCodec } from '../../base/codec/messagepack.js';
+import { checkBytes } from '../../base/core/bytes.js';
+import type { Codec } from '../../base/core/codec.js';
+import { checkOptionKeys } from '../../base/core/options.js';
+import { checkStateMachine } from '../../io/driver/check-methods.js';
+import {
+  applyTo,
+  checkBy,
+  requireResults,
+  snapshotOf,
+  type CommittedCommand,
+  type StateMachine,
+} from '../log/state-machine.js';
+import type { SessionAnswer, SessionRefusal } from './answer.js';
+import type { SessionLimits } from './limits.js';
+import { NO_RESULT, Remembered } from './remembered.js';
+import { FIRST_RULES, NEWEST_RULES, requireKnown } from './rules.js';
+import { encodeSessionCommand, parseSessionCommand, type OrderedCommand } from './session-command.js';
+import { SnapshotReader } from './snapshot-reader.js';
+import { encodeTable, readTable } from './table-codec.js';
+import { acknowledge, SessionTable, type SessionState } from './table.js';
+
+/** Options of {@link withSessions}. */
+export interface WithSessionsOptions {
+  /**
+   * Turns results into bytes and back, so that they can be remembered. The same on all members, and not to be changed while
+   * results are remembered.
+   *
+   * @defaultValue MessagePack: numbers, strings, bytes, arrays and plain objects, without a schema
+   */
+  readonly resultCodec?: Codec;
+}
+
+/** What a {@link SessionMachine} remembers, as of now. */
+export interface SessionMachineStatus {
+  /** Open sessions. */
+  readonly sessions: number;
+  /** Results that are remembered, of all sessions. */
+  readonly results: number;
+  /** The time as far as the log knows it, by the stamps of its commands: milliseconds since the Unix epoch. */
+  readonly logTimeMs: number;
+  /** The version of the rules that the log follows, 2; left out in a log that follows the first ones: see `sessionRules`. */
+  readonly rules?: number;
+  /** What holds at this point of the log. */
+  readonly limits: SessionLimits;
+}
+
+/** A state machine that applies the commands of sessions once. Made by {@link withSessions}. */
+export interface SessionMachine<Result = unknown> extends StateMachine<SessionAnswer<Result>> {
+  /** Makes a new log follow the newest rules, and brings the first command of the state machine inside along. */
+  firstCommand(): Uint8Array;
+  /** What is remembered, as of now. O(sessions). */
+  status(): SessionMachineStatus;
+}
+
+/**
+ * Wraps a state machine so that each command of a session is applied at most once, however often it is in the log: the first
+ * time it is applied, and later answered with the result that is remembered. With clients that repeat until they have
+ * an answer ({@link openSession}) that makes exactly once, as long as the session lives. From Ongaro, "Consensus: Bridging
+ * Theory and Practice", section 6.3, and section 8 of the Raft paper.
+ *
+ * The state machine sees its own commands only, as they were proposed, at their index, and in the same batches. The
+ * sessions are part of the state: they stand before its own bytes in snapshots. All that comes from outside is checked: what
+ * is no command of sessions, or none that can be applied, is answered with `refused`.
+ *
+ * Not for a log that holds commands without sessions already, and not needed where all commands may be applied
+ * twice. All members wrap, or none.
+ *
+ * A command costs O(1) besides that of the state machine, and its result is encoded once. Memory: the results of commands
+ * whose client has not yet said that it has the answer; see {@link SessionLimits}.
+ */
+export function withSessions<Result>(
+  stateMachine: StateMachine<Result>,
+  options: WithSessionsOptions = {},
+): SessionMachine<Result> {
+  checkStateMachine(stateMachine);
+  const { resultCodec } = checkOptionKeys('withSessions', options, 'resultCodec');
+  return new WrappedMachine(stateMachine, resultCodec ?? messagePackCodec(), {
+    isSmall: (result) => resultCodec === undefined && isSmall(result),
+  });
+}
+
+/** What makes sessions cheaper for a state machine of this package. */
+export interface SessionTraits<Result> {
+  /** Where a command begins in the bytes of the log; at their end or behind it when there is none. Default: at 0 */
+  readonly startOf?: (data: Uint8Array) => number;
+  /** Whether MessagePack can encode a result in {@link SMALL_BYTES} or less, and it never changes. */
+  readonly isSmall: (result: Result) => boolean;
+}
+
+/** An object with a field of five letters that has a number. */
+const SMALL_BYTES = 16;
+
+/** Whether a value is a {@link SessionTraits.isSmall} result. */
+export function isSmall(value: unknown): boolean {
+  return Number.isFinite(value) || typeof value === 'boolean' || value === null;
+}
+
+/** What was decided of a batch before it is applied. Nothing here may depend on where a batch begins and ends. */
+interface Batch<Result> {
+  /** For each command of the log its answer, or the place among those that are applied whose answer it shares. */
+  readonly decisions: (SessionAnswer<Result> | number)[];
+  readonly commands: CommittedCommand[];
+  /** For each of them what its session remembers; `null` for plain ones. */
+  readonly remembered: (Remembered | null)[];
+}
+
+const DONE: SessionAnswer<never> = { type: 'done' };
+
+/** The answer to commands that return nothing, as most do. */
+const NOTHING = { type: 'result', result: undefined as never } as const;
+
+function answerOf<Result>(result: Result): SessionAnswer<Result> {
+  return result === undefined ? NOTHING : { type: 'result', result };
+}
+
+/** What {@link withSessions} makes. */
+export class WrappedMachine<Result> implements SessionMachine<Result> {
+  readonly #machine: StateMachine<Result>;
+  readonly #codec: Codec;
+  readonly #startOf: (data: Uint8Array) => number;
+  readonly #isSmall: (result: Result) => boolean;
+  #table = new SessionTable();
+
+  constructor(machine: StateMachine<Result>, codec: Codec, traits: SessionTraits<Result>) {
+    this.#machine = machine;
+    this.#codec = codec;
+    this.#startOf = traits.startOf ?? (() => 0);
+    this.#isSmall = traits.isSmall;
+  }
+
+  apply(
+    commands: readonly CommittedCommand[],
+  ): readonly SessionAnswer<Result>[] | Promise<readonly SessionAnswer<Result>[]> {
+    const batch: Batch<Result> = { decisions: [], commands: [], remembered: [] };
+    for (const command of commands) batch.decisions.push(this.#decide(batch, command));
+    if (batch.commands.length === 0) return this.#answers(batch, []);
+    const results = applyTo(this.#machine, batch.commands);
+    if (results instanceof Promise) return results.then((settled) => this.#answers(batch, settled));
+    return this.#answers(batch, results);
+  }
+
+  checkCommand(data: Uint8Array): void {
+    const command = parseSessionCommand(data, this.#startOf(data));
+    if (command?.type === 'rules') requireKnown(command.rules); // it would end all members
+    const payload = command !== null && 'payload' in command ? command.payload : null;
+    if (payload !== null) checkBy(this.#machine, payload);
+  }
+
+  firstCommand(): Uint8Array {
+    const payload = this.#machine.firstCommand?.() ?? null;
+    if (payload !== null) checkBytes('what firstCommand returned', payload);
+    return encodeSessionCommand({ type: 'rules', rules: NEWEST_RULES, payload });
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    return chain(encodeTable(this.#table), snapshotOf(this.#machine));
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const reader = new SnapshotReader(chunks);
+    const table = await readTable(reader);
+    await this.#machine.restore(reader.rest());
+    this.#table = table;
+  }
+
+  status(): SessionMachineStatus {
+    const { size, time, rules, limits } = this.#table;
+    let results = 0;
+    for (const session of this.#table.sessions()) results += session.results.size;
+    const status = { sessions: size, results, logTimeMs: time.nowMs, limits };
+    return rules === FIRST_RULES ? status : { ...status, rules };
+  }
+
+  #decide(batch: Batch<Result>, { index, data }: CommittedCommand): SessionAnswer<Result> | number {
+    const table = this.#table;
+    const command = parseSessionCommand(data, this.#startOf(data));
+    switch (command?.type) {
+      case 'command':
+        return this.#decideOnce(batch, index, command);
+      case 'plain':
+        return add(batch, { index, data: command.payload }, null);
+      case 'open':
+        return opened(table, table.open(command.stampMs, command.id, index));
+      case 'keepAlive': {
+        const session = table.touch(command.stampMs, command.session);
+        if (session === undefined) return refused('session-expired');
+        acknowledge(session, command.lowest);
+        return DONE;
+      }
+      case 'close':
+        table.close(command.stampMs, command.session);
+        return DONE;
+      case 'limits':
+        table.limit(command.limits);
+        return DONE;
+      case 'rules':
+        if (command.rules > table.rules + 1) return refused('malformed');
+        requireKnown(command.rules);
+        table.follow(command.rules);
+        return command.payload === null ? DONE : add(batch, { index, data: command.payload }, null);
+      case undefined:
+        return refused('malformed');
+    }
+  }
+
+  /** Decides whether a command of a session is applied: the heart of it all. */
+  #decideOnce(batch: Batch<Result>, index: number, command: OrderedCommand): SessionAnswer<Result> | number {
+    const { sequence } = command;
+    const session = this.#table.touch(command.stampMs, command.session);
+    if (session === undefined) return refused('session-expired');
+    acknowledge(session, command.lowest);
+    if (sequence < session.lowest) return refused('already-answered');
+    const remembered = session.results.get(sequence);
+    if (remembered !== undefined && remembered.place >= 0) return remembered.place; // it is in this batch twice
+    if (remembered !== undefined) return this.#recall(remembered.bytes);
+    const { maxOutstanding, maxResultBytes } = this.#table.limits;
+    if (sequence - session.lowest >= maxOutstanding) return refused('overloaded');
+    const applying = new Remembered(sequence, index, maxResultBytes, batch.commands.length);
+    session.results.set(sequence, applying);
+    return add(batch, { index, data: command.payload }, applying);
+  }
+
+  #answers({ decisions, commands, remembered }: Batch<Result>, results: readonly Result[]): SessionAnswer<Result>[] {
+    requireResults(results, commands);
+    const answers = results.map((result, place) => this.#remember(remembered[place]!, result));
+    return decisions.map((decision) => (typeof decision === 'number' ? answers[decision]! : decision));
+  }
+
+  /** Remembers a result, and makes the answer of it. */
+  #remember(remembered: Remembered | null, result: Result): SessionAnswer<Result> {
+    if (remembered === null) return answerOf(result);
+    const { maxResultBytes } = remembered;
+    if (result !== undefined && maxResultBytes >= SMALL_BYTES && this.#isSmall(result)) {
+      remembered.keepValue(result);
+      return answerOf(result);
+    }
+    const bytes = this.#encode(result, maxResultBytes);
+    remembered.keep(bytes);
+    return bytes === null ? refused('result-not-kept') : answerOf(result);
+  }
+
+  /** `null` for what cannot be kept: a result may depend on what a client sent, and must not end the node. */
+  #encode(result: Result, maxResultBytes: number): Uint8Array | null {
+    if (result === undefined) return NO_RESULT;
+    try {
+      const bytes = this.#codec.encode(result);
+      return bytes.length > maxResultBytes ? null : bytes;
+    } catch {
+      return null;
+    }
+  }
+
+  /** The answer to a command that was applied before. */
+  #recall(bytes: Uint8Array | null): SessionAnswer<Result> {
+    if (bytes === null) return refused('result-not-kept');
+    if (bytes === NO_RESULT) return NOTHING;
+    try {
+      return { type: 'result', result: this.#codec.decode(bytes.slice()) as Result };
+    } catch {
+      return refused('result-not-kept'); // another codec wrote it
+    }
+  }
+}
+
+function add<Result>(batch: Batch<Result>, command: CommittedCommand, remembered: Remembered | null): number {
+  batch.remembered.push(remembered);
+  return batch.commands.push(command) - 1;
+}
+
+function opened({ rules, limits }: SessionTable, session: SessionState | null): SessionAnswer<never> {
+  // Clients of the first version know the code, and try again until there is a place.
+  if (session === null) return { type: 'refused', code: 'overloaded', reason: 'too-many-sessions' };
+  const { number, lowest, results } = session;
+  const answer = { type: 'opened', session: number, used: lowest > 1 || results.size > 0, limits } as const;
+  return rules === FIRST_RULES ? answer : { ...answer, rules };
+}
+
+function refused(code: SessionRefusal): SessionAnswer<never> {
+  return { type: 'refused', code };
+}
+
+async function* chain(
+  first: Iterable<Uint8Array>,
+  rest: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  yield* first;
+  yield* rest;
+}

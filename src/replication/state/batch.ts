@@ -1,0 +1,57 @@
+import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
+import { allocateBytes, copyBytes } from '../../base/core/bytes.js';
+import type { Clock } from '../../base/core/clock.js';
+import { stamped } from './stamp.js';
+
+/*
+ * An entry of the log may be a batch of commands, each with its stamp, behind its length in four bytes: to replicate and store an entry costs
+ * more than to apply a command. The first byte stands where a single command has the format of its stamp.
+ */
+const BATCH = 2;
+const LENGTH_BYTES = 4;
+const NO_COMMAND = /* @__PURE__ */ new Uint8Array(0);
+
+const writer = /* @__PURE__ */ new ByteWriter();
+
+/** Stamped commands as one entry. */
+export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
+  writer.begin();
+  writer.byte(BATCH);
+  for (const command of commands) writer.block(command);
+  return copyBytes(writer.written());
+}
+
+/** The batch of a client as an entry: each of its commands gets a stamp, and is copied once. */
+export function stampedBatch(batch: Uint8Array, clock: Pick<Clock, 'wall'>): Uint8Array {
+  const stamp = stamped(NO_COMMAND, clock);
+  const commands = commandsIn(batch);
+  const entry = allocateBytes(commands.reduce((sum, { length }) => sum + LENGTH_BYTES + stamp.length + length, 1));
+  let at = 0;
+  entry[at++] = BATCH;
+  for (const command of commands) {
+    const length = stamp.length + command.length;
+    for (let left = LENGTH_BYTES - 1; left >= 0; left--) entry[at++] = length >>> (8 * left);
+    for (let i = 0; i < stamp.length; i++) entry[at++] = stamp[i]!;
+    entry.set(command, at);
+    at += command.length;
+  }
+  return entry;
+}
+
+/** Whether an entry claims to be a batch. */
+export function isBatch(entry: Uint8Array): boolean {
+  return entry[0] === BATCH;
+}
+
+/** The commands of a batch, which alias it; for any other entry that one alone. Never throws. */
+export function commandsIn(entry: Uint8Array): readonly Uint8Array[] {
+  if (!isBatch(entry)) return [entry];
+  const reader = new ByteReader(entry);
+  const commands: Uint8Array[] = [];
+  try {
+    for (reader.byte(); reader.left > 0;) commands.push(reader.block());
+    return commands;
+  } catch {
+    return [entry]; // no member made it
+  }
+}

@@ -1,0 +1,53 @@
+import { QuorateError, type Outcome } from '../../base/core/errors.js';
+import { RequestError } from '../../io/requests/request.js';
+import { seal } from './seal.js';
+
+/** Why a function refused a call. */
+export interface Refusal {
+  readonly code: string;
+  readonly message: string;
+  /** Plain data that the error had in a field of this name. */
+  readonly details?: unknown;
+}
+
+/** What came of a command, as members answer it and sessions remember it: nothing for a function that returned nothing. */
+export type CallResult = undefined | { readonly value: unknown } | { readonly error: Refusal };
+
+/** What a caller is told of an error that a function threw. */
+export function refusalOf(thrown: unknown): Refusal {
+  const { code, message = String(thrown), details } = Object(thrown) as Partial<Record<keyof Refusal, unknown>>;
+  const refusal = {
+    code: typeof code === 'string' && code !== '' ? code : 'rejected',
+    message: `${String(message)}${isFrozenError(thrown) ? '; values of a state are frozen: set a changed copy' : ''}`,
+  };
+  try {
+    return details === undefined ? refusal : { ...refusal, details: seal(details) };
+  } catch {
+    return refusal; // no plain data
+  }
+}
+
+/** The engines of Node.js and Chromium say so in these words. */
+function isFrozenError(thrown: unknown): boolean {
+  return thrown instanceof TypeError && /read only property|not extensible|Cannot delete property/.test(thrown.message);
+}
+
+/** The error for the caller. @param outcome - `failed` for a function that threw: nothing of it has happened */
+export function toError({ code, message, details }: Refusal, outcome: Outcome = 'failed'): RequestError {
+  return new RequestError(code, message, { outcome, details });
+}
+
+/** What a call resolves with. @throws RequestError when the function threw */
+export function valueOf(result: CallResult | null): unknown {
+  if (result === undefined || result === null) return undefined;
+  if ('error' in result) throw toError(result.error);
+  return result.value;
+}
+
+/** The function returned a promise. Code `async-function`. */
+export function requireSync(name: string, returned: unknown): void {
+  if (typeof (returned as { then?: unknown } | null | undefined)?.then !== 'function') return;
+  (returned as Promise<unknown>).then(undefined, () => {}); // it says here what is wrong
+  const remedy = 'do what takes time before the call, and pass the result as an argument';
+  throw new QuorateError('async-function', `${name} is async, and functions of a state must not wait; ${remedy}`);
+}

@@ -1,0 +1,263 @@
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.js';
+import { checkOptions } from '../../base/core/options.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import { backOffMs, checkSignal, Deadlines, pauseInBackground, unlessAborted } from '../../base/waiting/index.js';
+import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
+import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
+import type { RequestOptions } from '../../io/requests/request.js';
+import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
+import { isWorthRepeating } from '../sessions/attempts.js';
+import type { LeaderRoute } from '../sessions/leader-route.js';
+import { openSession, type Session } from '../sessions/session.js';
+import { valueOf, type CallResult } from './call-result.js';
+import { CommandRequests } from './command-requests.js';
+import { encodeCall, type StateCall } from './command.js';
+import type { AnyState, Calls } from './define.js';
+import type { ServiceRequest } from './service.js';
+
+/** How calls are made. */
+export interface CallSettings {
+  /** Gives them up. A command that was sent may be applied all the same. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * What queries show. `linearizable`: all that was acknowledged anywhere before the call, which takes a round of messages among the
+   * members. `local`: what the member that is asked has by now, which may be old.
+   *
+   * @defaultValue `'linearizable'`
+   */
+  readonly reads?: 'linearizable' | 'local';
+}
+
+/** What a {@link Caller} is made with. */
+export interface CallerOptions {
+  readonly definition: AnyState;
+  readonly route: LeaderRoute<CallResult>;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly callTimeoutMs: number;
+  readonly reporting: ReportOptions;
+  /** Whether its session lives while it is idle. Default: no */
+  readonly keepAlive?: boolean;
+  /** Where queries are answered. Default: where commands go */
+  readonly ask?: (request: ServiceRequest, signal: AbortSignal | undefined) => Promise<unknown>;
+}
+
+/** A query, or a read, that waits for its answer. */
+interface Question {
+  readonly name: string;
+  readonly reject: (reason: unknown) => void;
+  lastFailure?: QuorateError;
+}
+
+/** A session from the first call that needs it. */
+interface Opening {
+  readonly session: Promise<Session<CallResult>>;
+  readonly end: AbortController;
+  /** How many calls wait for it. */
+  calls: number;
+}
+
+/** What subscribers of the tracing channel `quorate:call` get: a call of a function of a state, with all its attempts. */
+export interface TracedCall extends TracedWork {
+  /** The name of the command or the query. */
+  readonly name: string;
+}
+
+const callChannel = /* @__PURE__ */ tracingChannel<TracedCall>('call');
+
+/** The pauses between the attempts of a query, as between those of a session. */
+const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
+
+/** Calls the functions of a state: repeats each call until there is an answer, and has each command applied once. */
+export class Caller {
+  readonly #options: CallerOptions;
+  readonly #over = new AbortController();
+  readonly #questions = new Set<Question>();
+  readonly #deadlines: Deadlines<Question>;
+  /** Opened by the first command. */
+  #opening: Opening | null = null;
+  /** That session once it is open; `null` before, and after this was closed. */
+  #current: Session<CallResult> | null = null;
+
+  constructor(options: CallerOptions) {
+    this.#options = options;
+    this.#deadlines = new Deadlines({
+      clock: options.clock,
+      count: () => this.#questions.size,
+      isOpen: (question) => this.#questions.has(question),
+      expire: (question) => this.#timeOut(question),
+    });
+  }
+
+  /** A function for each one of the state. */
+  calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
+    const { signal, reads = 'linearizable' } = checkOptions('settings', settings);
+    checkCallOptions('with', settings, 'signal reads');
+    if (reads !== 'linearizable' && reads !== 'local') {
+      throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
+    }
+    const { commands, queries } = this.#options.definition as Readonly<Record<'commands' | 'queries', object>>;
+    const calls: Record<string, (...args: readonly unknown[]) => Promise<unknown>> = {};
+    for (const name of Object.keys(commands)) {
+      calls[name] = (...args) => trace(callChannel, { name }, () => this.#command({ name, args }, signal));
+    }
+    for (const name of Object.keys(queries)) {
+      calls[name] = (...args) =>
+        trace(callChannel, { name }, () => this.#query({ name, args }, reads === 'local', signal));
+    }
+    return Object.freeze(calls) as Calls<State>;
+  }
+
+  /** Asks the `onRequest` of the member that leads, once. */
+  ask(body: unknown, options: RequestOptions = {}): Promise<unknown> {
+    checkCallOptions('ask', options, 'signal timeoutMs');
+    return this.#options.route.ask(body, options.signal, options.timeoutMs);
+  }
+
+  /** Not async, which would cost each command a frame. */
+  #command(call: StateCall, signal: AbortSignal | undefined): Promise<unknown> {
+    try {
+      const payload = encodeCall(call);
+      const options = signal && { signal };
+      const result = this.#current?.propose(payload, options) ?? this.#proposeFirst(payload, options);
+      return result.then(valueOf, (error: unknown) => this.#failed(call.name, error, payload, options));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** Opens the session, and proposes. */
+  async #proposeFirst(payload: Uint8Array, options: CallOptions | undefined): Promise<CallResult> {
+    return (await this.#opened(options)).propose(payload, options);
+  }
+
+  /** Throws what the caller is to know, unless another session can take the command. */
+  #failed(name: string, error: unknown, payload: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
+    if (isQuorateError(error, 'timeout')) throw this.#explained(name, error);
+    if (!isQuorateError(error, 'session-expired')) throw traced(error);
+    // Of many commands that find it expired, the first opens the next session for all.
+    if (this.#current?.status().expired === true) {
+      this.#opening = null; // this client was silent for too long
+      this.#current = null;
+    }
+    if (error.outcome === 'unknown') throw error;
+    return this.#proposeFirst(payload, options).then(valueOf);
+  }
+
+  /** Opens the session before there is a command. If that fails, the first command tries again. */
+  async open(): Promise<void> {
+    if (!this.#over.signal.aborted) await this.#opened(undefined);
+  }
+
+  /** Opening is given up when no call waits for it any more, since it keeps the process alive. */
+  async #opened(options: CallOptions | undefined): Promise<Session<CallResult>> {
+    if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
+    const signal = checkSignal(options?.signal);
+    const opening = (this.#opening ??= this.#open());
+    opening.calls++;
+    try {
+      const session = await unlessAborted(opening.session, signal);
+      if (this.#opening === opening) this.#current = session;
+      return session;
+    } finally {
+      if (--opening.calls === 0 && this.#current === null) void this.#giveUp(opening);
+    }
+  }
+
+  #open(): Opening {
+    const { clock, random, callTimeoutMs, route, keepAlive = false, reporting } = this.#options;
+    const end = new AbortController();
+    const options = { clock, random, callTimeoutMs, keepAlive, signal: end.signal, ...reporting };
+    return { session: openSession(new CommandRequests(route, clock), options), end, calls: 0 };
+  }
+
+  async #giveUp(opening: Opening): Promise<void> {
+    if (this.#opening === opening) this.#opening = null;
+    opening.end.abort(this.#over.signal.reason);
+    await (await opening.session.catch(() => null))?.close();
+  }
+
+  async #query(call: StateCall, local: boolean, signal: AbortSignal | undefined): Promise<unknown> {
+    const { route, ask = (...given) => route.ask(...given) } = this.#options;
+    const request = { query: encodeCall(call), local };
+    let result: unknown;
+    try {
+      result = await this.repeated(call.name, () => ask(request, signal), signal);
+    } catch (error) {
+      throw error === signal?.reason ? error : traced(error);
+    }
+    return valueOf(result as CallResult | null);
+  }
+
+  /**
+   * Asks until there is an answer: for questions, which may be asked any number of times.
+   *
+   * @param name - what errors call it
+   */
+  repeated<Value>(name: string, ask: () => Promise<Value>, signal?: AbortSignal): Promise<Value> {
+    const { clock, callTimeoutMs } = this.#options;
+    const begin = ({ resolve, reject, deadline }: OpenCall<Value>): void => {
+      if (this.#over.signal.aborted) throw new ClosedError('the client of the state');
+      const question: Question = { name, reject };
+      this.#questions.add(question);
+      this.#deadlines.add(question, deadline);
+      this.#repeat(question, ask, signal).then(resolve, reject);
+    };
+    return openCall(clock.now() + callTimeoutMs, signal && { signal }, begin, clock);
+  }
+
+  /** Makes attempts while the question is open. Nobody waits for the one that is under way when it is given up. */
+  async #repeat<Value>(question: Question, ask: () => Promise<Value>, signal: AbortSignal | undefined): Promise<Value> {
+    const { clock, random } = this.#options;
+    try {
+      for (let failures = 1; ; failures++) {
+        try {
+          return await ask();
+        } catch (error) {
+          if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
+          question.lastFailure = error;
+        }
+        await pauseInBackground(clock, backOffMs(BACK_OFF, failures, random), signal ?? this.#over.signal);
+        signal?.throwIfAborted();
+        if (!this.#questions.has(question)) throw question.lastFailure;
+      }
+    } finally {
+      this.#questions.delete(question);
+    }
+  }
+
+  #timeOut(question: Question): void {
+    const { name, reject, lastFailure } = question;
+    this.#questions.delete(question);
+    const silence = new TimeoutError('the question', this.#options.callTimeoutMs, { outcome: 'failed' });
+    reject(this.#explained(name, lastFailure ?? silence));
+  }
+
+  /** The time is up: says why there was no answer. */
+  #explained(name: string, error: QuorateError): QuorateError {
+    const { callTimeoutMs, route } = this.#options;
+    const last = error.code === 'timeout' && error.cause instanceof Error ? error.cause : error;
+    const { problems, leader } = route;
+    const why = problems.length > 0 ? problems.join('. ') : `the last attempt, at ${leader}, failed: ${last.message}`;
+    const message = `${name} had no answer within ${callTimeoutMs} ms. ${why}`;
+    return new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
+  }
+
+  /** Ends the session, and rejects what is under way. */
+  async close(): Promise<void> {
+    this.#current = null;
+    this.#over.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
+    for (const { reject } of this.#questions) reject(new ClosedError('the client of the state'));
+    this.#questions.clear();
+    this.#deadlines.close();
+    if (this.#opening !== null) await this.#giveUp(this.#opening);
+  }
+}
+
+/** An error that came in a message has the stack of the transport. Where the engine can, it gets that of the call. */
+function traced(error: unknown): unknown {
+  const { captureStackTrace } = Error as { readonly captureStackTrace?: (error: object) => void };
+  if (isQuorateError(error)) captureStackTrace?.(error);
+  return error;
+}

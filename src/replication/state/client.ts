@@ -1,0 +1,129 @@
+import type { Clock } from '../../base/core/clock.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import type { Transport } from '../../base/core/transport.js';
+import { checkGroup } from '../../io/driver/group.js';
+import { checkReporting } from '../../io/driver/node-options.js';
+import type { RequestOptions } from '../../io/requests/request.js';
+import { LeaderRoute } from '../sessions/leader-route.js';
+import type { CallResult } from './call-result.js';
+import { Caller, type CallSettings } from './caller.js';
+import type { AnyState, Calls } from './define.js';
+import { every } from './every.js';
+import { openStateRequests } from './service.js';
+
+/** What members and clients have in common. */
+export interface ClientSettings<State extends AnyState = AnyState> extends ReportOptions {
+  /** What the members replicate, as `defineState` returned it. */
+  readonly state: State;
+  /** The group of the members, where it is not the usual one. @defaultValue `'raft'` */
+  readonly group?: string;
+  /**
+   * How long a call may go on with all its attempts, in milliseconds; 1 to 2^31 - 1.
+   *
+   * @defaultValue 30,000: longer than a new leader takes, and a wrong address shows
+   */
+  readonly callTimeoutMs?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Spreads the pauses between attempts, uniform in [0, 1). @defaultValue `systemRandom` */
+  readonly random?: () => number;
+}
+
+/** The keys of {@link ClientSettings}, without `state`. */
+export const CLIENT_KEYS = 'group callTimeoutMs clock random onError log';
+
+/** {@link ClientSettings}, checked and complete. */
+export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>> & {
+  readonly reporting: ReportOptions;
+};
+
+/** Options of {@link openClient}. */
+export interface ClientOptions<State extends AnyState = AnyState> extends ClientSettings<State> {
+  /** Reaches the members; stays open when the client closes. */
+  readonly transport: Transport;
+  /** Some of the members, which the transport has the addresses of. The client learns of the others. */
+  readonly members: Iterable<NodeId>;
+}
+
+/** A client of the members that replicate a state. Made by {@link openClient}. */
+export interface StateClient<State extends AnyState = AnyState> extends AsyncDisposable {
+  /** A call for each function of the state: `await client.state.put('a', 1)`. */
+  readonly state: Calls<State>;
+  /** The same calls with a signal, or with local reads: `await client.with({ reads: 'local' }).get('a')`. */
+  with(settings: CallSettings): Calls<State>;
+  /**
+   * Asks the member that leads for something else than a call, once: its `onRequest` answers. After an error the next request goes to
+   * another member, or to the one that leads by then.
+   *
+   * @throws whatever `request` of `Requests` throws
+   */
+  ask(body: unknown, options?: RequestOptions): Promise<unknown>;
+  /**
+   * The members, as far as this client knows them. `knownLeader` is the last leader that it knows of, or `null`: a command finds the
+   * leader, but a query does not. `leader` is the member that it asks next, which is a guess while it knows no leader.
+   */
+  status(): { readonly members: readonly NodeId[]; readonly leader: NodeId; readonly knownLeader: NodeId | null };
+  /** Ends it; calls under way reject. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** How often a client that meets with no refusal asks who the members are, in milliseconds. */
+const LEARN_EVERY_MS = 60_000;
+
+/** Checks the settings and fills in the defaults. @throws InvalidOptionError */
+export function checkClientSettings(options: ClientSettings): CheckedSettings {
+  checkOptions('options', options);
+  const { state, group = 'raft', callTimeoutMs = 30_000, random = systemRandom } = options;
+  if (typeof (Object(state) as Partial<AnyState>).commands !== 'object') {
+    throw new InvalidOptionError('state', state, 'what defineState returned');
+  }
+  return {
+    state,
+    group: checkGroup(group),
+    callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: 2 ** 31 - 1, integer: false }),
+    clock: checkClock(options.clock),
+    random,
+    reporting: checkReporting(options),
+  };
+}
+
+/**
+ * Opens a client: finds the member that leads, follows it and the members as they change, repeats calls until there is an answer, and
+ * has each command applied exactly once. Runs anywhere; with Node.js `connect` of `quorate/state/node` opens the transport, too.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `channel-in-use` when the transport has a client of this group already
+ */
+export function openClient<State extends AnyState>(options: ClientOptions<State>): StateClient<State> {
+  checkOptionKeys('openClient', options, `${CLIENT_KEYS} state transport members`);
+  const settings = checkClientSettings(options);
+  const { clock, random, group, state: definition, reporting } = settings;
+  const { transport, members } = options;
+  const requests = openStateRequests(transport, group, { clock, random, ...reporting });
+  let route: LeaderRoute<CallResult>;
+  try {
+    route = new LeaderRoute({ transport, requests, members });
+  } catch (error) {
+    void requests.close();
+    throw error;
+  }
+  const caller = new Caller({ ...settings, definition, route });
+  const stopLearning = every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
+  const close = async (): Promise<void> => {
+    stopLearning();
+    await caller.close();
+    await requests.close();
+  };
+  return {
+    state: caller.calls(),
+    with: (given) => caller.calls(given),
+    ask: (body, given) => caller.ask(body, given),
+    status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

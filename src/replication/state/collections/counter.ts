@@ -1,0 +1,65 @@
+import { checkNumber } from '../../../base/core/options.js';
+import type { ChangeLog } from '../change-log.js';
+import type { Collection, CollectionKind } from './collection.js';
+
+/** What queries see of a {@link ReplicatedCounter}. */
+export interface CounterReader {
+  /** A whole number, 0 at first. */
+  readonly value: number;
+}
+
+/** A number as a command sees it. */
+export interface ReplicatedCounter extends CounterReader {
+  /**
+   * Adds a whole number, which may be below 0, and returns the sum.
+   *
+   * @throws InvalidOptionError when the sum is beyond the whole numbers that are exact, 2^53 - 1
+   */
+  add(amount?: number): number;
+}
+
+/** A number that commands add to: a counter, a stock, the next number of an invoice. */
+export function counter(): CollectionKind<ReplicatedCounter, CounterReader> {
+  return { kind: 'counter', create: (changes) => new CounterCollection(changes) };
+}
+
+function checkExact(name: string, value: number): number {
+  return Number.isSafeInteger(value) ? value : checkNumber(name, value, { min: Number.MIN_SAFE_INTEGER });
+}
+
+class CounterCollection implements Collection, ReplicatedCounter {
+  readonly #changes: ChangeLog;
+  #value = 0;
+
+  constructor(changes: ChangeLog) {
+    this.#changes = changes;
+  }
+
+  get value(): number {
+    return this.#value;
+  }
+
+  add(amount = 1): number {
+    this.#changes.requireOpen();
+    const sum = checkExact('the sum of a counter', this.#value + checkExact('amount', amount));
+    this.#changes.note(this, null, this.#value);
+    this.#value = sum;
+    return sum;
+  }
+
+  undo(_: unknown, before: number): void {
+    this.#value = before;
+  }
+
+  current(): number {
+    return this.#value;
+  }
+
+  records(): Iterable<readonly unknown[]> {
+    return this.#value === 0 ? [] : [[this.#value]];
+  }
+
+  load([value]: [number]): void {
+    this.#value = value;
+  }
+}

@@ -1,0 +1,140 @@
+import type { Key } from '../../../base/core/key.js';
+import type { CollectionKind } from './collection.js';
+import { keptValue } from './kept-value.js';
+import { KeyIndex } from './key-index.js';
+import { MapCollection } from './map-collection.js';
+import { entriesOf, SortedPages } from './sorted-pages.js';
+
+/** What queries see of a {@link ReplicatedMap}. Loops visit what is there when they begin, in the order in which keys were added. */
+export interface MapReader<K extends Key = Key, V = unknown> extends Iterable<[K, Readonly<V>]> {
+  /** How many entries there are. */
+  readonly size: number;
+  /** The value of a key, which is frozen; `undefined` when there is none. */
+  get(key: K): Readonly<V> | undefined;
+  /** Whether there is an entry with this key. */
+  has(key: K): boolean;
+  /** All keys. */
+  keys(): Iterable<K>;
+  /** All values. */
+  values(): Iterable<Readonly<V>>;
+  /** All entries. */
+  entries(): Iterable<[K, Readonly<V>]>;
+}
+
+/** A map as a command sees it: like a `Map`, with plain data as values. Loops may change it. */
+export interface ReplicatedMap<K extends Key = Key, V = unknown> extends MapReader<K, V> {
+  /** Stores a copy of the value. @throws QuorateError with code `invalid-key` or `not-encodable` */
+  set(key: K, value: V): void;
+  /** Whether there was an entry. */
+  delete(key: K): boolean;
+}
+
+/** A collection of values by key, in the order in which keys were added. Reading and writing take about 2 µs at a million keys. */
+export function map<K extends Key = string, V = unknown>(): CollectionKind<ReplicatedMap<K, V>, MapReader<K, V>> {
+  return { kind: 'map', create: (changes) => new InsertionOrderedMap<K, V>(changes) };
+}
+
+/** One entry. It changes in place while no snapshot has it. */
+class Entry<K, V> {
+  /** Where it stands: keys are counted as they are added. */
+  readonly number: number;
+  readonly key: K;
+  value: V;
+  /** The number of snapshots that were taken before it was made. They do not contain it. */
+  readonly epoch: number;
+
+  constructor(number: number, key: K, value: V, epoch: number) {
+    this.number = number;
+    this.key = key;
+    this.value = value;
+    this.epoch = epoch;
+  }
+}
+
+class InsertionOrderedMap<K extends Key, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
+  /** By their numbers. */
+  readonly #entries = new SortedPages<number, Entry<K, V>>();
+  readonly #index = new KeyIndex<K, Entry<K, V>>();
+  #lastNumber = 0;
+  #epoch = 0;
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  get(key: K): V | undefined {
+    return this.#index.get(key)?.value;
+  }
+
+  has(key: K): boolean {
+    return this.#index.get(key) !== undefined;
+  }
+
+  protected put(key: K, value: V): void {
+    const entry = this.#index.get(key);
+    if (entry === undefined) {
+      const added = new Entry(++this.#lastNumber, key, value, this.#epoch);
+      this.#place(added);
+      this.changes.note(this, added.number, undefined);
+    } else {
+      this.changes.note(this, entry.number, entry.value);
+      this.#change(entry, value);
+    }
+  }
+
+  #place(entry: Entry<K, V>): void {
+    this.#entries.set(entry.number, entry);
+    this.#index.set(entry.key, entry);
+  }
+
+  #change(entry: Entry<K, V>, value: V): void {
+    if (entry.epoch === this.#epoch) entry.value = value;
+    else this.#place(new Entry(entry.number, entry.key, value, this.#epoch));
+  }
+
+  override load([key, value]: [K, V]): void {
+    const entry = new Entry(++this.#lastNumber, key, keptValue(value), this.#epoch);
+    this.#index.load(key, entry);
+    this.#entries.set(entry.number, entry);
+  }
+
+  loaded(rest: () => Promise<void>): Promise<void> {
+    return this.#index.loaded(rest);
+  }
+
+  delete(key: K): boolean {
+    this.changes.requireOpen();
+    const entry = this.#index.get(key);
+    if (entry === undefined) return false;
+    this.#index.delete(key);
+    this.#entries.delete(entry.number);
+    this.changes.note(this, entry.number, entry);
+    return true;
+  }
+
+  entries(): Iterable<[K, V]> {
+    this.#epoch++;
+    return pairsOf(entriesOf(this.#entries.snapshot()));
+  }
+
+  /** @param before - the entry if it was deleted, otherwise the value */
+  undo(number: number, before: Entry<K, V> | V | undefined): void {
+    if (before === undefined) {
+      this.#index.delete(this.#entries.delete(number)!.key);
+      this.#lastNumber = number - 1; // what was added last is taken back first
+    } else if (before instanceof Entry) {
+      this.#place(before);
+    } else {
+      this.#change(this.#entries.get(number)!, before);
+    }
+  }
+
+  current(number: number): { readonly key: K; readonly value: V } | undefined {
+    const entry = this.#entries.get(number);
+    return entry && { key: entry.key, value: entry.value };
+  }
+}
+
+function* pairsOf<K, V>(entries: Iterable<[number, Entry<K, V>]>): Generator<[K, V]> {
+  for (const [, { key, value }] of entries) yield [key, value];
+}

@@ -1,0 +1,119 @@
+import type { Key } from '../../../base/core/key.js';
+
+/** Fewer keys are not abbreviated: there is little to look at anyway. */
+const MIN_ABBREVIATED = 32;
+
+/** An abbreviation has a byte for each of so many units of a text: a number holds 53 bits. */
+const UNITS = 6;
+
+/**
+ * Keys in ascending order. A search among texts compares abbreviated keys, numbers that lie side by side in memory, and looks at a text only
+ * where these are equal: to fetch a text takes the processor longer than all else.
+ */
+export class SortedKeys<K extends Key> {
+  /** Changed by the methods of this class only. */
+  readonly keys: K[];
+  /** With what all keys begin, and abbreviations of what follows. Made by the first search that needs them; `null` before. */
+  #prefix = '';
+  #abbreviations: number[] | null = null;
+  /** The place behind the key that was looked for last. Keys often come in their order, and then need no search. */
+  #finger = 0;
+
+  constructor(keys: K[]) {
+    this.keys = keys;
+  }
+
+  /** Where a key stands, or would stand. */
+  placeOf(key: K): number {
+    const { keys } = this;
+    if (typeof key !== 'string' || keys.length < MIN_ABBREVIATED) return placeOf(keys, key);
+    if (this.#abbreviations === null && isBefore(keys[keys.length - 1]!, key)) return keys.length;
+    const abbreviations = this.#abbreviations ?? this.#abbreviate();
+    if (!key.startsWith(this.#prefix)) return key < this.#prefix ? 0 : keys.length;
+    const sought = abbreviated(key, this.#prefix.length);
+    const finger = this.#finger;
+    const isNext = finger < keys.length && abbreviations[finger] === sought && keys[finger] === key;
+    const place = isNext ? finger : this.#search(abbreviations, sought, key);
+    this.#finger = place + 1;
+    return place;
+  }
+
+  #search(abbreviations: readonly number[], sought: number, key: K): number {
+    const { keys } = this;
+    let [low, high] = [0, keys.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const there = abbreviations[middle]!;
+      if (there < sought || (there === sought && isBefore(keys[middle]!, key))) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #abbreviate(): number[] {
+    const prefix = (this.#prefix = commonPrefix(this.keys[0]!, this.keys.at(-1)!));
+    return (this.#abbreviations = this.keys.map((key) => abbreviated(key, prefix.length)));
+  }
+
+  insertKey(at: number, key: K): void {
+    insert(this.keys, at, key);
+    if (this.#abbreviations === null) return;
+    const fits = typeof key === 'string' && key.startsWith(this.#prefix);
+    if (fits) insert(this.#abbreviations, at, abbreviated(key, this.#prefix.length));
+    else this.#abbreviations = null;
+  }
+
+  removeKey(at: number): void {
+    this.keys.splice(at, 1);
+    this.#abbreviations?.splice(at, 1);
+  }
+
+  /** Takes over the abbreviations of `other`, which has the same keys. Do not search or change `other` afterwards. */
+  protected inherit(other: SortedKeys<K>): void {
+    this.#prefix = other.#prefix;
+    this.#abbreviations = other.#abbreviations;
+  }
+}
+
+/** Puts a value between others. */
+export function insert<V>(values: V[], at: number, value: V): void {
+  if (at === values.length) values.push(value);
+  else values.splice(at, 0, value);
+}
+
+/** Where a key stands among ascending ones, or would stand. */
+export function placeOf(keys: readonly Key[], key: Key): number {
+  let [low, high] = [0, keys.length];
+  if (high > 0 && isBefore(keys[high - 1]!, key)) return high; // most keys are new ones that only grow
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isBefore(keys[middle]!, key)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function commonPrefix(first: Key, last: Key): string {
+  if (typeof first !== 'string' || typeof last !== 'string') return '';
+  let length = 0;
+  while (length < first.length && first[length] === last[length]) length++;
+  return first.slice(0, length);
+}
+
+/** A number for the units of a key from a place on. A lower one stands for a lower key; equal ones say nothing. */
+function abbreviated(key: Key, from: number): number {
+  if (typeof key !== 'string') return -1;
+  let [number, unit] = [0, 0];
+  for (let at = from; at < from + UNITS; at++) {
+    // Behind a unit that fits into no byte, the others must not decide.
+    if (unit < 0xff) unit = at < key.length ? Math.min(key.charCodeAt(at), 0xff) : 0;
+    number = number * 0x100 + unit;
+  }
+  return number;
+}
+
+/** Whether one key stands before another one. Texts and numbers are compared in places of their own, which engines compile better. */
+export function isBefore(a: Key, b: Key): boolean {
+  if (typeof a === 'string') return typeof b === 'string' && a < b;
+  return typeof b === 'string' || a < b;
+}

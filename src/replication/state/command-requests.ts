@@ -1,0 +1,48 @@
+import type { Clock } from '../../base/core/clock.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { tracesRequests } from '../../io/requests/traced.js';
+import type { SessionAnswer } from '../sessions/answer.js';
+import type { Proposer } from '../sessions/attempts.js';
+import { noBatches } from '../sessions/leader-route.js';
+import { Batcher } from './batcher.js';
+import { encodeBatch } from './batch.js';
+import type { CallResult } from './call-result.js';
+
+type Answer = SessionAnswer<CallResult>;
+
+/** How long commands go one by one after a batch did not work, in milliseconds. */
+const SINGLY_MS = 10_000;
+
+/** Sends commands that a program makes together as one request, which becomes one entry of the log. */
+export class CommandRequests implements Proposer<CallResult> {
+  readonly #clock: Clock;
+  readonly #batcher: Batcher<Answer>;
+  #singlyUntil: number | null = null;
+
+  constructor(route: Proposer<CallResult>, clock: Clock) {
+    this.#clock = clock;
+    const answered = (answers: unknown): Answer[] => {
+      if (Array.isArray(answers)) return answers as Answer[];
+      return this.#failed(noBatches()); // an older member takes it for one command, which it cannot read
+    };
+    this.#batcher = new Batcher({
+      propose: (command, options) => route.propose(command, options),
+      proposeBatch: (commands) =>
+        route.propose(encodeBatch(commands)).then(answered, (error: unknown) => this.#failed(error)),
+    });
+  }
+
+  propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
+    if (this.#singlyUntil !== null && this.#clock.now() >= this.#singlyUntil) this.#singlyUntil = null;
+    const goesAlone = this.#singlyUntil !== null || tracesRequests(); // a request belongs to one trace
+    return this.#batcher.propose(command, options ?? (goesAlone ? {} : undefined));
+  }
+
+  #failed(error: unknown): never {
+    if (!isQuorateError(error, 'no-batches') && !isQuorateError(error, 'reply-dropped')) throw error;
+    this.#singlyUntil = this.#clock.now() + SINGLY_MS;
+    // Without the reason: answers that were too large together are worth asking for again.
+    throw new QuorateError(error.code, error.message, { outcome: error.outcome });
+  }
+}

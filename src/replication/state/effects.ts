@@ -1,0 +1,102 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { crc32 } from '../../base/core/crc32.js';
+import { QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { MemberProblem } from '../log/problems.js';
+import { every } from './every.js';
+
+/** What a command did on one member: its place in the log, its name, and a checksum of its result and of what it changed. */
+export type Effect = readonly [index: number, name: string, checksum: number];
+
+/** How many effects are kept: others are asked for them within seconds. */
+const MOST_EFFECTS = 1000;
+
+/** What commands did here lately, to be compared with what they did on other members. */
+export class Effects {
+  readonly #effects = new Map<number, Effect>();
+
+  /** The place of the last one; 0 for none. */
+  lastIndex = 0;
+
+  note(index: number, name: string, effect: Uint8Array): void {
+    this.#effects.set(index, [index, name, crc32(effect)]);
+    this.lastIndex = index;
+    if (this.#effects.size > MOST_EFFECTS) this.#effects.delete(this.#effects.keys().next().value!);
+  }
+
+  /** Plain data, for other members. */
+  get all(): Effect[] {
+    return [...this.#effects.values()];
+  }
+
+  /**
+   * The name of the first command that did something else on another member. Later ones ran on different states, so they may differ
+   * though they are correct.
+   *
+   * @param others - comes from outside
+   */
+  firstDifferingFrom(others: unknown): string | undefined {
+    if (!Array.isArray(others)) return undefined;
+    const first = (others as readonly Effect[]).find(([index, name, checksum]) => {
+      const own = this.#effects.get(index);
+      return own !== undefined && own[1] === name && own[2] !== checksum;
+    });
+    return first?.[1];
+  }
+}
+
+/** What a {@link Comparison} needs. */
+export interface ComparisonOptions {
+  readonly effects: Effects;
+  readonly clock: Clock;
+  readonly warn: (warning: QuorateError) => void;
+  /** The other members. */
+  readonly others: () => readonly NodeId[];
+  /** Asks one of them for its effects. */
+  readonly effectsOf: (member: NodeId) => Promise<unknown>;
+}
+
+/** How often members compare, in milliseconds, while commands are checked. */
+const EVERY_MS = 2000;
+
+/**
+ * Compares what commands did here and on other members: finds those that depend on what only one process knows, such as the order of
+ * a map that is no part of the state. For development.
+ */
+export class Comparison {
+  readonly #options: ComparisonOptions;
+  /** The first difference with each member. */
+  readonly #told = new Map<NodeId, MemberProblem>();
+  #comparedTo = 0;
+  readonly close: Cancel;
+
+  constructor(options: ComparisonOptions) {
+    this.#options = options;
+    this.close = every(options.clock, EVERY_MS, () => this.#compare());
+  }
+
+  /** What was found since this member started. */
+  get problems(): MemberProblem[] {
+    return [...this.#told.values()];
+  }
+
+  async #compare(): Promise<void> {
+    const { effects, others, effectsOf } = this.#options;
+    if (effects.lastIndex === this.#comparedTo) return;
+    this.#comparedTo = effects.lastIndex;
+    for (const member of others()) {
+      const theirs = await effectsOf(member).catch(() => null); // it may be away, or not in development
+      const name = effects.firstDifferingFrom(theirs);
+      if (name !== undefined) this.#tell(name, member);
+    }
+  }
+
+  #tell(name: string, member: NodeId): void {
+    if (this.#told.has(member)) return;
+    const message = `${name} had a different effect on member ${member}, so the members differ now`;
+    const remedy =
+      'run the same program everywhere, and let it depend on the state, its arguments and its context only';
+    this.#told.set(member, { member, reason: 'state-differs', message, remedy });
+    this.#options.warn(new QuorateError('not-deterministic', `${message}; ${remedy}`));
+  }
+}

@@ -1,0 +1,58 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys, checkOptions, checkRecord, pickOptions } from '../../../base/core/options.js';
+import { openTcpTransport } from '../../../io/transport/tcp.js';
+import type { TcpTransportOptions } from '../../../io/transport/tcp/options.js';
+import { CLIENT_KEYS, openClient, type ClientSettings, type StateClient } from '../client.js';
+import type { AnyState } from '../define.js';
+
+/** The cluster that members and clients belong to when they do not say which. */
+export const CLUSTER = 'quorate';
+
+/** What members and clients say of their transport: `secret` and `tls` are the same on all of them. */
+export interface ConnectionOptions extends Omit<
+  TcpTransportOptions,
+  'id' | 'cluster' | 'listen' | 'addresses' | 'incarnation'
+> {
+  /** The name of the cluster, 1 to 128 printable ASCII characters; others are refused. @defaultValue `'quorate'` */
+  readonly cluster?: string;
+}
+
+/** The options that members and clients pass on to their transport. */
+export const TRANSPORT_KEYS = `cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections
+  handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
+  onConnectionProblem onRefused onError log`;
+/** The options of `connect`, without `state`. */
+export const CONNECT_KEYS = `${TRANSPORT_KEYS} ${CLIENT_KEYS} members` as const;
+
+/** Options of {@link connect}. */
+export interface ConnectOptions<State extends AnyState = AnyState> extends ClientSettings<State>, ConnectionOptions {
+  /** Where members are reached, by id, as `host:port`. Some are enough: the client learns of the others. */
+  readonly members: Readonly<Record<NodeId, string>>;
+}
+
+/**
+ * Connects a client over TCP with the members that replicate a state. Resolves at once: the first call finds the leader.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unknown-option` for a near miss of `secret` or `tls`; other unknown options warn
+ */
+export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<StateClient<State>> {
+  checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
+  const { members, cluster = CLUSTER } = options;
+  const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
+  const id = `client-${crypto.randomUUID()}`;
+  const connection = pickOptions(options, TRANSPORT_KEYS);
+  const transport = await openTcpTransport({ ...connection, id, cluster, listen: null, addresses: members });
+  try {
+    const settings = { ...pickOptions(options, CLIENT_KEYS), state: options.state };
+    const client = openClient({ ...settings, transport, members: ids.map(([member]) => member) });
+    const close = async (): Promise<void> => {
+      await client.close();
+      await transport.close();
+    };
+    return { ...client, close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await transport.close();
+    throw error;
+  }
+}

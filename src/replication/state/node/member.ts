@@ -1,0 +1,166 @@
+import { parseAddress, type HostPort } from '../../../base/core/address.js';
+import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys, checkOptions, checkRecord, pickOptions } from '../../../base/core/options.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.js';
+import type { EncryptionOptions } from '../../../io/storage/encrypted/keyring.js';
+import type { FileJournal } from '../../../io/storage/file/file-journal.js';
+import { openFileJournal } from '../../../io/storage/file/open.js';
+import { openTcpTransport, type TcpTransport } from '../../../io/transport/tcp.js';
+import { RAFT_TUNING_KEYS } from '../../raft/node-options.js';
+import { RaftNode } from '../../raft/node.js';
+import { checkClientSettings } from '../client.js';
+import type { AnyState } from '../define.js';
+import {
+  openLogReplica,
+  STATE_KEYS,
+  type NodeParts,
+  type Replica,
+  type ReplicaNode,
+  type ReplicaOptions,
+} from '../replica.js';
+import { CLUSTER, CONNECT_KEYS, TRANSPORT_KEYS, type ConnectionOptions } from './connect.js';
+
+/** The options of `openMember`, without `STATE_KEYS`. */
+export const MEMBER_KEYS =
+  `${CONNECT_KEYS} ${RAFT_TUNING_KEYS} id listen directory encryption join stopOnSignals` as const;
+
+/** Options of {@link openMember}: those of a replica, and where it keeps its journal and listens. */
+export interface MemberOptions<State extends AnyState = AnyState>
+  extends
+    Omit<ReplicaOptions<State>, 'transport' | 'journal' | 'members' | 'incarnation' | 'onWarning'>,
+    ConnectionOptions {
+  /**
+   * Told of commands that may do something else on other members, with a `QuorateError` of code `not-deterministic`.
+   *
+   * @defaultValue a warning by `log` or of the process, and nothing with `NODE_ENV=production`, where commands are not checked
+   */
+  readonly onWarning?: (warning: QuorateError) => void;
+  /** What this member is called. It keeps its name for as long as its directory. */
+  readonly id: NodeId;
+  /**
+   * The founding members by id, with the addresses at which all reach each other: the same on each of them, now and later. One
+   * that joins a running cluster has only itself here, and `join: true`.
+   */
+  readonly members: Readonly<Record<NodeId, string>>;
+  /** Where the journal is, for this member alone. Created when it is missing; its parent must exist. */
+  readonly directory: string;
+  /**
+   * Keys with which the journal is encrypted on the disk. Its members may have different keys, or none.
+   *
+   * @defaultValue none: the journal is not encrypted
+   */
+  readonly encryption?: EncryptionOptions;
+  /**
+   * Where to listen, if others reach this member by another address: in a container for instance.
+   *
+   * @defaultValue its address in `members`
+   */
+  readonly listen?: HostPort;
+  /**
+   * Whether this member waits for a running cluster to add it, by `changeMembers` of the leader's `node`.
+   *
+   * @defaultValue `false`
+   */
+  readonly join?: boolean;
+  /**
+   * Whether SIGINT and SIGTERM close the member in good order before they end the process.
+   *
+   * @defaultValue `false`: the program handles signals
+   */
+  readonly stopOnSignals?: boolean;
+}
+
+/** A member of a cluster that replicates a state. Made by {@link openMember}. */
+export interface Member<State extends AnyState = AnyState> extends Replica<State> {
+  /** Open until the member closes. */
+  readonly transport: TcpTransport;
+  /** Open until the member closes. */
+  readonly journal: FileJournal;
+}
+
+/** A {@link Member} with another node than that of Raft. Made by {@link openMemberOn}. */
+export type MemberOn<State extends AnyState, Node extends ReplicaNode> = Replica<State, Node> &
+  Pick<Member, 'transport' | 'journal'>;
+
+/**
+ * Opens a member of a cluster that replicates a state: listens on TCP, opens the journal and restores the state from it, takes part,
+ * and serves clients. Closing it closes all of that.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unknown-option` for a near miss of `secret`, `tls` or `encryption`; other unknown
+ * options warn
+ * @throws whatever `openTcpTransport`, `openFileJournal` and `RaftNode.open` throw
+ */
+export function openMember<State extends AnyState>(options: MemberOptions<State>): Promise<Member<State>> {
+  return openMemberBy('openMember', options, (parts) => RaftNode.open(parts));
+}
+
+/**
+ * As {@link openMember}, on any replicated log: `openMemberOn(options, (parts) => MultiPaxosNode.open(parts))`.
+ *
+ * @param openNode - opens the node with the parts that it gets, which have the options for a node, too
+ * @throws as {@link openMember}, and whatever `openNode` throws
+ */
+export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
+  options: MemberOptions<State>,
+  openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
+): Promise<MemberOn<State, Node>> {
+  return openMemberBy('openMemberOn', options, openNode);
+}
+
+async function openMemberBy<State extends AnyState, Node extends ReplicaNode>(
+  call: string,
+  options: MemberOptions<State>,
+  openNode: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<Node>,
+): Promise<MemberOn<State, Node>> {
+  checkOptionKeys(call, checkOptions('options', options), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  const { reporting } = checkClientSettings(options);
+  const { members, cluster, listen } = checkMemberOptions(options);
+  const { id, directory, join = false, encryption } = options;
+  const file = await openFileJournal({ directory, cluster, node: id });
+  const opened: { close(): Promise<void> }[] = [file];
+  const closeAll = async (): Promise<void> => {
+    for (const part of opened.splice(0).reverse()) await part.close();
+  };
+  const onWarning = options.onWarning ?? developmentWarning(options);
+  try {
+    const journal = encryption === undefined ? file : new EncryptedJournal(file, encryption);
+    // Last, since what comes before the replica is there gets no answer: clients would wait until their time is up.
+    const connection = pickOptions(options, TRANSPORT_KEYS);
+    const transport = await openTcpTransport({ ...connection, id, cluster, listen, addresses: members });
+    opened.push(transport);
+    const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
+    const open = (parts: NodeParts): Promise<Node> => openNode({ ...tuning, ...(!join && { members }), ...parts });
+    const settings = { ...options, transport, journal, ...(onWarning && { onWarning }) };
+    const replica = await openLogReplica(settings, open, closeAll);
+    if (options.stopOnSignals === true) {
+      const release = stopOnSignals(() => replica.stop(), reporting);
+      opened.push({ close: async () => release() });
+    }
+    return replica as MemberOn<State, Node>;
+  } catch (error) {
+    await closeAll();
+    throw error;
+  }
+}
+
+/** What can be wrong before anything is opened. @throws InvalidOptionError */
+function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions, 'members' | 'cluster' | 'listen'>> {
+  const { members, cluster = CLUSTER } = options;
+  const id = checkNodeId('id', options.id);
+  const allowed = "a record of addresses by id, such as { a: '10.0.0.1:4100' }";
+  checkRecord('members', members, allowed);
+  if (!Object.hasOwn(members, id)) {
+    throw new InvalidOptionError('members', Object.keys(members).join(), `${allowed}, with this member, ${id}`);
+  }
+  return { members, cluster, listen: options.listen ?? parseAddress(`members.${id}`, members[id]) };
+}
+
+/** Warns by `log` or as Node.js does, unless this is production. */
+function developmentWarning(options: LogOptions): MemberOptions['onWarning'] {
+  if (process.env['NODE_ENV'] === 'production') return undefined;
+  return ({ message, code }) => warn(options, code, message);
+}

@@ -1,0 +1,80 @@
+import type { Clock } from '../../base/core/clock.js';
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { isQuorateError } from '../../base/core/errors.js';
+import { checkFunction } from '../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import type { CoordinationStore } from './store.js';
+
+/** Options of {@link createStore}, which all stores have: who hears of failures in the background. */
+export interface StoreOptions extends ReportOptions {
+  /** Uniform in [0, 1): for the jitter of pauses. @defaultValue `Math.random` */
+  readonly random?: (() => number) | undefined;
+}
+
+interface Background extends StoreOptions {
+  /** By event. Shared, so that a thousand locks do not print a thousand warnings. */
+  readonly reporters: Map<string, Report<never>>;
+}
+
+const backgrounds = new WeakMap<CoordinationStore, Background>();
+
+/** Remembers the options of a store for its sessions, watches and recipes. @throws InvalidOptionError */
+export function keepOptions(store: CoordinationStore, { onError, log, random }: StoreOptions): void {
+  if (random !== undefined) checkFunction('random', random);
+  backgrounds.set(store, { onError, log, random, reporters: new Map() });
+  reporterOf(store, {}, SESSION_FAILED); // checks onError and log
+}
+
+/** The event of a session that cannot renew, or is lost. */
+export const SESSION_FAILED = 'a session of the store failed';
+
+/** The event of a watch that cannot reach its store. */
+export const WATCH_FAILED = 'a watch of the store failed, and goes on trying';
+
+/** The `random` that a store was made with. */
+export function randomOf(store: CoordinationStore): (() => number) | undefined {
+  return backgrounds.get(store)?.random;
+}
+
+/** Reports to `onError` or `log` of a recipe or call, else to those of its store. @throws InvalidOptionError */
+export function reporterOf<Details extends readonly unknown[] = []>(
+  store: CoordinationStore,
+  { onError, log }: ReportOptions,
+  event: string,
+  fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
+): Report<Details> {
+  const make = (to: ReportOptions): Report<Details> =>
+    reporter<Details>({ onError: to.onError as never, log: to.log, clock: store.clock }, event, fieldsOf);
+  if (onError !== undefined || log !== undefined) return make({ onError, log });
+  const background: Background = backgrounds.get(store) ?? { reporters: new Map<string, Report<never>>() };
+  const { reporters } = background;
+  if (!reporters.has(event)) {
+    backgrounds.set(store, background);
+    reporters.set(event, make(background));
+  }
+  return reporters.get(event) as Report<Details>;
+}
+
+/** How long an outage lasts before it is reported, in milliseconds: longer than an election. */
+const QUIET_MS = 3000;
+const AGAIN_MS = 60_000;
+
+/** Reports the errors of one series of attempts: not while the store is away for a moment, and then once a minute. */
+export function whenLasting(clock: Clock, report: Report, quietMs = QUIET_MS): Report {
+  let due = -Infinity;
+  return (error) => {
+    const now = clock.now();
+    if (now > due + 2 * AGAIN_MS) due = now + quietMs; // the first error, or the first of another outage
+    if (now < due) return;
+    due = now + AGAIN_MS;
+    report(error);
+  };
+}
+
+/** For a request that nothing depends on. Sessions and watches report outages; this reports all else. */
+export function unlessAway(report: Report): (error: unknown) => undefined {
+  return (error) => {
+    const isOver = isQuorateError(error, 'closed') || isQuorateError(error, 'session-lost');
+    if (!isOver && !isTemporary(error)) report(error);
+  };
+}

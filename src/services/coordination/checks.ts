@@ -1,0 +1,120 @@
+import { checkBytes } from '../../base/core/bytes.js';
+import { describeValue, InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { byteLength } from './entry.js';
+import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store.js';
+
+type Limits = Pick<CoordinationStore, 'engine' | 'caps'>;
+
+/** Texts that become the same when they are encoded must not be two keys. */
+const LONE_SURROGATE = /\p{Surrogate}/u;
+
+/** @throws QuorateError with code `invalid-key` */
+export function checkKey({ engine, caps }: Limits, key: string): string {
+  if (typeof key !== 'string' || key === '') {
+    throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be a text that is not empty`);
+  }
+  return checkKeyText(engine, caps.maxKeyBytes, key);
+}
+
+/** @throws QuorateError with code `invalid-key` */
+export function checkPrefix({ engine, caps }: Limits, prefix: string): string {
+  if (typeof prefix === 'string') return checkKeyText(engine, caps.maxKeyBytes, prefix);
+  throw new QuorateError('invalid-key', `the prefix is ${describeValue(prefix)}; it must be a text, '' for all keys`);
+}
+
+function checkKeyText(engine: string, maxBytes: number, key: string): string {
+  if (key.includes('\0') || LONE_SURROGATE.test(key)) {
+    throw new QuorateError('invalid-key', `the key ${describeValue(key)} has a NUL or half of a character; remove it`);
+  }
+  const bytes = byteLength(key);
+  if (bytes <= maxBytes) return key;
+  const message = `the key ${describeValue(key)} takes ${bytes} bytes, and ${engine} takes ${maxBytes}; use a shorter one`;
+  throw new QuorateError('invalid-key', message);
+}
+
+/** @throws QuorateError with code `too-large`; InvalidOptionError for what is neither a text nor bytes */
+export function checkValue({ engine, caps }: Limits, value: string | Uint8Array): string | Uint8Array {
+  if (typeof value !== 'string') checkBytes('value', value);
+  const bytes = byteLength(value);
+  if (bytes <= caps.maxValueBytes) return value;
+  const remedy = 'store it elsewhere, and its address here';
+  throw new QuorateError(
+    'too-large',
+    `the value takes ${bytes} bytes, and ${engine} takes ${caps.maxValueBytes}; ${remedy}`,
+  );
+}
+
+/** @throws InvalidOptionError; SessionLostError for a session that is over */
+export function checkWriteOptions(store: Limits, options: PutOptions): PutOptions {
+  const { ifRevision, session, guard } = options;
+  if (ifRevision !== undefined) checkRevision('ifRevision', ifRevision);
+  if (guard !== undefined) checkGuard(store, guard);
+  session?.requireValid();
+  return options;
+}
+
+/** @throws InvalidOptionError */
+export function checkRevision(name: string, revision: bigint): bigint {
+  if (typeof revision === 'bigint' && revision >= 0n) return revision;
+  throw new InvalidOptionError(name, revision, 'a revision of the store, such as 5n, or 0n for none');
+}
+
+function checkGuard(store: Limits, guard: Required<WriteOptions>['guard']): Guard {
+  const { key, token } = Object(guard) as Partial<Guard>;
+  const isGuard = typeof key === 'string' && typeof token === 'bigint';
+  if (!isGuard) throw new InvalidOptionError('guard', guard, 'a lock that is held, with its key and its token');
+  if (store.caps.guards) return guard;
+  const remedy = 'write with ifRevision, or have the target check the token';
+  throw new QuorateError('not-supported', `${store.engine} cannot make a write depend on a lock; ${remedy}`);
+}
+
+/** @throws QuorateError with code `no-fencing` */
+export function requireFencing({ engine, caps }: CoordinationStore, unsafe: boolean): void {
+  if (caps.fencing !== 'none' || unsafe) return;
+  const why = 'after a failover two processes may hold the lock, and no token tells them apart';
+  const remedy = 'use another engine, or pass unsafe: true if that does no harm';
+  throw new QuorateError('no-fencing', `${engine} gives no fencing tokens: ${why}; ${remedy}`);
+}
+
+/** A name as a part of a key, so that the keys of `a` and `a/b` are apart. @throws InvalidOptionError */
+export function checkName(name: string): string {
+  if (typeof name === 'string' && name !== '' && !LONE_SURROGATE.test(name)) return encodeURIComponent(name);
+  throw new InvalidOptionError('name', name, 'a text that is not empty');
+}
+
+/** A password with `/` or `?` in it: its beginning would be taken for a port, and the user for the host. */
+const CUT_PASSWORD = /^[a-z]+:\/\/[^@/?[,:]*:(?!\d*[/?,])[^@/?]*[/?].*@/s;
+
+/** @param schemes - those that the url may have @throws InvalidOptionError, which does not show passwords */
+export function checkUrl(url: unknown, schemes: readonly string[]): string {
+  const hasScheme = typeof url === 'string' && schemes.includes(/^([a-z]+):\/\//.exec(url)?.[1] ?? '');
+  if (hasScheme && !CUT_PASSWORD.test(url)) return url;
+  throw urlError(url, schemes[0]!);
+}
+
+/** The error for a url that cannot be read. */
+export function urlError(url: unknown, scheme: string): InvalidOptionError {
+  const allowed = `a url such as ${scheme}://user:password@host:port, with the password through encodeURIComponent`;
+  return new InvalidOptionError('url', withoutPassword(url), allowed);
+}
+
+/** A url as errors may show it. */
+export function withoutPassword(url: unknown): unknown {
+  return typeof url === 'string' ? url.replace(/^.*@/s, '...@') : url;
+}
+
+/** Who uses an engine. */
+export interface User {
+  readonly name: string;
+  readonly password: string;
+}
+
+/** The user in options; `null` for none. @throws InvalidOptionError, without the password */
+export function checkUser(options: { readonly username?: string; readonly password?: string }): User | null {
+  const { username, password } = options;
+  if (username === undefined && password === undefined) return null;
+  const isName = typeof username === 'string' && username !== '';
+  if (!isName) throw new InvalidOptionError('username', username, 'the name of a user');
+  if (typeof password === 'string') return { name: username, password };
+  throw new InvalidOptionError('password', typeof password, 'the password of that user, a text');
+}

@@ -1,0 +1,229 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ClosedError, isQuorateError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { Report } from '../../base/core/report.js';
+import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal } from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { keepOptions, randomOf, reporterOf, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.js';
+import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
+import type { StoreEngine } from './engine.js';
+import type { Entry } from './entry.js';
+import { checkTtl, KeptSession, loseSession, type Session, type SessionOptions } from './session.js';
+import type {
+  CoordinationStore,
+  Enqueued,
+  EnqueueOptions,
+  Listing,
+  ListOptions,
+  PutOptions,
+  StoreCapabilities,
+  WatchEvent,
+  WatchOptions,
+  WriteOptions,
+} from './store.js';
+import { retryWatch } from './waits.js';
+import { eventsOf } from './watches.js';
+
+/**
+ * Makes a store of an engine: checks what callers give, keeps sessions alive, and lets watches go on after gaps.
+ *
+ * @throws InvalidOptionError
+ */
+export function createStore(engine: StoreEngine, options: StoreOptions = {}): CoordinationStore {
+  const store = new EngineStore(engine);
+  keepOptions(store, checkOptionKeys('createStore', checkOptions('options', options), STORE_KEYS));
+  return store;
+}
+
+/** The keys of {@link StoreOptions}. */
+export const STORE_KEYS = 'onError log random';
+
+class EngineStore implements CoordinationStore {
+  readonly #engine: StoreEngine;
+  readonly #sessions = new Set<Session>();
+  readonly #over = new AbortController();
+  #closing: Promise<void> | null = null;
+
+  constructor(engine: StoreEngine) {
+    this.#engine = engine;
+  }
+
+  get engine(): string {
+    return this.#engine.name;
+  }
+
+  get cluster(): string | undefined {
+    return this.#engine.cluster;
+  }
+
+  get hasAnswered(): boolean {
+    return this.#engine.hasAnswered ?? true;
+  }
+
+  get caps(): StoreCapabilities {
+    return this.#engine.caps;
+  }
+
+  get clock(): Clock {
+    return this.#engine.clock;
+  }
+
+  async openSession(options: SessionOptions = {}): Promise<Session> {
+    const { clock, minTtlMs } = this.#engine;
+    const signal = this.#begin(checkOptionKeys('openSession', options, 'ttlMs signal onError log'));
+    const ttlMs = checkTtl(options, minTtlMs);
+    const report = reporterOf(this, options, SESSION_FAILED);
+    const openedAt = clock.now();
+    const opened = await this.#engine.openSession(ttlMs, signal);
+    const session = new KeptSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
+    this.#sessions.add(session);
+    onAbort(session.signal, () => this.#sessions.delete(session));
+    if (this.#over.signal.aborted) await session.close();
+    return session;
+  }
+
+  async get(key: string, options: CallOptions = {}): Promise<Entry | null> {
+    checkKey(this, key);
+    return this.#engine.get(key, this.#begin(checkOptionKeys('get', options, 'signal')));
+  }
+
+  /** Not async, which would cost each put a frame and a promise. */
+  put(key: string, value: string | Uint8Array, options: PutOptions = {}): Promise<bigint> {
+    try {
+      checkKey(this, key);
+      checkValue(this, value);
+      const signal = this.#begin(checkOptionKeys('put', options, 'ifRevision guard session signal'));
+      const { ifRevision, guard, session } = checkWriteOptions(this, options);
+      const written = this.#engine.put(key, value, { ifRevision, guard, session: session?.id }, signal);
+      return session === undefined
+        ? written
+        : written.catch((error: unknown) => Promise.reject(heeded(error, session)));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
+    checkKey(this, key);
+    const signal = this.#begin(checkOptionKeys('delete', options, 'ifRevision guard signal'));
+    return this.#engine.delete(key, checkWriteOptions(this, options), signal);
+  }
+
+  async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
+    checkPrefix(this, prefix);
+    const signal = this.#begin(checkOptionKeys('list', options, 'limit signal'));
+    const { limit } = options;
+    if (limit === undefined) return this.#engine.list(prefix, signal);
+    const { entries, revision } = await this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
+    return { entries: entries.slice(0, limit), revision };
+  }
+
+  async previous(prefix: string, revision: bigint, options: CallOptions = {}): Promise<Entry | null> {
+    checkPrefix(this, prefix);
+    checkRevision('revision', revision);
+    const signal = this.#begin(checkOptionKeys('previous', options, 'signal'));
+    if (this.#engine.previous !== undefined) return this.#engine.previous(prefix, revision, signal);
+    let last: Entry | null = null;
+    for (const entry of (await this.#engine.list(prefix, signal)).entries) {
+      if (entry.revision < revision && (last === null || entry.revision > last.revision)) last = entry;
+    }
+    return last;
+  }
+
+  async enqueue(
+    prefix: string,
+    name: string,
+    value: string | Uint8Array,
+    options: EnqueueOptions = {},
+  ): Promise<Enqueued> {
+    checkPrefix(this, prefix);
+    const signal = this.#begin(checkOptionKeys('enqueue', options, 'session signal'));
+    const { session } = options;
+    if (this.#engine.enqueue === undefined) {
+      const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
+      return { revision, previous: await this.previous(prefix, revision, { signal }) };
+    }
+    checkKey(this, prefix + name);
+    checkValue(this, value);
+    session?.requireValid();
+    try {
+      return await this.#engine.enqueue(prefix, name, value, session?.id, signal);
+    } catch (error) {
+      throw heeded(error, session);
+    }
+  }
+
+  watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
+    checkPrefix(this, prefix);
+    const signal = this.#begin(checkOptionKeys('watch', options, 'signal onError log'));
+    return this.#watchUntil(prefix, signal, reporterOf(this, options, WATCH_FAILED));
+  }
+
+  async *#watchUntil(
+    prefix: string,
+    signal: AbortSignal | undefined,
+    report: Report,
+  ): AsyncGenerator<WatchEvent, void, undefined> {
+    const over = new AbortController();
+    const unlink = linkAbort(over, [signal, this.#over.signal]);
+    let release = this.#holdProcess();
+    try {
+      over.signal.throwIfAborted();
+      for await (const event of eventsOf({ store: this, engine: this.#engine, prefix, signal: over.signal, report })) {
+        release(); // the reader may never ask again
+        yield event;
+        release = this.#holdProcess();
+      }
+    } finally {
+      release();
+      unlink();
+    }
+  }
+
+  /** Keeps the process alive while it waits for other processes: an engine that polls or connects again has nothing open. */
+  #holdProcess(): Cancel {
+    return this.#engine.isInProcess === true ? () => {} : holdProcess(this.clock);
+  }
+
+  async untilGone(key: string, options: CallOptions = {}): Promise<void> {
+    checkKey(this, key);
+    const engine = this.#engine;
+    const given = this.#begin(checkOptionKeys('untilGone', options, 'signal'));
+    if (engine.untilGone !== undefined) {
+      const report = reporterOf(this, {}, WATCH_FAILED);
+      return withAnySignal([given, this.#over.signal], (signal) =>
+        retryWatch(this, signal, report, () => engine.untilGone!(key, signal)),
+      ).finally(this.#holdProcess());
+    }
+    for await (const event of this.watch(key, { signal: given })) {
+      if (event.type === 'delete' && event.key === key) return;
+      if (event.type === 'resync' && !event.entries.some((entry) => entry.key === key)) return;
+    }
+  }
+
+  /** The signal of a call that may begin. @throws its reason; ClosedError */
+  #begin(options: CallOptions): AbortSignal | undefined {
+    if (this.#closing !== null) throw new ClosedError(`the store (${this.engine})`);
+    return checkSignal(checkOptions('options', options).signal);
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.#over.abort(new ClosedError(`the store (${this.engine})`));
+    await Promise.all(Array.from(this.#sessions, (session) => session.close()));
+    await this.#engine.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/** The error of a write may bring the news that its session is over. */
+function heeded(error: unknown, session: Session | undefined): unknown {
+  if (session !== undefined && isQuorateError(error, 'session-lost')) loseSession(session);
+  return error;
+}

@@ -1,0 +1,57 @@
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import {
+  CLIENT_KEYS,
+  openClient,
+  type ClientOptions,
+  type ClientSettings,
+  type StateClient,
+} from '../../../replication/state/client.js';
+import type { CoordinationStore } from '../store.js';
+import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
+import { GROUP } from './replica.js';
+import type { StoreStatus } from './service.js';
+import { storeState } from './state.js';
+import { WATCH_MS, type WatchAnswer } from './watch-hub.js';
+
+/** Options of {@link openStoreClient}: those of `openClient`, without a state. */
+export type StoreClientOptions = Omit<ClientOptions<typeof storeState>, 'state'>;
+
+/** How much longer a watch waits for an answer than a member takes, in milliseconds. */
+const GRACE_MS = 10_000;
+
+/**
+ * Opens a client of the members that keep a store, on a transport of yours: from another process or a browser. With Node.js `connectStore`
+ * of `quorate/coordination/node` opens the transport, too.
+ *
+ * @throws whatever `openClient` throws
+ */
+export function openStoreClient(options: StoreClientOptions): CoordinationStore {
+  const keys = `${CLIENT_KEYS} transport members` as const;
+  const { group = GROUP } = checkOptionKeys('openStoreClient', options, keys);
+  return storeOf(openClient({ ...pickOptions(options, keys), group, state: storeState }), options);
+}
+
+/** The store that a client of its state reaches. */
+export function storeOf(
+  client: StateClient<typeof storeState>,
+  options: Pick<ClientSettings, 'clock' | 'random'> & ReportOptions,
+): CoordinationStore {
+  const { clock, random } = options;
+  const access: StoreAccess = {
+    clock: checkClock(clock),
+    with: (settings) => client.with(settings),
+    watch: async (watch, signal) => {
+      const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal };
+      return (await client.ask({ watch }, limit)) as WatchAnswer;
+    },
+    grant: granting(client, random),
+    renew: async (renew, signal) => (await client.ask({ renew }, { signal })) as readonly number[],
+    left: async (left) => (await client.ask({ left })) as readonly number[],
+    revoke: (id) => client.state.revoke(id),
+    status: async (signal) => (await client.ask('status', { signal })) as StoreStatus,
+    close: () => client.close(),
+  };
+  return createEmbeddedStore(access, options);
+}

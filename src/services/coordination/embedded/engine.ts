@@ -1,0 +1,164 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Calls } from '../../../replication/state/define.js';
+import { fromBinary, keyText, toBinary } from '../binary-text.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { StoredEntry, type Entry } from '../entry.js';
+import { conflictError, notHeldError, SessionLostError } from '../errors.js';
+import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
+import type { ChangesAfter, StoreChange } from '../watches.js';
+import type { StoreAccess } from './access.js';
+import type { Change, KeyRow } from './read.js';
+import { rangeOf } from './rows.js';
+import type { storeState } from './state.js';
+
+/** The embedded store as an engine. */
+export class EmbeddedEngine implements StoreEngine {
+  readonly name = 'quorate';
+  readonly caps: StoreCapabilities = { ...USUAL_CAPS, watch: 'push', maxKeyBytes: 4096 };
+  readonly clock: Clock;
+  hasAnswered = false;
+  readonly #access: StoreAccess;
+  readonly #calls: Calls<typeof storeState>;
+  /** All locks of a session come with its signal. */
+  readonly #callsBySignal = new WeakMap<AbortSignal, Calls<typeof storeState>>();
+
+  constructor(access: StoreAccess) {
+    this.clock = access.clock;
+    this.#access = access;
+    this.#calls = access.with({});
+  }
+
+  /** The calls that a signal gives up. */
+  #with(signal: AbortSignal | undefined): Calls<typeof storeState> {
+    if (signal === undefined) return this.#calls;
+    const calls = this.#callsBySignal.get(signal) ?? this.#access.with({ signal });
+    this.#callsBySignal.set(signal, calls);
+    return calls;
+  }
+
+  /** Notes that the store is there. */
+  #answered<Answer>(answer: Answer): Answer {
+    this.hasAnswered = true;
+    return answer;
+  }
+
+  async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
+    const id = this.#answered(await answerTo('openSession', 'reads', this.#access.grant(ttlMs, signal)));
+    return {
+      id,
+      ttlMs,
+      renew: async (until) => (await this.#access.renew([id], until))[0] !== 0,
+      end: async () => void (await this.#access.revoke(id)),
+    };
+  }
+
+  async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
+    const row = this.#answered(await this.#with(signal).get(toBinary(key)));
+    return row === null ? null : toEntry([toBinary(key), row]);
+  }
+
+  put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
+    const written = this.#with(signal).put(toBinary(key), toBinary(value), conditions.session, plain(conditions));
+    return written.then(this.#toRevision, (error: unknown) => {
+      throw explained('put', error, key, conditions);
+    });
+  }
+
+  readonly #toRevision = (revision: number): bigint => BigInt(this.#answered(revision));
+
+  async enqueue(
+    prefix: string,
+    name: string,
+    value: string | Uint8Array,
+    session: string | undefined,
+    signal?: AbortSignal,
+  ): Promise<Enqueued> {
+    const key = prefix + name;
+    try {
+      const calls = this.#with(signal);
+      const place = calls.enqueue(toBinary(prefix), toBinary(key), toBinary(value), session);
+      const [revision, previous] = this.#answered(await place);
+      return { revision: BigInt(revision), previous: previous && toEntry(previous) };
+    } catch (error) {
+      throw explained('enqueue', error, key, { ifRevision: 0n });
+    }
+  }
+
+  async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
+    try {
+      return this.#answered(await this.#with(signal).remove(toBinary(key), plain(conditions)));
+    } catch (error) {
+      throw explained('delete', error, key, conditions);
+    }
+  }
+
+  async list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing> {
+    const range = rangeOf(toBinary(prefix));
+    const listing = this.#with(signal).range({ ...range, ...(limit !== undefined && { limit }) });
+    const { rows, revision } = this.#answered(await answerTo('list', 'reads', listing));
+    return { entries: rows.map(toEntry), revision: BigInt(revision) };
+  }
+
+  async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
+    const row = this.#answered(await this.#with(signal).previous(toBinary(prefix), Number(revision)));
+    return row && toEntry(row);
+  }
+
+  async changesAfter(prefix: string, revision: bigint, signal?: AbortSignal): Promise<ChangesAfter> {
+    const answer = await this.#access.watch({ ...rangeOf(toBinary(prefix)), after: Number(revision) }, signal);
+    return { changes: answer.changes && answer.changes.map(toChange), revision: BigInt(answer.revision) };
+  }
+
+  close(): Promise<void> {
+    return this.#access.close();
+  }
+}
+
+/** As the functions of the state take them; `undefined` for none. */
+function plain({ ifRevision, guard }: WriteConditions): { ifRevision?: number; guard?: [string, number] } | undefined {
+  if (ifRevision === undefined && guard === undefined) return undefined;
+  return {
+    ...(ifRevision !== undefined && { ifRevision: Number(ifRevision) }),
+    ...(guard !== undefined && { guard: [toBinary(guard.key), Number(guard.token)] }),
+  };
+}
+
+/** What a function of the state refused, as all stores say it. */
+function explained(call: string, cause: unknown, key: string, { ifRevision = 0n, guard }: WriteConditions): unknown {
+  if (isQuorateError(cause, 'conflict')) return conflictError(key, ifRevision, { cause });
+  if (isQuorateError(cause, 'not-held')) return notHeldError(guard!, { cause });
+  if (isQuorateError(cause, 'session-lost')) return new SessionLostError('the store has ended it', { cause });
+  return errorOf(call, 'writes', cause);
+}
+
+/** A row as an entry of a store. */
+export function toEntry([key, [value, , revision]]: KeyRow): Entry {
+  return new StoredEntry(keyText(key), fromBinary(value), BigInt(revision));
+}
+
+function toChange([key, revision, row]: Change): StoreChange {
+  if (row !== null) return { type: 'put', entry: toEntry([key, row]) };
+  return { type: 'delete', key: keyText(key), revision: BigInt(revision) };
+}
+
+/** What a call does with the store. */
+type Kind = 'reads' | 'writes';
+
+/** Waits for the answer to a call of the user. @throws as `errorOf` says */
+export async function answerTo<Result>(call: string, kind: Kind, answer: Promise<Result>): Promise<Result> {
+  try {
+    return await answer;
+  } catch (error) {
+    throw errorOf(call, kind, error);
+  }
+}
+
+/** When there is no answer in time, the error names the call of the user, and not the function of the state that stands for it. */
+function errorOf(call: string, kind: Kind, error: unknown): unknown {
+  if (!isQuorateError(error, 'timeout')) return error;
+  const { outcome, cause } = error;
+  const remedy =
+    kind === 'writes' && outcome === 'unknown' ? '. It may have happened: read before you write again' : '';
+  return new QuorateError('timeout', error.message.replace(/^\w+/, call) + remedy, { outcome, cause });
+}

@@ -1,0 +1,142 @@
+import { NumberMap } from '../../../base/collections/number-map.js';
+import type { CollectionKind } from '../../../replication/state/collections/collection.js';
+import type { Row } from './rows.js';
+
+/** What a revision changed: of each key two values, the key and the row that was there before, `null` for none. */
+export type Changes = readonly (string | Row | null)[];
+
+/** What queries see of a {@link History}. */
+export interface HistoryReader {
+  /** How many revisions it has. */
+  readonly size: number;
+  /** The changes of a revision; `undefined` for one that it has not. */
+  get(revision: number): Changes | undefined;
+}
+
+/** The changes of the last revisions. */
+export interface History extends HistoryReader {
+  /** Adds a revision, whose rows are frozen. Returns how many bytes it takes. */
+  add(revision: number, changes: Changes): number;
+  /** Forgets a revision that it has. Returns how many bytes it took. */
+  forget(revision: number): number;
+}
+
+/** What a row takes besides its key and its value. */
+export const ROW_BYTES = 100;
+
+/**
+ * A collection of {@link Changes}. Snapshots hold it as an `orderedMap` with six values for each change, the form that all versions read.
+ * In memory it refers to rows instead of copying them.
+ */
+export function history(): CollectionKind<History, HistoryReader> {
+  return { kind: 'orderedMap', create: (log) => new RecentChanges(log) };
+}
+
+type ChangeLog = Parameters<CollectionKind['create']>[0];
+type Collection = ReturnType<CollectionKind['create']>;
+
+/** Most revisions change one key. Such a revision is one object instead of three, so the garbage collector has less to copy. */
+class Revision {
+  readonly number: number;
+  /** Counted once: to look at old rows again would take longer than all else. */
+  readonly bytes: number;
+  /** The only key, with its former row; or the changes of several. */
+  readonly #changed: string | Changes;
+  readonly #before: Row | null;
+
+  constructor(number: number, changes: Changes) {
+    const [key, before] = changes;
+    const isSingle = changes.length === 2 && typeof key === 'string';
+    this.number = number;
+    this.bytes = bytesOf(changes);
+    this.#changed = isSingle ? key : changes;
+    this.#before = isSingle ? (before as Row | null) : null;
+  }
+
+  get changes(): Changes {
+    return typeof this.#changed === 'string' ? [this.#changed, this.#before] : this.#changed;
+  }
+}
+
+class RecentChanges implements History, Collection {
+  readonly #log: ChangeLog;
+  readonly #revisions = new NumberMap<Revision>();
+
+  constructor(log: ChangeLog) {
+    this.#log = log;
+  }
+
+  get size(): number {
+    return this.#revisions.size;
+  }
+
+  get(revision: number): Changes | undefined {
+    return this.#revisions.get(revision)?.changes;
+  }
+
+  add(revision: number, changes: Changes): number {
+    this.#log.requireOpen();
+    this.#log.note(this, revision, undefined);
+    const added = new Revision(revision, changes);
+    this.#revisions.set(revision, added);
+    return added.bytes;
+  }
+
+  forget(revision: number): number {
+    this.#log.requireOpen();
+    const before = this.#revisions.get(revision)!;
+    this.#log.note(this, revision, before);
+    this.#revisions.delete(revision);
+    return before.bytes;
+  }
+
+  undo(revision: number, before: Revision | undefined): void {
+    if (before === undefined) this.#revisions.delete(revision);
+    else this.#revisions.set(revision, before);
+  }
+
+  current(revision: number): unknown {
+    const changes = this.get(revision);
+    return changes && stored(changes);
+  }
+
+  /** In the order of the revisions, whatever was taken back. */
+  records(): Iterable<readonly unknown[]> {
+    return recordsOf(this.#revisions.values());
+  }
+
+  load([revision, parts]: [number, StoredChanges]): void {
+    this.#revisions.set(revision, new Revision(revision, restored(parts)));
+  }
+}
+
+function* recordsOf(revisions: readonly Revision[]): Generator<readonly unknown[]> {
+  for (const { number, changes } of revisions) yield [number, stored(changes)];
+}
+
+function bytesOf(changes: Changes): number {
+  let bytes = 0;
+  for (let at = 0; at < changes.length; at += 2) {
+    bytes += (changes[at] as string).length + ((changes[at + 1] as Row | null)?.[0].length ?? 0) + ROW_BYTES;
+  }
+  return bytes;
+}
+
+/** Of each key six values: the key and those of the row, with `null` as the first of them where there was none. */
+type StoredChanges = readonly (string | number | null)[];
+
+const ROW_PARTS = 5;
+const NO_ROW = [null, 0, 0, 0, ''] as const;
+
+function stored(changes: Changes): StoredChanges {
+  return changes.flatMap((part, at) => (at % 2 === 0 ? (part as string) : ((part as Row | null) ?? NO_ROW)));
+}
+
+function restored(parts: StoredChanges): Changes {
+  const changes: (string | Row | null)[] = [];
+  for (let at = 0; at < parts.length; at += 1 + ROW_PARTS) {
+    const row = parts.slice(at + 1, at + 1 + ROW_PARTS);
+    changes.push(parts[at] as string, row[0] === null ? null : (Object.freeze(row) as unknown as Row));
+  }
+  return changes;
+}

@@ -1,0 +1,180 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { Report } from '../../../base/core/report.js';
+import { Deadlines, retryForever } from '../../../base/waiting/index.js';
+import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
+import { whenLasting } from '../background.js';
+import type { storeState } from './state.js';
+
+/** What a {@link LeaseKeeper} needs. */
+export interface LeaseKeeperOptions {
+  readonly replica: Pick<Replica<typeof storeState, ReplicaNode>, 'state' | 'local' | 'node'>;
+  readonly clock: Clock;
+  readonly random: (() => number) | undefined;
+  /** Gets commands that keep failing. */
+  readonly report: Report;
+}
+
+/** The pauses after commands that failed. */
+const PAUSES = { backoffMs: 200, maxBackoffMs: 1000 };
+
+/** How many leases one command ends. */
+const MOST_AT_ONCE = 1000;
+
+/**
+ * Ends leases whose owners are silent, on the member that leads. Renewals do not go through the log: the leader remembers them. So a new
+ * leader gives each lease its whole time again, and ends none before.
+ */
+export class LeaseKeeper {
+  readonly #replica: LeaseKeeperOptions['replica'];
+  readonly #clock: Clock;
+  readonly #options: LeaseKeeperOptions;
+  /** When each lease ends, by this member's clock. */
+  readonly #ends = new Map<string, number>();
+  readonly #deadlines: Deadlines<string>;
+  /** Whose time is over. */
+  readonly #due = new Set<string>();
+  /** The number under which this member may end leases; `null` while it does not lead. */
+  #number: number | null = null;
+  /** The last lease that it knows of. */
+  #lastLease = 0;
+  #isEnding = false;
+  readonly #over = new AbortController();
+  /** Counts the changes of the leader: what was begun before the last one is void. */
+  #run = 0;
+  /** Ends when this member has a number, or does not lead. */
+  #takeover: Promise<void>;
+
+  constructor(options: LeaseKeeperOptions) {
+    const { replica, clock } = (this.#options = options);
+    this.#replica = replica;
+    this.#clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#ends.size,
+      isOpen: (id, deadline) => this.#ends.get(id) === deadline,
+      expire: (id) => this.#expire(id),
+    });
+    replica.node.on('leader', () => {
+      this.#takeover = this.#leaderChanged();
+    });
+    this.#takeover = this.#leaderChanged();
+  }
+
+  get #leads(): boolean {
+    const { id, leader } = this.#replica.node.status();
+    return leader === id && !this.#over.signal.aborted;
+  }
+
+  async #leaderChanged(): Promise<void> {
+    const run = ++this.#run;
+    this.#forget();
+    await this.#retry(async () => {
+      if (!this.#leads || run !== this.#run) return;
+      const number = await this.#replica.state.keep();
+      if (run !== this.#run) return;
+      this.#number = number;
+      this.applied();
+    });
+  }
+
+  /** Repeats an attempt until it succeeds, or the member is closed. */
+  async #retry(attempt: () => Promise<void>): Promise<void> {
+    const { clock, random, report } = this.#options;
+    const options = { ...PAUSES, clock, random, signal: this.#over.signal };
+    await retryForever(options, attempt, whenLasting(clock, report)).catch(() => this.#forget());
+  }
+
+  #forget(): void {
+    this.#number = null;
+    this.#lastLease = 0;
+    this.#ends.clear();
+    this.#due.clear();
+    this.#deadlines.close();
+  }
+
+  /** To be called each time that the member has applied something: there may be new leases. */
+  applied(): void {
+    if (this.#number === null) return;
+    const { local } = this.#replica;
+    const { keeper, lastLease } = local.head();
+    if (keeper !== this.#number) return void (this.#takeover = this.#leaderChanged()); // by a late call of a former leader
+    while (lastLease > this.#lastLease) {
+      const leases = local.leasesAfter(this.#lastLease);
+      if (leases.length === 0) return void (this.#lastLease = lastLease);
+      for (const [number, id, ttlMs] of leases) {
+        this.#lastLease = number;
+        this.#extend(id, this.#clock.now() + ttlMs);
+      }
+    }
+  }
+
+  #extend(id: string, end: number): void {
+    this.#ends.set(id, end);
+    this.#deadlines.add(id, end);
+  }
+
+  /**
+   * Waits until this member leads for certain and knows each lease.
+   *
+   * @throws NotLeaderError; what `read` of a log throws
+   */
+  async #requireLeading(): Promise<void> {
+    const { node, local } = this.#replica;
+    if (this.#number === null) await this.#takeover;
+    const number = this.#number;
+    if (number !== null) await node.read();
+    if (number === null || this.#number !== number || local.head().keeper !== number)
+      throw new NotLeaderError(this.#leads ? null : node.status().leader);
+  }
+
+  /**
+   * Renews leases; resolves with the TTL of each, 0 for one that has ended.
+   *
+   * @throws NotLeaderError; what `read` of a log throws
+   */
+  async renew(ids: readonly string[]): Promise<number[]> {
+    const now = this.#clock.now(); // another leader may have counted from any later moment
+    await this.#requireLeading();
+    return this.#replica.local.ttls(ids).map((ttlMs, at) => {
+      const id = ids[at]!;
+      if (ttlMs === 0 || this.#due.has(id)) return 0;
+      this.#extend(id, Math.max(now + ttlMs, this.#ends.get(id) ?? 0));
+      return ttlMs;
+    });
+  }
+
+  /** How long each lease has left, in milliseconds; below 0 for one that has ended. @throws as {@link LeaseKeeper.renew} */
+  async left(ids: readonly string[]): Promise<number[]> {
+    await this.#requireLeading();
+    const now = this.#clock.now();
+    return ids.map((id) => (this.#ends.has(id) ? Math.max(this.#ends.get(id)! - now, 0) : -1));
+  }
+
+  #expire(id: string): void {
+    this.#ends.delete(id);
+    this.#due.add(id);
+    if (!this.#isEnding) void this.#endDue();
+  }
+
+  async #endDue(): Promise<void> {
+    this.#isEnding = true;
+    await Promise.resolve(); // more may be due now
+    while (this.#number !== null && this.#due.size > 0) {
+      await this.#retry(async () => {
+        if (this.#number === null) return;
+        const ids = [...this.#due].slice(0, MOST_AT_ONCE);
+        await this.#replica.state.expire(this.#number, ids);
+        for (const id of ids) this.#due.delete(id);
+      });
+    }
+    this.#isEnding = false;
+  }
+
+  /** Ends it: the next leader takes over. */
+  close(): void {
+    this.#over.abort();
+    this.#run++;
+    this.#forget();
+  }
+}

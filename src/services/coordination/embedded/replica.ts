@@ -1,0 +1,124 @@
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
+import { reporter, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import { withLimit } from '../../../base/waiting/index.js';
+import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import {
+  LOG_REPLICA_KEYS,
+  openReplica,
+  openReplicaOn,
+  REPLICA_KEYS,
+  type LogReplicaOptions,
+  type NodeParts,
+  type Replica,
+  type ReplicaNode,
+  type ReplicaOptions,
+} from '../../../replication/state/replica.js';
+import type { CoordinationStore } from '../store.js';
+import { createEmbeddedStore, granting, type StoreAccess } from './access.js';
+import { StoreService, type StoreContents, type StoreStatus } from './service.js';
+import { storeState } from './state.js';
+
+/** A replica of a store, whose functions are for this package alone. */
+type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof storeState, Node>;
+
+/**
+ * The options of a replica, without those that are for its state.
+ *
+ * @inline
+ */
+export type WithoutState<Options> = Omit<Options, 'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'>;
+
+/** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
+export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>>;
+
+/** A member of a cluster that keeps a store: the store as its process sees it, and the member. */
+export interface StoreMember<Node extends ReplicaNode = Replica['node']>
+  extends CoordinationStore, Pick<StoreReplica<Node>, 'node' | 'transport' | 'journal' | 'status' | 'ready' | 'serve'> {
+  /** What this member has of the store, without asking others. */
+  contents(): StoreContents;
+}
+
+/** The group of a store, so that another state can use the same transport and journal. */
+export const GROUP = 'store';
+
+/**
+ * How long a member waits until its session has ended, in milliseconds: the last one that stops has no majority. Then the session ends with its
+ * TTL.
+ */
+const REVOKE_WITHIN_MS = 1000;
+
+/**
+ * Opens a member that keeps a replicated store, on a transport and a journal of yours. With Node.js `openStore` of
+ * `quorate/coordination/node` opens those, too. Closing it ends its sessions, and hands over first if it leads.
+ *
+ * @throws whatever `openReplica` throws
+ */
+export async function openStoreReplica(options: StoreReplicaOptions): Promise<StoreMember> {
+  const known = pickOptions(checkOptionKeys('openStoreReplica', options, REPLICA_KEYS), REPLICA_KEYS);
+  return openMemberBy(options, (settings) => openReplica({ ...known, ...settings }));
+}
+
+/**
+ * As {@link openStoreReplica}, on any replicated log:
+ * `openStoreReplicaOn({ transport, journal }, (parts) => MultiPaxosNode.open({ ...parts, members }))`.
+ *
+ * @param openNode - opens the node with the parts that it gets
+ */
+export async function openStoreReplicaOn<Node extends ReplicaNode>(
+  options: WithoutState<LogReplicaOptions<typeof storeState>>,
+  openNode: (parts: NodeParts) => Promise<Node>,
+): Promise<StoreMember<Node>> {
+  const known = pickOptions(checkOptionKeys('openStoreReplicaOn', options, LOG_REPLICA_KEYS), LOG_REPLICA_KEYS);
+  return openMemberBy(options, (settings) => openReplicaOn({ ...known, ...settings }, openNode));
+}
+
+/** What a store adds to the options of its replica. */
+export interface StoreSettings {
+  readonly state: typeof storeState;
+  readonly group: string;
+  readonly onRequest: (body: unknown, signal?: AbortSignal) => unknown;
+}
+
+/** Opens a member whose replica is opened by a function. */
+export async function openMemberBy<Node extends ReplicaNode>(
+  options: Pick<StoreReplicaOptions, 'clock' | 'random' | 'group'> & ReportOptions,
+  open: (settings: StoreSettings) => Promise<StoreReplica<Node>>,
+): Promise<StoreMember<Node>> {
+  const { random, group = GROUP } = options;
+  const clock = checkClock(options.clock);
+  const report = reporter(options, 'the leader of the store cannot end leases');
+  let service: StoreService | null = null;
+  const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
+    if (service === null) throw new NotLeaderError(null); // it is being opened
+    return service.answer(body, signal);
+  };
+  const replica = await open({ state: storeState, group, onRequest });
+  const opened = (service = new StoreService(replica, { clock, random, report }));
+  const access: StoreAccess = {
+    clock,
+    with: (settings) => replica.with(settings),
+    watch: (request, signal) => opened.watch(request, signal),
+    grant: granting(replica, random),
+    renew: (renew, signal) => replica.ask({ renew }, { signal }) as Promise<readonly number[]>,
+    left: (left) => replica.ask({ left }) as Promise<readonly number[]>,
+    revoke: (id) => {
+      const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the end of a session' };
+      return withLimit(limit, (signal) => replica.with({ signal }).revoke(id));
+    },
+    status: (signal) => replica.ask('status', { signal }) as Promise<StoreStatus>,
+    async close() {
+      opened.close();
+      await replica.stop();
+    },
+  };
+  return Object.assign(createEmbeddedStore(access, options), {
+    node: replica.node,
+    transport: replica.transport,
+    journal: replica.journal,
+    status: replica.status.bind(replica),
+    ready: replica.ready.bind(replica),
+    serve: replica.serve.bind(replica),
+    contents: () => opened.contents(),
+  });
+}

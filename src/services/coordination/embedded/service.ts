@@ -1,0 +1,137 @@
+import { MalformedError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { NotLeaderError } from '../../../replication/log/log-errors.js';
+import type { ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
+import { LeaseKeeper, type LeaseKeeperOptions } from './lease-keeper.js';
+import type { storeState } from './state.js';
+import { WatchHub, type WatchAnswer, type WatchRequest } from './watch-hub.js';
+
+/** What clients ask the leader for besides the calls of the state. */
+export type StoreRequest =
+  | { readonly watch: WatchRequest }
+  /** Leases that live on. */
+  | { readonly renew: readonly string[] }
+  /** Leases whose time that is left is asked for. */
+  | { readonly left: readonly string[] }
+  | 'status';
+
+/** How a store is, as its leader sees it. */
+export interface StoreStatus {
+  readonly leader: NodeId;
+  /** The revision of the last write. */
+  readonly revision: number;
+  readonly keys: number;
+  readonly leases: number;
+  /** What keys and values take. */
+  readonly bytes: number;
+  readonly members: readonly MemberStatus[];
+  /** What keeps members from their work, in words. */
+  readonly problems: readonly string[];
+}
+
+/** How a member is, as the leader sees it. */
+export interface MemberStatus {
+  readonly id: NodeId;
+  readonly address: string | null;
+  readonly voter: boolean;
+  /** How many entries of the log it lacks. */
+  readonly lag: number;
+  /** How long the leader has heard nothing of it, in milliseconds. */
+  readonly silentMs: number;
+}
+
+/** What a member has of a store, and does for it. */
+export interface StoreContents extends Pick<StoreStatus, 'revision' | 'keys' | 'leases' | 'bytes'> {
+  /** Keys that end with their lease: locks that are held or waited for, leaders, registered services. */
+  readonly leasedKeys: number;
+  /** Watches that wait for a change on this member. */
+  readonly watches: number;
+}
+
+/** What the leader of some logs knows of another member. */
+type Lag = Pick<MemberStatus, 'id' | 'lag' | 'silentMs'>;
+
+/** What a member does for a store besides its state: watches and leases. */
+export class StoreService {
+  readonly #replica: Replica<typeof storeState, ReplicaNode>;
+  readonly #hub: WatchHub;
+  readonly #keeper: LeaseKeeper;
+  readonly #unsubscribe: () => void;
+
+  constructor(replica: Replica<typeof storeState, ReplicaNode>, options: Omit<LeaseKeeperOptions, 'replica'>) {
+    this.#replica = replica;
+    this.#hub = new WatchHub(replica.local, options.clock);
+    this.#keeper = new LeaseKeeper({ ...options, replica });
+    this.#unsubscribe = replica.onApplied(() => {
+      this.#hub.applied();
+      this.#keeper.applied();
+    });
+    replica.node.on('leader', () => this.#hub.release());
+  }
+
+  /** Answers a {@link StoreRequest} from outside. */
+  answer(body: unknown, signal?: AbortSignal): Promise<WatchAnswer | number[]> | StoreStatus {
+    const request = parse(body);
+    if (request === 'status') return this.#status();
+    if ('renew' in request) return this.#keeper.renew(request.renew);
+    if ('left' in request) return this.#keeper.left(request.left);
+    this.#requireLeading(); // a member that is cut off would know of no change
+    return this.watch(request.watch, signal);
+  }
+
+  #requireLeading(): void {
+    const { id, leader } = this.#replica.node.status();
+    if (leader !== id) throw new NotLeaderError(leader);
+  }
+
+  #status(): StoreStatus {
+    this.#requireLeading();
+    const status: ReplicatedLogStatus & { readonly peers?: readonly Lag[] } = this.#replica.status();
+    const { id, members: voters, addresses, peers = [], problems = [] } = status;
+    const members = Object.entries(addresses).map(([member, address]): MemberStatus => {
+      const { lag = 0, silentMs = 0 } = peers.find((peer) => peer.id === member) ?? {};
+      return { id: member, address, voter: voters.includes(member), lag, silentMs: Math.round(silentMs) };
+    });
+    const texts = problems.map(({ member, message, remedy }) => `${member}: ${message}; ${remedy}`);
+    return { leader: id, ...this.#replica.local.size(), members, problems: texts };
+  }
+
+  /** What this member has now. */
+  contents(): StoreContents {
+    const { local } = this.#replica;
+    return { ...local.size(), leasedKeys: local.leased(), watches: this.#hub.waiting };
+  }
+
+  /** Waits for changes that this member applies. */
+  async watch(request: WatchRequest, signal?: AbortSignal): Promise<WatchAnswer> {
+    // A watch that has seen more than this member waits for it. If it still has, the store has lost data.
+    if (request.after > this.#replica.local.head().revision) await this.#replica.node.read({ signal });
+    return this.#hub.changes(request, signal);
+  }
+
+  close(): void {
+    this.#unsubscribe();
+    this.#hub.close();
+    this.#keeper.close();
+  }
+}
+
+/** @throws MalformedError */
+function parse(body: unknown): StoreRequest {
+  if (body === 'status') return body;
+  const { watch, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
+  if (isTexts(renew)) return { renew };
+  if (isTexts(left)) return { left };
+  const { from, to, after } = Object(watch) as Partial<Record<keyof WatchRequest, unknown>>;
+  const isRange = typeof from === 'string' && (to === undefined || typeof to === 'string');
+  if (isRange && typeof after === 'number' && after >= 0)
+    return { watch: { from, after, ...(to !== undefined && { to }) } };
+  throw new MalformedError(
+    'members do not know such a request; the client may have a newer version: upgrade them first',
+  );
+}
+
+function isTexts(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((text) => typeof text === 'string');
+}

@@ -1,0 +1,111 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { toBinary } from '../binary-text.js';
+import { checkKey, checkPrefix, checkRevision, checkValue } from '../checks.js';
+import type { Entry } from '../entry.js';
+import type { Session } from '../session.js';
+import type { CoordinationStore, Listing } from '../store.js';
+import { signalOf } from '../waits.js';
+import { accessOf } from './access.js';
+import { answerTo, toEntry } from './engine.js';
+import { rangeOf } from './rows.js';
+import type { Comparison, Operation } from './transaction.js';
+
+/** A condition of a {@link StoreTransaction}: the key has this revision, `0n` for none, or this value. */
+export type StoreCondition =
+  { readonly key: string; readonly revision: bigint } | { readonly key: string; readonly value: string | Uint8Array };
+
+/** A step of a {@link StoreTransaction}. */
+export type StoreStep =
+  | { readonly put: string; readonly value: string | Uint8Array; readonly session?: Session }
+  | { readonly delete: string }
+  | { readonly get: string };
+
+/** Steps that happen together, or others. */
+export interface StoreTransaction {
+  /** All must hold. @defaultValue none */
+  readonly if?: readonly StoreCondition[];
+  /** What is done if they do; each key is written once. */
+  readonly then: readonly StoreStep[];
+  /** What is done otherwise. @defaultValue nothing */
+  readonly else?: readonly StoreStep[];
+}
+
+/** What came of a {@link StoreTransaction}. */
+export interface TransactionOutcome {
+  /** Whether the conditions held. */
+  readonly succeeded: boolean;
+  /** The last revision of the store: that of the steps, if they wrote something. */
+  readonly revision: bigint;
+  /** What each step found: `get` what is there, `put` and `delete` what was there before; `null` for nothing. */
+  readonly entries: readonly (Entry | null)[];
+}
+
+/**
+ * Compares and writes several keys of an embedded store at one revision.
+ *
+ * @throws QuorateError with code `not-supported` for another store, `duplicate-key` when a key is written twice, `too-large` beyond 128
+ * steps; and what a `put` throws
+ */
+export async function transact(
+  store: CoordinationStore,
+  transaction: StoreTransaction,
+  options: CallOptions = {},
+): Promise<TransactionOutcome> {
+  const access = accessOf(store);
+  const { if: conditions = [], then, else: otherwise = [] } = checkOptions('transaction', transaction);
+  checkOptionKeys('a transaction', transaction, 'if then else');
+  const answer = access.with({ signal: signalOf('transact', options) }).transact({
+    compare: checkList('if', conditions, 'conditions').map((condition) => toComparison(store, condition)),
+    success: checkList('then', then, 'steps').map((step) => toOperation(store, step)),
+    failure: checkList('else', otherwise, 'steps').map((step) => toOperation(store, step)),
+  });
+  const { succeeded, revision, results } = await answerTo('transact', 'writes', answer);
+  const entries = results.map((result) => {
+    const row = result.type === 'range' ? result.result.rows[0] : result.type === 'put' ? result.previous : undefined;
+    const found = result.type === 'delete' ? result.previous[0] : row;
+    return found === undefined || found === null ? null : toEntry(found);
+  });
+  return { succeeded, revision: BigInt(revision), entries };
+}
+
+function toComparison(store: CoordinationStore, condition: StoreCondition): Comparison {
+  const key = toBinary(checkKey(store, condition.key));
+  const range = { from: key, to: `${key}\0`, is: '=' } as const;
+  if ('value' in condition) return { ...range, what: 'value', than: toBinary(checkValue(store, condition.value)) };
+  return { ...range, what: 'modified', than: Number(checkRevision('revision', condition.revision)) };
+}
+
+function toOperation(store: CoordinationStore, step: StoreStep): Operation {
+  if ('put' in step) {
+    step.session?.requireValid();
+    const [key, value] = [toBinary(checkKey(store, step.put)), toBinary(checkValue(store, step.value))];
+    return { type: 'put', key, value, lease: step.session?.id ?? '', withPrevious: true };
+  }
+  const name = 'delete' in step ? step.delete : 'get' in step ? step.get : undefined;
+  if (name === undefined) throw new InvalidOptionError('a step', step, 'one of { put, value }, { delete } and { get }');
+  const key = toBinary(checkKey(store, name));
+  const range = { from: key, to: `${key}\0` };
+  return 'delete' in step ? { type: 'delete', range, withPrevious: true } : { type: 'range', request: range };
+}
+
+/**
+ * What an embedded store had under a prefix at an earlier revision.
+ *
+ * @throws QuorateError with code `not-supported` for another store, `compacted` for a revision that is forgotten, `future-revision`
+ */
+export async function listAt(
+  store: CoordinationStore,
+  prefix: string,
+  revision: bigint,
+  options: CallOptions = {},
+): Promise<Listing> {
+  const range = rangeOf(toBinary(checkPrefix(store, prefix)));
+  const at = Number(checkRevision('revision', revision));
+  const listing = accessOf(store)
+    .with({ signal: signalOf('listAt', options) })
+    .range({ ...range, revision: at });
+  const { rows } = await answerTo('listAt', 'reads', listing);
+  return { entries: rows.map(toEntry), revision };
+}

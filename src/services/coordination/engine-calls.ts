@@ -1,0 +1,65 @@
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
+import { deferred, watchLimit } from '../../base/waiting/index.js';
+
+/** What {@link EngineCalls} are made with. */
+export interface EngineCallsOptions {
+  /** The name of the engine, for messages. */
+  readonly engine: string;
+  readonly clock: Clock;
+  /** How long a call may take, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+/** How many calls may be under way. What comes beyond is refused: an engine that is so far behind answers none in time. */
+const MOST_OPEN = 10_000;
+
+/** The calls of an engine that are under way. Each ends when it has its answer, when its time is over or its signal aborts, and on closing. */
+export class EngineCalls {
+  readonly #options: EngineCallsOptions;
+  readonly #open = new Set<(reason: unknown) => void>();
+  #isClosed = false;
+
+  constructor(options: EngineCallsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Waits for an answer, and keeps the process alive: a driver that has lost its connection may have nothing open.
+   *
+   * @param action - gets a signal that aborts when the caller has given up
+   * @throws TimeoutError; ClosedError; OverloadedError; the reason of the signal
+   */
+  async run<Result>(given: AbortSignal | undefined, action: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    const { engine, clock, timeoutMs } = this.#options;
+    if (this.#isClosed) throw this.#closedError();
+    if (this.#open.size >= MOST_OPEN) throw new OverloadedError(`the calls to ${engine}`, MOST_OPEN);
+    const call = new AbortController();
+    const { promise, resolve, reject } = deferred<Result>();
+    const giveUp = (reason: unknown): void => {
+      reject(reason);
+      call.abort(reason);
+    };
+    const timeOut = (): void => giveUp(new TimeoutError(engine, timeoutMs));
+    const end = watchLimit({ clock, timeoutMs, signal: given }, timeOut, giveUp);
+    this.#open.add(giveUp);
+    try {
+      action(call.signal).then(resolve, reject);
+      return await promise;
+    } finally {
+      end();
+      this.#open.delete(giveUp);
+    }
+  }
+
+  /** Rejects all calls. Closing twice is harmless. */
+  close(): void {
+    this.#isClosed = true;
+    const reason = this.#closedError();
+    for (const giveUp of this.#open) giveUp(reason);
+  }
+
+  #closedError(): ClosedError {
+    return new ClosedError(`the store (${this.#options.engine})`);
+  }
+}

@@ -1,0 +1,51 @@
+import type { ErrorCode } from '../../base/core/error-table.js';
+import { isQuorateError, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.js';
+import type { WriteConditions } from './engine.js';
+import type { Guard } from './store.js';
+
+/** A session ended before its owner ended it. Code `session-lost`: what was held by it may belong to others by now. */
+export class SessionLostError extends QuorateError {
+  static override get name(): string {
+    return 'SessionLostError';
+  }
+
+  constructor(why: string, options: QuorateErrorOptions = {}) {
+    super('session-lost', `the session is lost: ${why}; its keys and locks are gone, so take them again`, options);
+  }
+}
+
+/** The key has another revision than the caller expected. Code `conflict`: read it again before the next write. */
+export function conflictError(key: string, ifRevision: bigint, options?: QuorateErrorOptions): QuorateError {
+  const found = ifRevision === 0n ? 'exists already' : `does not have revision ${ifRevision}`;
+  return new QuorateError(
+    'conflict',
+    `the key ${JSON.stringify(key)} ${found}; read it before you write again`,
+    options,
+  );
+}
+
+/** The lock of a guarded write is lost. Code `not-held`. */
+export function notHeldError({ key, token }: Guard, options?: QuorateErrorOptions): QuorateError {
+  const message = `the lock ${JSON.stringify(key)} with token ${token} is no longer held; nothing was written`;
+  return new QuorateError('not-held', message, options);
+}
+
+/** The engine cannot be reached, or cannot answer. Code `unavailable`. */
+export function unavailableError(engine: string, why: string, options?: QuorateErrorOptions): QuorateError {
+  return new QuorateError('unavailable', `${engine} gives no answer: ${why}`, { outcome: 'unknown', ...options });
+}
+
+/** Takes the answer of an engine whose own functions check the conditions of a write. @throws QuorateError when they did not hold */
+export function requireWritten(refusal: unknown, key: string, { ifRevision, guard }: WriteConditions): void {
+  if (refusal === 'conflict') throw conflictError(key, ifRevision!);
+  if (refusal === 'not-held') throw notHeldError(guard!);
+  if (refusal === 'session-lost') throw new SessionLostError('the engine has ended it');
+}
+
+/** The result of a request, or `null` when it is refused with this code. */
+export function unlessRefused<Result>(code: ErrorCode, request: Promise<Result>): Promise<Result | null> {
+  return request.catch((error: unknown) => {
+    if (isQuorateError(error, code)) return null;
+    throw error;
+  });
+}

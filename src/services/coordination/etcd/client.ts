@@ -1,0 +1,154 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import { linkAbort, onAbort } from '../../../base/waiting/index.js';
+import type { User } from '../checks.js';
+import { EngineCalls } from '../engine-calls.js';
+import { unavailableError } from '../errors.js';
+import { Endpoints, type HttpSettings } from '../requests/endpoints.js';
+import { networkError, readAnswerText, readLines } from '../requests/fetch.js';
+import { readAnswer } from './answers.js';
+
+/** The settings of a store on etcd. */
+export interface EtcdSettings extends HttpSettings {
+  /** `null` for a cluster without authentication. */
+  readonly user: User | null;
+}
+
+/** A request, and what is made of its answer. */
+export interface EtcdRequest<Answer, Result> {
+  /** Below `/v3/`. */
+  readonly path: string;
+  readonly body: object;
+  readonly signal?: AbortSignal | undefined;
+  readonly decode: (answer: Answer) => Result;
+}
+
+/** Several answers to one request. */
+export interface EtcdStream<Result> {
+  readonly first: Result;
+  readonly others: AsyncIterable<Result>;
+}
+
+/** How a request is sent. */
+interface Request {
+  readonly path: string;
+  readonly body: object;
+  /** Aborts when the caller has given up. */
+  readonly signal: AbortSignal;
+  /** Whether it may be sent again though the first one may have had an effect. */
+  readonly isRepeatable: boolean;
+}
+
+type Read<Result> = (response: Response, url: string, endpoint: string) => Promise<Result>;
+
+/** Requests to the JSON gateway of etcd. */
+export class EtcdClient {
+  readonly #options: EtcdSettings;
+  readonly #endpoints: Endpoints;
+  readonly #calls: EngineCalls;
+  /** What stands for the user; `''` without authentication. */
+  #token: Promise<string> | null = null;
+
+  constructor(options: EtcdSettings) {
+    const { endpoints, callTimeoutMs: timeoutMs, clock } = options;
+    this.#options = options;
+    this.#endpoints = new Endpoints(endpoints);
+    this.#calls = new EngineCalls({ engine: 'etcd', clock, timeoutMs });
+  }
+
+  /** Asks for something, again if there is no answer. */
+  read<Answer, Result>(request: EtcdRequest<Answer, Result>): Promise<Result> {
+    return this.#call(request, true);
+  }
+
+  /** Changes something: never twice. */
+  write<Answer, Result>(request: EtcdRequest<Answer, Result>): Promise<Result> {
+    return this.#call(request, false);
+  }
+
+  #call<Answer, Result>(request: EtcdRequest<Answer, Result>, isRepeatable: boolean): Promise<Result> {
+    const { path, body, decode } = request;
+    return this.#calls.run(request.signal, (signal) =>
+      this.#authorized({ path, body, signal, isRepeatable }, readWhole(decode)),
+    );
+  }
+
+  /** Opens a stream of answers, which lasts until the signal aborts or its server falls silent, and resolves when the first one is there. */
+  open<Answer, Result>(request: EtcdRequest<Answer, Result>, end: AbortSignal): Promise<EtcdStream<Result>> {
+    const { path, body, decode } = request;
+    const cut = new AbortController();
+    return this.#calls.run(end, (until) => {
+      linkAbort(cut, [end, until]); // neither outlives the stream
+      return this.#authorized(
+        { path, body, signal: cut.signal, isRepeatable: true },
+        async (response, url, endpoint) => {
+          const others = readEach(response, url, decode);
+          const { value, done } = await others.next();
+          if (done === true) throw unavailableError('etcd', `${url} ended its answer at once`);
+          if (!end.aborted) onAbort(end, linkAbort(cut, [this.#endpoints.untilSilent(endpoint)]));
+          return { first: value, others };
+        },
+      );
+    });
+  }
+
+  /** Rejects calls under way, and later ones. */
+  close(): void {
+    this.#calls.close();
+  }
+
+  /** Sends a request with the token that is there, and once more with a new one: etcd forgets them after minutes. */
+  async #authorized<Result>(request: Request, read: Read<Result>): Promise<Result> {
+    const token = this.#token ?? this.#renewToken();
+    try {
+      return await this.#ask(request, await token, read);
+    } catch (error) {
+      if (this.#options.user === null || !isQuorateError(error, 'unauthorized')) throw error;
+    }
+    return this.#ask(request, await (this.#token === token ? this.#renewToken() : this.#token!), read);
+  }
+
+  #renewToken(): Promise<string> {
+    const token = this.#authenticate();
+    token.catch(() => (this.#token = null));
+    return (this.#token = token);
+  }
+
+  async #authenticate(): Promise<string> {
+    const { user } = this.#options;
+    if (user === null) return '';
+    const decode = ({ token }: { readonly token: string }): string => token;
+    try {
+      return await this.#calls.run(undefined, (signal) =>
+        this.#ask({ path: 'auth/authenticate', body: user, signal, isRepeatable: true }, '', readWhole(decode)),
+      );
+    } catch (error) {
+      if (isQuorateError(error) && error.message.includes('authentication is not enabled')) return '';
+      throw error;
+    }
+  }
+
+  #ask<Result>({ path, body, signal, isRepeatable }: Request, token: string, read: Read<Result>): Promise<Result> {
+    return this.#endpoints.ask(isRepeatable, signal, async (endpoint) => {
+      const url = `${endpoint}/v3/${path}`;
+      const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: token }) };
+      const init = { method: 'POST', headers, body: JSON.stringify(body), signal };
+      try {
+        return await read(await this.#options.fetch(url, init), url, endpoint);
+      } catch (error) {
+        throw networkError('etcd', url, error, signal);
+      }
+    });
+  }
+}
+
+function readWhole<Answer, Result>(decode: (answer: Answer) => Result): Read<Result> {
+  return async (response, url) => readAnswer(await readAnswerText(response), response.status, url, decode);
+}
+
+async function* readEach<Answer, Result>(
+  response: Response,
+  url: string,
+  decode: (answer: Answer) => Result,
+): AsyncGenerator<Result, void, undefined> {
+  for await (const line of readLines(response)) yield readAnswer(line, response.status, url, decode);
+}

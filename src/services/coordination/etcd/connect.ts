@@ -1,0 +1,48 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkUser } from '../checks.js';
+import { checkEndpoints } from '../requests/endpoints.js';
+import { checkFetch, type Fetch } from '../requests/fetch.js';
+import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import type { CoordinationStore } from '../store.js';
+import { EtcdEngine } from './engine.js';
+
+/** Options of {@link connectEtcd}. */
+export interface EtcdOptions extends ServerStoreOptions {
+  /**
+   * The URLs of the servers, such as `https://10.0.0.1:2379`. One of them is used at a time.
+   *
+   * @defaultValue `'http://127.0.0.1:2379'`
+   */
+  readonly endpoints?: string | readonly string[];
+  /** The user, where etcd has authentication. @defaultValue none */
+  readonly username?: string;
+  readonly password?: string;
+  /** What all keys in etcd begin with. Stores with different prefixes have nothing in common. @defaultValue `''` */
+  readonly prefix?: string;
+  /** What sends requests: one of your own can bring certificates along. @defaultValue `fetch` of the platform */
+  readonly fetch?: Fetch;
+}
+
+/**
+ * Opens a store on etcd 3.4 or newer, by its JSON gateway.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
+ */
+export async function connectEtcd(options: EtcdOptions = {}): Promise<CoordinationStore> {
+  const { endpoints = EXAMPLE, prefix = '' } = checkOptions('options', options);
+  checkOptionKeys('connectEtcd', options, `endpoints username password prefix fetch ${SERVER_KEYS}`);
+  const settings = checkServerOptions(options);
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  const engine = new EtcdEngine({
+    ...settings,
+    prefix,
+    endpoints: checkEndpoints(endpoints, EXAMPLE),
+    user: checkUser(options),
+    fetch: checkFetch(options.fetch),
+  });
+  return startStore(engine, options, () => engine.list('', undefined, 1));
+}
+
+const EXAMPLE = 'http://127.0.0.1:2379';

@@ -1,0 +1,178 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { QuorateError } from '../../../base/core/errors.js';
+import { toBase64 } from '../binary-text.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import type { Entry } from '../entry.js';
+import { conflictError, notHeldError } from '../errors.js';
+import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
+import type { StoreChange } from '../watches.js';
+import type { Header, RangeAnswer, TxnAnswer } from './answers.js';
+import { EtcdClient, type EtcdSettings } from './client.js';
+import { Keys } from './keys.js';
+import { followRange, type RangeWatch } from './watch.js';
+
+/** How many entries etcd lists in one answer: more take it so long that others wait. */
+const PAGE = 10_000;
+
+/** Of several entries the one that was written last. */
+const NEWEST = { sort_target: 'MOD', sort_order: 'DESCEND', limit: 1 };
+
+const revisionOf = ({ revision = '0' }: Header): bigint => BigInt(revision);
+
+/** A store on etcd. */
+export class EtcdEngine implements StoreEngine {
+  readonly name = 'etcd';
+  readonly caps: StoreCapabilities = {
+    ...USUAL_CAPS,
+    watch: 'push',
+    maxValueBytes: 1024 * 1024, // a request may have half as much again
+  };
+  /** Each listing says it, also the one that the connection begins with. */
+  cluster: string | undefined;
+  readonly clock: Clock;
+  readonly #client: EtcdClient;
+  readonly #keys: Keys;
+  readonly #random: (() => number) | undefined;
+
+  constructor(settings: EtcdSettings) {
+    this.#random = settings.random;
+    this.#client = new EtcdClient(settings);
+    this.#keys = new Keys(settings.prefix);
+    this.clock = settings.clock;
+  }
+
+  async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
+    const client = this.#client;
+    const granted = await client.write({
+      path: 'lease/grant',
+      body: { TTL: Math.ceil(ttlMs / 1000) },
+      signal,
+      decode: ({ ID, TTL }: { readonly ID: string; readonly TTL: string }) => [BigInt(ID), BigInt(TTL)] as const,
+    });
+    const id = String(granted[0]);
+    const renew = (until: AbortSignal): Promise<boolean> => {
+      const decode = ({ TTL }: { readonly TTL?: string }): boolean => Number(TTL) > 0; // absent when the lease is over
+      return client.read({ path: 'lease/keepalive', body: { ID: id }, signal: until, decode });
+    };
+    const end = (): Promise<void> => client.read({ path: 'lease/revoke', body: { ID: id }, decode: () => {} });
+    return { id, ttlMs: Number(granted[1]) * 1000, renew, end };
+  }
+
+  get(key: string, signal?: AbortSignal): Promise<Entry | null> {
+    return this.#range({ key: this.#keys.encode(key) }, signal, (found) => this.#firstOf(found));
+  }
+
+  async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
+    return this.#write(key, conditions, [this.#put(key, value, conditions.session)], signal, (answer) => {
+      if (answer.succeeded === true) return revisionOf(answer.header);
+      throw this.#refusal(key, conditions, answer);
+    });
+  }
+
+  delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
+    const deletion = { request_delete_range: { key: this.#keys.encode(key) } };
+    return this.#write(key, conditions, [deletion], signal, (answer) => {
+      const [first] = answer.responses ?? [];
+      if (answer.succeeded === true) return Number(first?.response_delete_range?.deleted) > 0;
+      if (this.#firstOf(first?.response_range) === null) return false;
+      throw this.#refusal(key, conditions, answer);
+    });
+  }
+
+  enqueue(
+    prefix: string,
+    name: string,
+    value: string | Uint8Array,
+    session: string | undefined,
+    signal?: AbortSignal,
+  ): Promise<Enqueued> {
+    const key = prefix + name;
+    const conditions = { ifRevision: 0n };
+    const before = { request_range: { ...this.#keys.startingWith(prefix), ...NEWEST } };
+    return this.#write(key, conditions, [before, this.#put(key, value, session)], signal, (answer) => {
+      if (answer.succeeded !== true) throw this.#refusal(key, conditions, answer);
+      return { revision: revisionOf(answer.header), previous: this.#firstOf(answer.responses?.[0]?.response_range) };
+    });
+  }
+
+  #put(key: string, value: string | Uint8Array, session: string | undefined): object {
+    return { request_put: { key: this.#keys.encode(key), value: toBase64(value), lease: session } };
+  }
+
+  /** Writes if the conditions hold; otherwise gets the key and that of the lock. */
+  #write<Result>(
+    key: string,
+    { ifRevision, guard }: WriteConditions,
+    success: readonly object[],
+    signal: AbortSignal | undefined,
+    decode: (answer: TxnAnswer) => Result,
+  ): Promise<Result> {
+    const compare: object[] = [];
+    const failure = [{ request_range: { key: this.#keys.encode(key) } }];
+    const require = (of: string, revision: bigint): void => {
+      compare.push({ key: this.#keys.encode(of), target: 'MOD', result: 'EQUAL', mod_revision: String(revision) });
+    };
+    if (ifRevision !== undefined) require(key, ifRevision);
+    if (guard !== undefined) {
+      require(guard.key, guard.token);
+      failure.push({ request_range: { key: this.#keys.encode(guard.key) } });
+    }
+    return this.#client.write({ path: 'kv/txn', body: { compare, success, failure }, signal, decode });
+  }
+
+  #refusal(key: string, { ifRevision, guard }: WriteConditions, { responses = [] }: TxnAnswer): QuorateError {
+    if (guard !== undefined && this.#firstOf(responses[1]?.response_range)?.revision !== guard.token) {
+      return notHeldError(guard);
+    }
+    return conflictError(key, ifRevision ?? 0n);
+  }
+
+  async list(prefix: string, signal?: AbortSignal, limit = Infinity): Promise<Listing> {
+    const range = this.#keys.startingWith(prefix);
+    const entries: Entry[] = [];
+    let revision = 0n; // the latest one, and then that of the first page
+    for (let { key } = range, hasMore = true; hasMore;) {
+      const page = { ...range, key, revision: String(revision), limit: Math.min(limit - entries.length, PAGE) };
+      hasMore = await this.#range(page, signal, ({ header, kvs = [], more = false }) => {
+        for (const kv of kvs) entries.push(this.#keys.entry(kv));
+        if (revision === 0n) revision = revisionOf(header);
+        this.cluster ??= header.cluster_id;
+        if (kvs.length > 0) key = this.#keys.after(entries.at(-1)!.key);
+        return more && kvs.length > 0 && entries.length < limit;
+      });
+    }
+    return { entries, revision };
+  }
+
+  async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
+    if (revision <= 1n) return null; // 0 would stand for no limit
+    const range = { ...this.#keys.startingWith(prefix), ...NEWEST, max_mod_revision: String(revision - 1n) };
+    return this.#range(range, signal, (found) => this.#firstOf(found));
+  }
+
+  #range<Result>(
+    range: object,
+    signal: AbortSignal | undefined,
+    decode: (found: RangeAnswer) => Result,
+  ): Promise<Result> {
+    return this.#client.read({ path: 'kv/range', body: range, signal, decode });
+  }
+
+  #firstOf({ kvs: [first] = [] }: Pick<RangeAnswer, 'kvs'> = {}): Entry | null {
+    return first === undefined ? null : this.#keys.entry(first);
+  }
+
+  subscribe(
+    prefix: string,
+    push: (change: StoreChange) => void,
+    gap: () => void,
+    options?: Pick<RangeWatch, 'signal' | 'report'>,
+  ): Promise<() => void> {
+    const parts = { client: this.#client, keys: this.#keys, clock: this.clock, random: this.#random };
+    return followRange({ ...parts, ...options!, prefix, push, gap }); // the store always gives them
+  }
+
+  async close(): Promise<void> {
+    this.#client.close();
+  }
+}

@@ -1,0 +1,125 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import type { Report } from '../../../base/core/report.js';
+import { backOffMs, linkAbort, onDeadline, pauseInBackground, retryTemporary } from '../../../base/waiting/index.js';
+import { whenLasting } from '../background.js';
+import { revisionOf, type StoreChange } from '../watches.js';
+import { refusedWatchError, type WatchAnswer } from './answers.js';
+import type { EtcdClient, EtcdStream } from './client.js';
+import type { Keys } from './keys.js';
+
+/** What {@link followRange} follows. */
+export interface RangeWatch {
+  readonly client: EtcdClient;
+  readonly keys: Keys;
+  readonly clock: Clock;
+  readonly random: (() => number) | undefined;
+  /** Gives up opening the first stream. */
+  readonly signal: AbortSignal;
+  /** Gets outages that last. */
+  readonly report: Report;
+  readonly prefix: string;
+  push(change: StoreChange): void;
+  /** Is called when changes were missed. Then the watch is over. */
+  gap(): void;
+}
+
+/**
+ * How long a stream is used, in milliseconds. A connection that was cut without notice stays silent, and so does a server that has lost
+ * the others. Node.js ends a silent stream after 300,000.
+ */
+const STREAM_MS = 60_000;
+
+/** The pauses before a stream that ended is opened again. */
+const PAUSES = { backoffMs: 50, maxBackoffMs: 1000 };
+
+/** Tells the changes of some keys, across cuts. Resolves once none is missed; what it returns ends it. */
+export async function followRange(watch: RangeWatch): Promise<() => void> {
+  const over = new AbortController();
+  const unlink = linkAbort(over, [watch.signal]);
+  const stream = await open(watch, 0n, over.signal).finally(unlink);
+  void follow(watch, stream, over.signal);
+  return () => over.abort();
+}
+
+async function follow(watch: RangeWatch, first: Stream, over: AbortSignal): Promise<void> {
+  const { clock, random } = watch;
+  let { revision } = first.first;
+  const reopen = (): Promise<Stream> => {
+    const failed = whenLasting(clock, watch.report);
+    const attempt = (): Promise<Stream> => openAgain(watch, revision, over);
+    const mayRetry = (error: unknown): boolean => isTemporary(error) && (failed(error), true);
+    return retryTemporary({ ...PAUSES, clock, random, signal: over }, attempt, mayRetry);
+  };
+  try {
+    for (let stream = first; ; stream = await reopen()) {
+      if (stream.first.revision < revision) return watch.gap(); // etcd has lost data, and would wait for that revision
+      const cancel = onDeadline(clock, STREAM_MS, stream.end);
+      try {
+        for await (const { changes, revision: upTo, isOver } of stream.others) {
+          if (isOver) return watch.gap();
+          for (const change of changes) if (revisionOf(change) > revision) watch.push(change);
+          revision = upTo;
+        }
+      } catch {
+        // What was cut goes on where it was.
+      } finally {
+        cancel();
+        stream.end();
+      }
+      await pauseInBackground(clock, backOffMs(PAUSES, 1, random), over);
+    }
+  } catch {
+    watch.gap(); // the next subscription fails with the reason
+  }
+}
+
+/** Asks for something first, which only a server can answer that is in touch with the others. */
+async function openAgain(watch: RangeWatch, revision: bigint, over: AbortSignal): Promise<Stream> {
+  const range = { ...watch.keys.startingWith(watch.prefix), limit: 1, keys_only: true };
+  await watch.client.read({ path: 'kv/range', body: range, signal: over, decode: () => {} });
+  return open(watch, revision, over);
+}
+
+/** What a stream tells at a time. */
+interface News {
+  readonly changes: readonly StoreChange[];
+  /** Up to here all was told. */
+  readonly revision: bigint;
+  /** Whether etcd has ended the watch: what it should tell next was compacted. */
+  readonly isOver: boolean;
+}
+
+interface Stream extends EtcdStream<News> {
+  readonly end: () => void;
+}
+
+/**
+ * @param revision - the last one that was seen; `0n` to begin with the next change. The stream begins with this revision and not
+ *   with the next one: if etcd has compacted just that, it leaves out deletions and reports no error.
+ */
+async function open({ client, keys, prefix }: RangeWatch, revision: bigint, over: AbortSignal): Promise<Stream> {
+  const connection = new AbortController();
+  const create_request = { ...keys.startingWith(prefix), start_revision: String(revision), progress_notify: true };
+  const decode = (answer: WatchAnswer): News => {
+    const { header, events = [], canceled: isOver = false, cancel_reason: reason } = answer;
+    if (isOver && reason !== undefined) throw refusedWatchError(reason);
+    const changes = events.map(({ type, kv }): StoreChange => {
+      if (type !== 'DELETE') return { type: 'put', entry: keys.entry(kv) };
+      return { type: 'delete', key: keys.decode(kv.key), revision: BigInt(kv.mod_revision) };
+    });
+    const last = changes.at(-1);
+    return { changes, revision: last === undefined ? BigInt(header.revision ?? 0) : revisionOf(last), isOver };
+  };
+  const unlink = linkAbort(connection, [over]);
+  const end = (): void => {
+    unlink();
+    connection.abort();
+  };
+  try {
+    return { ...(await client.open({ path: 'watch', body: { create_request }, decode }, connection.signal)), end };
+  } catch (error) {
+    end();
+    throw error;
+  }
+}

@@ -1,0 +1,130 @@
+import type { Clock } from '../../base/core/clock.js';
+import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.js';
+import { checkClock } from '../../base/core/system.js';
+import { pauseInBackground } from '../../base/waiting/index.js';
+import type { StoreOptions } from './background.js';
+import { createStore, STORE_KEYS } from './create-store.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.js';
+import { StoredEntry, type Entry } from './entry.js';
+import { conflictError, notHeldError, SessionLostError } from './errors.js';
+import { USUAL_CAPS, type CoordinationStore, type Listing, type StoreCapabilities } from './store.js';
+import type { StoreChange } from './watches.js';
+
+/** Options of {@link memoryStore}. */
+export interface MemoryStoreOptions extends StoreOptions {
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/**
+ * A store in the memory of this process, for tests: all that use it share the object. Nothing survives the process, and no other
+ * process sees it.
+ */
+export function memoryStore(options: MemoryStoreOptions = {}): CoordinationStore {
+  const { clock } = checkOptionKeys('memoryStore', checkOptions('options', options), `clock ${STORE_KEYS}`);
+  return createStore(new MemoryEngine(checkClock(clock)), pickOptions(options, STORE_KEYS));
+}
+
+interface Row {
+  readonly entry: Entry;
+  readonly session: string | undefined;
+}
+
+/** What is in the memory of this process. */
+export class MemoryEngine implements StoreEngine {
+  readonly name = 'memory';
+  readonly isInProcess = true;
+  readonly caps: StoreCapabilities = { ...USUAL_CAPS, watch: 'push' };
+  readonly clock: Clock;
+  readonly #rows = new Map<string, Row>();
+  /** When each session ends, unless it is renewed. */
+  readonly #sessions = new Map<string, number>();
+  readonly #watchers = new Set<(change: StoreChange) => void>();
+  #revision = 0n;
+  #sessionCount = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  async openSession(ttlMs: number): Promise<EngineSession> {
+    const id = `session-${++this.#sessionCount}`;
+    const extend = (): void => void this.#sessions.set(id, this.clock.now() + ttlMs);
+    extend();
+    void this.#expireLater(id);
+    const renew = async (): Promise<boolean> => {
+      const isAlive = this.#sessions.has(id);
+      if (isAlive) extend();
+      return isAlive;
+    };
+    return { id, ttlMs, renew, end: async () => this.#end(id) };
+  }
+
+  async #expireLater(id: string): Promise<void> {
+    for (let at = this.#sessions.get(id); at !== undefined; at = this.#sessions.get(id)) {
+      const left = at - this.clock.now();
+      if (left <= 0) return this.#end(id);
+      await pauseInBackground(this.clock, left);
+    }
+  }
+
+  #end(id: string): void {
+    this.#sessions.delete(id);
+    for (const [key, { session }] of this.#rows) if (session === id) this.#remove(key);
+  }
+
+  async get(key: string): Promise<Entry | null> {
+    return this.#rows.get(key)?.entry ?? null;
+  }
+
+  async put(key: string, value: string | Uint8Array, conditions: PutConditions): Promise<bigint> {
+    const { session } = conditions;
+    this.#require(key, conditions);
+    if (session !== undefined && !this.#sessions.has(session)) throw new SessionLostError('the store has ended it');
+    const entry = new StoredEntry(key, typeof value === 'string' ? value : new Uint8Array(value), ++this.#revision);
+    this.#rows.set(key, { entry, session });
+    this.#tell({ type: 'put', entry });
+    return entry.revision;
+  }
+
+  async delete(key: string, conditions: WriteConditions): Promise<boolean> {
+    if (!this.#rows.has(key)) return false;
+    this.#require(key, conditions);
+    this.#remove(key);
+    return true;
+  }
+
+  #require(key: string, { ifRevision, guard }: WriteConditions): void {
+    const revisionOf = (of: string): bigint => this.#rows.get(of)?.entry.revision ?? 0n;
+    if (guard !== undefined && revisionOf(guard.key) !== guard.token) throw notHeldError(guard);
+    if (ifRevision !== undefined && revisionOf(key) !== ifRevision) throw conflictError(key, ifRevision);
+  }
+
+  #remove(key: string): void {
+    this.#rows.delete(key);
+    this.#tell({ type: 'delete', key, revision: ++this.#revision });
+  }
+
+  #tell(change: StoreChange): void {
+    for (const push of this.#watchers) push(change);
+  }
+
+  async list(prefix: string): Promise<Listing> {
+    const entries = Array.from(this.#rows.values(), ({ entry }) => entry).filter(({ key }) => key.startsWith(prefix));
+    entries.sort((a, b) => (a.key < b.key ? -1 : 1));
+    return { entries, revision: this.#revision };
+  }
+
+  async subscribe(prefix: string, push: (change: StoreChange) => void): Promise<() => void> {
+    const watcher = (change: StoreChange): void => {
+      const { key } = change.type === 'put' ? change.entry : change;
+      if (key.startsWith(prefix)) push(change);
+    };
+    this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
+  }
+
+  async close(): Promise<void> {
+    for (const id of this.#sessions.keys()) this.#end(id);
+  }
+}

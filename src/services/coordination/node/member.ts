@@ -1,0 +1,41 @@
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
+import { stopOnSignals } from '../../../base/waiting/shutdown.js';
+import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.js';
+import { MEMBER_KEYS, openMember, type MemberOptions } from '../../../replication/state/node/member.js';
+import { storeOf } from '../embedded/client.js';
+import { GROUP, openMemberBy, type StoreMember, type WithoutState } from '../embedded/replica.js';
+import { storeState } from '../embedded/state.js';
+import type { CoordinationStore } from '../store.js';
+
+/** Options of {@link openStore}: those of `openMember`, without a state. */
+export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>>;
+
+/**
+ * Opens a member that keeps a replicated store: listens on TCP, keeps its journal in files, and serves clients. With itself as the only
+ * member it works alone, for development.
+ *
+ * @throws whatever `openMember` of `quorate/state/node` throws
+ */
+export async function openStore(options: OpenStoreOptions): Promise<StoreMember> {
+  checkOptionKeys('openStore', options, MEMBER_KEYS);
+  const { stopOnSignals: stops, ...others } = pickOptions(options, MEMBER_KEYS);
+  const store = await openMemberBy(options, (settings) => openMember({ ...others, ...settings }));
+  if (stops !== true) return store;
+  const release = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
+  const close = store.close.bind(store);
+  return Object.assign(store, { close: () => close().finally(release) });
+}
+
+/** Options of {@link connectStore}: those of `connect`, without a state. */
+export type ConnectStoreOptions = Omit<ConnectOptions<typeof storeState>, 'state'>;
+
+/**
+ * Connects over TCP with the members that keep a store. Resolves at once: the first call finds the leader.
+ *
+ * @throws whatever `connect` of `quorate/state/node` throws
+ */
+export async function connectStore(options: ConnectStoreOptions): Promise<CoordinationStore> {
+  checkOptionKeys('connectStore', options, CONNECT_KEYS);
+  const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
+  return storeOf(client, options);
+}

@@ -1,0 +1,97 @@
+import { checkNumber } from '../../../base/core/options.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { checkName } from '../checks.js';
+import { SessionLostError, unlessRefused } from '../errors.js';
+import type { CoordinationStore } from '../store.js';
+import { retryCall, withLockOptions, type LockOptions } from '../waits.js';
+import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
+
+const REVISION = /^\d{1,24}$/;
+
+/** The places of waits that failed, which the store may still have. The next wait deletes them first, or its process would count twice. */
+const givenUp = new WeakMap<CoordinationStore, Set<string>>();
+
+/**
+ * Lets processes wait for each other: when so many have come, all of them go on, and the next ones form the next round. So one barrier is
+ * enough for those who begin together and end together: they wait twice.
+ *
+ * All are woken at once, since all may go on.
+ */
+export class Barrier {
+  readonly #store: CoordinationStore;
+  readonly #parties: number;
+  readonly #places: Queue;
+  /** Its value is the revision of the last place that may go on. It stays when the processes are gone. */
+  readonly #gate: string;
+
+  /**
+   * @param parties - how many wait for each other: the same number in all processes
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   */
+  constructor(store: CoordinationStore, name: string, parties: number, options?: OwnerOptions) {
+    this.#store = store;
+    this.#parties = checkNumber('parties', parties, { min: 1 });
+    this.#places = new Queue(store, `barriers/${checkName(name)}/`, checkOwnerOptions('Barrier', options));
+    this.#gate = `${this.#places.prefix}gate`;
+  }
+
+  /**
+   * Waits until all have come. Processes that died or gave up do not count, once the store knows of it.
+   *
+   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
+   * @throws SessionLostError when this process was cut off for too long: the others may have gone on without it
+   */
+  wait(options: LockOptions = {}): Promise<void> {
+    const what = `the barrier ${this.#places.prefix}`;
+    return withLockOptions(this.#store, { call: 'wait', what }, options, (signal) => this.#join(signal));
+  }
+
+  async #join(signal: AbortSignal | undefined): Promise<void> {
+    const store = this.#store;
+    const former = givenUp.get(store) ?? new Set<string>();
+    givenUp.set(store, former);
+    for (const key of former) {
+      await retryCall(store, signal, () => store.delete(key, { signal }));
+      former.delete(key);
+    }
+    let own: string | undefined;
+    try {
+      await this.#places.join((turn) => this.#pass(turn), signal, { waits: true, onKey: (key) => (own = key) });
+    } catch (error) {
+      if (own !== undefined) former.add(own);
+      throw error;
+    }
+  }
+
+  async #pass({ place, signal }: Turn): Promise<void> {
+    const store = this.#store;
+    for (;;) {
+      const { entries } = await retryCall(store, signal, () => store.list(this.#places.prefix, { signal }));
+      if (!entries.some(({ key }) => key === place.key)) throw new SessionLostError('the engine has ended it');
+      const gate = entries.find(({ key }) => key === this.#gate);
+      const passed = gate !== undefined && REVISION.test(gate.text) ? BigInt(gate.text) : 0n;
+      if (place.token <= passed) break;
+      const places = entries.filter((entry) => entry !== gate && entry.revision > passed);
+      const last = places.map(({ revision }) => revision).sort((a, b) => (a < b ? -1 : 1))[this.#parties - 1];
+      const known = gate?.revision ?? 0n;
+      if (last === undefined) await untilChanged(store, this.#gate, known, { signal });
+      else await this.#open(last, known, signal);
+    }
+    void place.release();
+  }
+
+  /** Lets all places up to a revision go on, unless another process was faster. */
+  async #open(last: bigint, ifRevision: bigint, signal: AbortSignal): Promise<void> {
+    const put = (): Promise<bigint> => this.#store.put(this.#gate, `${last}`, { ifRevision, signal });
+    await unlessRefused('conflict', retryCall(this.#store, signal, put));
+  }
+}
+
+/** Waits until a key has another revision than the one that is known; `0n` for none. */
+async function untilChanged(store: CoordinationStore, key: string, known: bigint, options: CallOptions): Promise<void> {
+  for await (const event of store.watch(key, options)) {
+    if (event.type !== 'resync') return;
+    if ((event.entries.find((entry) => entry.key === key)?.revision ?? 0n) !== known) return;
+  }
+}

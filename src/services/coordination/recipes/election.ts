@@ -1,0 +1,81 @@
+import { ClosedError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { withAnySignal } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
+import { checkName } from '../checks.js';
+import type { CoordinationStore, WatchOptions } from '../store.js';
+import { retryWatch, signalOf, type LockOptions } from '../waits.js';
+import type { Grant } from './grant.js';
+import { QueueLock } from './queue-lock.js';
+import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queue.js';
+
+/**
+ * Lets processes choose one of them to lead. When the leader resigns, dies or is cut off, the next one that has campaigned leads. A former
+ * leader may not know yet: send the `token` of its grant along with what it decides, and let a `Fence` check it there.
+ *
+ * One object is one candidate.
+ */
+export class Election {
+  readonly #queue: Queue;
+  readonly #lock: QueueLock;
+  readonly #report: Report;
+  #resignation = new AbortController();
+  #leadership: Grant | null = null;
+
+  /**
+   * @param options - `owner` is what others see of the leader, such as its address
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   */
+  constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
+    this.#queue = new Queue(store, `elections/${checkName(name)}/`, checkOwnerOptions('Election', options));
+    this.#lock = new QueueLock(this.#queue, { abortsOnRelease: true });
+    this.#report = reporterOf(store, options ?? {}, WATCH_FAILED);
+  }
+
+  /**
+   * Waits until this process leads, also while the store is away. It does as long as the signal of the grant has not aborted.
+   *
+   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over; ClosedError after `resign`
+   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
+   */
+  async campaign({ signal: given, ...options }: LockOptions = {}): Promise<Grant> {
+    const { signal: resigned } = this.#resignation;
+    const grant = await withAnySignal([given, resigned], (signal) => this.#lock.lock({ ...options, signal }));
+    this.#leadership = grant;
+    if (resigned.aborted) void grant.release(); // in the moment in which it was won
+    resigned.throwIfAborted();
+    return grant;
+  }
+
+  /** Gives up the leadership, whose signal aborts at once, or a campaign that is under way. Resolves once others can lead. */
+  async resign(): Promise<void> {
+    this.#resignation.abort(new ClosedError('the campaign'));
+    this.#resignation = new AbortController();
+    await this.#leadership?.release();
+  }
+
+  /**
+   * Tells who leads: at once, and after each change; `null` for none. A leader of a short time may be left out. Lasts until the signal aborts
+   * or the store closes, and rejects then.
+   */
+  async *observe(options: CallOptions = {}): AsyncGenerator<Holder | null, never, undefined> {
+    const signal = signalOf('observe', options);
+    const { store, prefix } = this.#queue;
+    for (let last: Holder | null | undefined; ;) {
+      const leader = await retryWatch(store, signal, this.#report, () => this.#queue.first(signal));
+      if (last === undefined || leader?.token !== last?.token) yield leader;
+      last = leader;
+      if (leader === null) await untilAny(store, prefix, { signal, onError: this.#report });
+      else await store.untilGone(leader.key, { signal });
+    }
+  }
+}
+
+/** Waits until there is a key with this prefix. */
+async function untilAny(store: CoordinationStore, prefix: string, options: WatchOptions): Promise<void> {
+  for await (const event of store.watch(prefix, options)) {
+    if (event.type === 'put' || (event.type === 'resync' && event.entries.length > 0)) return;
+  }
+}

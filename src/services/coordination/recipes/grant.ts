@@ -1,0 +1,145 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { holdProcess, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
+import { whenLasting } from '../background.js';
+import type { Session } from '../session.js';
+import type { CoordinationStore, Guard } from '../store.js';
+import { retryCall } from '../waits.js';
+import type { Fenced } from './fence.js';
+import { holdingsOf } from './shared-session.js';
+
+/**
+ * A lock that is held, or an office: until it is released or lost. `JSON.stringify` writes what a `Fence` checks of it: `engine`, `cluster`, `token` (as
+ * a text) and `isShared`.
+ */
+export interface Grant extends Guard, AsyncDisposable {
+  /** What stands for the lock in the store. */
+  readonly key: string;
+  /**
+   * Higher than that of each earlier owner: a fencing token. Send it along with each write to the outside, so that the target can refuse what
+   * a former owner sends late.
+   */
+  readonly token: bigint;
+  /** The engine that gave the token: those of two engines cannot be compared. */
+  readonly engine: string;
+  /** Which cluster of that engine, if it has said so: those of two clusters cannot be compared either. */
+  readonly cluster?: string | undefined;
+  /** Whether others may hold it at the same time, as readers do. */
+  readonly isShared: boolean;
+  /** Until when it is certainly held, by the clock of the store; moves on while its owner is alive. */
+  readonly validUntil: number;
+  /** Aborts when the lock is lost: stop what depends on it. That of an `Election` aborts when the leader resigns, too. */
+  readonly signal: AbortSignal;
+  /**
+   * Looks at the clock: a process that was paused notices here, and perhaps later by the signal.
+   *
+   * @throws SessionLostError when it is lost; ClosedError when it was released
+   */
+  requireHeld(): void;
+  /** Gives it back, and resolves once others can have it. Releasing twice is harmless. */
+  release(): Promise<void>;
+}
+
+/** Where the tokens of a store are from, as a `Fence` checks it. */
+export function originOf({ engine, cluster }: CoordinationStore): Pick<Fenced, 'engine' | 'cluster'> {
+  return cluster === undefined ? { engine } : { engine, cluster };
+}
+
+/** Who has a place. */
+export interface Owner {
+  readonly store: CoordinationStore;
+  readonly session: Session;
+  /** Gets the loss of the place, and a release that keeps failing. */
+  readonly report: Report;
+}
+
+/** The event of a lock that is in danger or lost, or cannot be released. */
+export const LOCK_FAILED = 'a lock of the store failed';
+
+/** A place in a queue, or a lock: a key of its own that goes with a session. */
+export class Place implements Grant {
+  readonly key: string;
+  readonly token: bigint;
+  readonly isShared: boolean = false;
+  readonly #owner: Owner;
+  #releasing: Promise<void> | null = null;
+
+  constructor({ store, session, report }: Owner, { key, token }: Guard) {
+    this.key = key;
+    this.token = token;
+    this.#owner = { store, session, report };
+    holdingsOf(session)?.add(this.#owner);
+  }
+
+  get engine(): string {
+    return this.#owner.store.engine;
+  }
+
+  get cluster(): string | undefined {
+    return this.#owner.store.cluster;
+  }
+
+  get validUntil(): number {
+    return this.#owner.session.validUntil;
+  }
+
+  get signal(): AbortSignal {
+    return this.#owner.session.signal;
+  }
+
+  requireHeld(): void {
+    if (this.#releasing !== null) throw new ClosedError(`the lock ${this.key}`);
+    this.#owner.session.requireValid();
+  }
+
+  /** What a `Fence` checks. */
+  toJSON(): Fenced {
+    return { ...originOf(this.#owner.store), token: String(this.token), isShared: this.isShared };
+  }
+
+  release(): Promise<void> {
+    // The loss of a session is reported after its signal aborts, so a release in between must not hide it.
+    if (!this.#owner.session.signal.aborted) holdingsOf(this.#owner.session)?.delete(this.#owner);
+    return (this.#releasing ??= leave(this.#owner, this.key, this.token));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+}
+
+/**
+ * Deletes the key of a place. Tries as long as its session lives: a key that is left over would keep others waiting.
+ *
+ * @param token - leaves a key alone that has another revision: it belongs to another process by now
+ */
+export async function leave({ store, session, report }: Owner, key: string, token?: bigint): Promise<void> {
+  const { signal } = session;
+  if (signal.aborted) return;
+  const options = token === undefined ? {} : { ifRevision: token };
+  let failed: Report | undefined;
+  const mayRetry = (error: unknown): boolean => {
+    if (isQuorateError(error, 'conflict') || isQuorateError(error, 'closed')) return false;
+    (failed ??= whenLasting(store.clock, report))(error);
+    return true;
+  };
+  // Without the signal, with which it would not share a request with others.
+  const leaving = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
+  await whileHeld(store.clock, leaving).catch(() => {}); // the key belongs to another process, or ends with its session
+}
+
+/** Does something under a lock, and gives it back. Keeps the process alive: the action may wait only for the loss. */
+export async function runUnder<Result>(
+  clock: Clock,
+  grant: Grant,
+  action: (grant: Grant) => Result | Promise<Result>,
+): Promise<Result> {
+  const release = holdProcess(clock);
+  try {
+    return await action(grant);
+  } finally {
+    release();
+    await grant.release();
+  }
+}

@@ -1,0 +1,25 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+
+/** A value as it is stored. @throws InvalidOptionError for what JSON cannot say */
+export function toJson(name: string, value: unknown): string {
+  const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(value);
+  } catch {
+    throw new InvalidOptionError(name, value, allowed);
+  }
+  if (text === undefined) throw new InvalidOptionError(name, value, allowed);
+  return text;
+}
+
+/** What a process stored as an object, or `null` when it is anything else. */
+export function parseObject(text: string): object | null {
+  try {
+    const value: unknown = JSON.parse(text);
+    const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
+    return isObject ? value : null;
+  } catch {
+    return null;
+  }
+}

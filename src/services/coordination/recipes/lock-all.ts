@@ -1,0 +1,81 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkList } from '../../../base/core/options.js';
+import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
+import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
+import type { Grant } from './grant.js';
+import type { QueueLock } from './queue-lock.js';
+
+/** Several locks that are held together. */
+export class HeldLocks implements AsyncDisposable {
+  /** In the order in which the locks were given. */
+  readonly grants: readonly Grant[];
+  /** Aborts when one of them is lost. */
+  readonly signal: AbortSignal;
+  readonly #unlink: () => void;
+
+  constructor(grants: readonly Grant[]) {
+    this.grants = grants;
+    const lost = new AbortController();
+    const signals = grants.map(({ signal }) => signal);
+    this.#unlink = linkAbort(lost, signals);
+    this.signal = lost.signal;
+  }
+
+  /** As of `Grant`, for all of them. */
+  requireHeld(): void {
+    for (const grant of this.grants) grant.requireHeld();
+  }
+
+  /** Gives all of them back. */
+  async release(): Promise<void> {
+    this.#unlink();
+    await Promise.all(this.grants.map((grant) => grant.release()));
+  }
+
+  /** As `release`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+}
+
+/**
+ * Waits for several locks of one store. All who use this take them in the same order, so that none of them has what another one waits for.
+ *
+ * @throws TimeoutError with outcome `failed` when `timeoutMs` are over: then none is held
+ * @throws InvalidOptionError for a lock that is given twice
+ */
+export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): Promise<HeldLocks> {
+  const given = checkLocks(checkList('locks', locks, 'locks'));
+  const ordered = given.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
+  const what = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
+  const { store } = given[0]!;
+  const takeAll = async (signal: AbortSignal | undefined): Promise<HeldLocks> => {
+    const held = new Map<QueueLock, Grant>();
+    try {
+      for (const lock of ordered) {
+        // One may be lost while another one is waited for.
+        const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
+        held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any })));
+      }
+      for (const grant of held.values()) grant.requireHeld();
+      return new HeldLocks(given.map((lock) => held.get(lock)!));
+    } catch (error) {
+      for (const grant of held.values()) void grant.release();
+      throw error;
+    }
+  };
+  return withLockOptions(store, { call: 'lockAll', what }, options, (signal) =>
+    retryWhenLost(store, signal, () => takeAll(signal)),
+  );
+}
+
+function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {
+  const [first] = locks;
+  if (first === undefined) throw new InvalidOptionError('locks', locks, 'a list of at least one lock');
+  for (const [at, { store, prefix }] of locks.entries()) {
+    if (store !== first.store) throw new InvalidOptionError('locks', locks, 'locks of the same store');
+    const isTwice = locks.findIndex((lock) => lock.prefix === prefix) !== at;
+    if (isTwice) throw new InvalidOptionError('locks', prefix, 'different locks: who has one would wait for itself');
+  }
+  return locks;
+}

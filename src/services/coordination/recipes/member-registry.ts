@@ -1,0 +1,195 @@
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { Feed, onAbort } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { CHANGES } from '../../../replication/membership/endpoints.js';
+import type { Membership } from '../../../replication/membership/membership.js';
+import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import { checkName } from '../checks.js';
+import { signalOf } from '../waits.js';
+import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
+import {
+  checkOwnInstance,
+  mergeInstances,
+  type RegisteredInstance,
+  type ServiceInstance,
+  type ServiceRegistration,
+  type ServiceRegistry,
+} from './service-instance.js';
+
+/** The entries of metadata that registrations use, of each member: it may have several registries. */
+const usedKeys = /* @__PURE__ */ new WeakMap<Membership, Set<string>>();
+
+/**
+ * A registry without a store: each member of a group of `quorate/membership` says in its metadata which services it offers. An instance is
+ * there until its member leaves or counts as failed.
+ *
+ * Changes reach others by gossip, some time after the call has resolved, and two members may have different lists meanwhile. All instances
+ * of one member share its 512 bytes of metadata. Where that is not enough, use a `Registry`.
+ */
+export class MemberRegistry implements ServiceRegistry {
+  readonly #membership: Membership;
+
+  /** @throws InvalidOptionError */
+  constructor(membership: Membership) {
+    if (typeof (membership as Partial<Membership> | undefined)?.setMetadataEntry !== 'function')
+      throw new InvalidOptionError(
+        'membership',
+        membership,
+        'a Membership: see openMembership; for a store use Registry',
+      );
+    this.#membership = membership;
+  }
+
+  /**
+   * Registers an instance of a service, and resolves once this member lists it.
+   *
+   * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError when the membership is closed
+   */
+  async register(
+    service: string,
+    instance: ServiceInstance,
+    options: CallOptions = {},
+  ): Promise<ServiceRegistration & { close(): Promise<void> }> {
+    const signal = signalOf('register', options);
+    const checked = checkOwnInstance(instance);
+    this.#membership.ended.throwIfAborted();
+    const registration = new MemberRegistration(this.#membership, service, checked);
+    try {
+      await registration.update({}, { signal });
+      return registration;
+    } catch (error) {
+      await registration.deregister();
+      throw error;
+    }
+  }
+
+  /** The instances of a service, by address, as this member knows them. O(members). @throws ClosedError when the membership is closed */
+  async list(service: string, options: CallOptions = {}): Promise<readonly RegisteredInstance[]> {
+    signalOf('list', options);
+    return this.#instances(prefixOf(service));
+  }
+
+  /** Yields all instances of a service, and again when they have changed, until the membership is closed. A slow reader gets the newest list only. */
+  watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
+    const prefix = prefixOf(service);
+    return this.#follow(() => this.#instances(prefix), signalOf('watch', options));
+  }
+
+  /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
+  endpoints(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
+    const prefix = prefixOf(service);
+    return skippingInvalid(this.#follow(() => this.#instances(prefix).map(toEndpoint), signalOf('endpoints', options)));
+  }
+
+  #instances(prefix: string): readonly RegisteredInstance[] {
+    this.#membership.ended.throwIfAborted();
+    const living = this.#membership.members().filter(({ state }) => state === 'alive' || state === 'suspect');
+    // As in a store the newest counts: that of the member that began last, and of its entries the one that it has set last.
+    const entries = living.flatMap(({ metadata, run }) =>
+      Object.entries(metadata)
+        .filter(([key]) => key.startsWith(prefix))
+        .map(([, text]) => ({ text, revision: startOf(run) }))
+        .reverse(),
+    );
+    return mergeInstances(entries);
+  }
+
+  #follow<List>(newest: () => List, signal: AbortSignal | undefined): Feed<List> {
+    const membership = this.#membership;
+    const stop = (): void => {
+      unwatch();
+      for (const name of CHANGES) membership.off(name, changed);
+    };
+    const feed = new Feed({ newest, signal, stop });
+    const changed = (): void => feed.changed();
+    const unwatch = onAbort(membership.ended, () => feed.end());
+    for (const name of CHANGES) membership.on(name, changed);
+    if (membership.ended.aborted) feed.end();
+    return feed;
+  }
+}
+
+function prefixOf(service: string): string {
+  return `service/${checkName(service)}/`;
+}
+
+/** The start time in the text of a gpid. `parseGpid` would bring all the reading of addresses into bundles. */
+function startOf(run: string): bigint {
+  return BigInt(/:(\d+):[^:]*$/.exec(run)?.[1] ?? 0);
+}
+
+/** An entry in the metadata of a member. */
+class MemberRegistration implements ServiceRegistration {
+  readonly #membership: Membership;
+  readonly #service: string;
+  readonly #key: string;
+  #instance: RegisteredInstance;
+  #closing: Promise<void> | null = null;
+
+  constructor(membership: Membership, service: string, instance: RegisteredInstance) {
+    const prefix = prefixOf(service);
+    const used = usedKeys.get(membership) ?? new Set();
+    let number = 0;
+    while (used.has(prefix + number)) number++;
+    this.#key = prefix + number;
+    usedKeys.set(membership, used.add(this.#key));
+    this.#membership = membership;
+    this.#service = service;
+    this.#instance = instance;
+  }
+
+  get instance(): RegisteredInstance {
+    return this.#instance;
+  }
+
+  get isRegistered(): boolean {
+    return (
+      this.#closing === null && !this.#membership.ended.aborted && this.#membership.status().self.state === 'alive'
+    );
+  }
+
+  /** There is always room for it: `true` is shorter than `false`. */
+  drain(options?: CallOptions): Promise<void> {
+    return this.update({ isDraining: true }, options);
+  }
+
+  async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
+    signalOf('update', options);
+    if (this.#closing !== null) throw new ClosedError('the registration');
+    const instance = checkOwnInstance({ ...this.#instance, ...changes });
+    let shown: Promise<void>;
+    try {
+      shown = this.#membership.setMetadataEntry(this.#key, JSON.stringify(instance));
+    } catch (cause) {
+      throw isQuorateError(cause, 'invalid-option') ? tooLargeError(this.#service, cause as InvalidOptionError) : cause;
+    }
+    this.#instance = instance;
+    await shown;
+  }
+
+  deregister(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    usedKeys.get(this.#membership)!.delete(this.#key);
+    try {
+      await this.#membership.setMetadataEntry(this.#key, null);
+    } catch (error) {
+      if (!isQuorateError(error, 'closed')) throw error;
+    }
+  }
+
+  close(): Promise<void> {
+    return this.deregister();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.deregister();
+  }
+}
+
+function tooLargeError(service: string, cause: InvalidOptionError): QuorateError {
+  const problem = `the instance of ${JSON.stringify(service)} does not fit into this member's metadata, and must be ${cause.allowed}`;
+  return new QuorateError('too-large', `${problem}; give it less metadata, or use a Registry with a store`, { cause });
+}

@@ -1,0 +1,115 @@
+import { OverloadedError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Report } from '../../../base/core/report.js';
+import { whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { reporterOf, unlessAway } from '../background.js';
+import { checkName, requireFencing } from '../checks.js';
+import { unlessRefused } from '../errors.js';
+import type { Session } from '../session.js';
+import type { CoordinationStore } from '../store.js';
+import { retryCall, retryWhenLost, signalOf } from '../waits.js';
+import { leave, LOCK_FAILED, Place, type Grant } from './grant.js';
+import type { OwnerOptions } from './queue.js';
+import { sharedSession } from './shared-session.js';
+
+/** Options of {@link NodeNumbers}. A number is held like a lock. */
+export interface NodeNumbersOptions extends OwnerOptions {
+  /** How many numbers there are, from 0; 1 to 65,536. @defaultValue 1024: the 10 bits that Snowflake ids have for them */
+  readonly count?: number;
+}
+
+/** A number that no other process has, until it is released or lost. */
+export interface NodeNumber extends Grant {
+  readonly number: number;
+}
+
+/** Attempts get numbers, so that a process recognises a key that it created when the answer was lost. */
+let attempts = 0;
+
+/**
+ * Gives each process a small number of its own, the lowest that is free: for Snowflake ids, shards or ports.
+ *
+ * A process that was paused may have lost its number: call `requireHeld()` before each id. The next owner may have it a moment later, so ids
+ * with a time in them are unique only if the clocks differ by less than that moment; `ttlMs` after a crash.
+ */
+export class NodeNumbers {
+  readonly #store: CoordinationStore;
+  readonly #prefix: string;
+  readonly #count: number;
+  readonly #ttlMs: number;
+  readonly #owner: string;
+  readonly #report: Report;
+
+  /**
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   */
+  constructor(store: CoordinationStore, name: string, options: NodeNumbersOptions = {}) {
+    const { count = 1024, ttlMs = 15_000, owner = '', unsafe = false } = checkOptions('options', options);
+    checkOptionKeys('NodeNumbers', options, 'count ttlMs owner unsafe onError log');
+    requireFencing(store, unsafe);
+    this.#store = store;
+    this.#prefix = `numbers/${checkName(name)}/`;
+    this.#count = checkNumber('count', count, { min: 1, max: 65_536 });
+    this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
+    this.#owner = owner;
+    this.#report = reporterOf(store, options, LOCK_FAILED);
+  }
+
+  /**
+   * Takes the lowest number that is free. O(numbers taken).
+   *
+   * @throws OverloadedError when all are taken
+   * @throws QuorateError with code `unavailable` when the engine cannot be reached
+   */
+  async take(options?: CallOptions): Promise<NodeNumber> {
+    const given = signalOf('take', options);
+    const taking = retryWhenLost(this.#store, given, async () => {
+      const session = await sharedSession(this.#store, this.#ttlMs, given);
+      return withAnySignal([given, session.signal], (signal) => this.#takeWith(session, signal));
+    });
+    return whileHeld(this.#store.clock, taking);
+  }
+
+  async #takeWith(session: Session, signal: AbortSignal): Promise<NodeNumber> {
+    const store = this.#store;
+    for (;;) {
+      const { entries } = await retryCall(store, signal, () => store.list(this.#prefix, { signal }));
+      const number = this.#lowestFree(new Set(entries.map(({ key }) => key)));
+      const key = this.#prefix + number;
+      const token = await this.#create(key, session, signal);
+      if (token === null) continue;
+      return Object.assign(new Place({ store, session, report: this.#report }, { key, token }), { number });
+    }
+  }
+
+  #lowestFree(taken: ReadonlySet<string>): number {
+    for (let number = 0; number < this.#count; number++) if (!taken.has(this.#prefix + number)) return number;
+    throw new OverloadedError(`the numbers of ${this.#prefix}`, this.#count);
+  }
+
+  /** Resolves with the revision of the new key, or with null when another process has it. */
+  async #create(key: string, session: Session, signal: AbortSignal): Promise<bigint | null> {
+    const store = this.#store;
+    const value = `${this.#owner} ${session.id}-${++attempts}`.trimStart();
+    try {
+      return await retryCall(store, signal, async () => {
+        const revision = await unlessRefused('conflict', store.put(key, value, { ifRevision: 0n, session, signal }));
+        if (revision !== null) return revision;
+        const entry = await store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
+        return entry?.text === value ? entry.revision : null;
+      });
+    } catch (error) {
+      void this.#giveUp(key, value, session);
+      throw error;
+    }
+  }
+
+  /** Removes what an attempt without an answer may have left. */
+  async #giveUp(key: string, value: string, session: Session): Promise<void> {
+    const owner = { store: this.#store, session, report: this.#report };
+    const entry = await owner.store.get(key).catch(unlessAway(owner.report));
+    if (entry?.text === value) await leave(owner, key, entry.revision);
+  }
+}

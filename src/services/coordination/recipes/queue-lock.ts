@@ -1,0 +1,87 @@
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { Entry } from '../entry.js';
+import type { CoordinationStore } from '../store.js';
+import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
+import { runUnder, type Grant } from './grant.js';
+import { findPlace } from './queue-place.js';
+import type { PlaceKind, Queue, Turn } from './queue.js';
+
+/** How a {@link QueueLock} uses its queue. */
+export interface QueueLockOptions extends PlaceKind {
+  /** The group of places that it waits for. @defaultValue `''`: all */
+  readonly rivals?: string;
+}
+
+/**
+ * A lock on a queue: a place is the lock when no rival stands before it. Each of those who wait follows a single key, so that a lock that is
+ * released wakes one process.
+ *
+ * @hideconstructor
+ */
+export class QueueLock {
+  readonly #queue: Queue;
+  readonly #kind: PlaceKind;
+  readonly #rivals: string;
+
+  constructor(queue: Queue, { rivals = '', ...kind }: QueueLockOptions = {}) {
+    this.#queue = queue;
+    this.#kind = kind;
+    this.#rivals = queue.prefix + rivals;
+  }
+
+  /** What the keys of all who hold it or wait for it begin with. */
+  get prefix(): string {
+    return this.#queue.prefix;
+  }
+
+  /** Where it is. */
+  get store(): CoordinationStore {
+    return this.#queue.store;
+  }
+
+  /**
+   * Waits for the lock, also while the store is away.
+   *
+   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
+   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
+   */
+  lock(options: LockOptions = {}): Promise<Grant> {
+    return withLockOptions(this.store, { call: 'lock', what: `the lock ${this.prefix}` }, options, (signal) =>
+      this.#queue.wait((turn) => this.#untilFirst(turn), signal, this.#kind),
+    );
+  }
+
+  /** Takes the lock if it is free; otherwise resolves with null. Throws when the store is away. */
+  async tryLock(options?: CallOptions): Promise<Grant | null> {
+    const take = async (turn: Turn): Promise<Grant | null> => {
+      if ((await this.#rivalBefore(turn)) === null) return turn.place;
+      await turn.place.release();
+      return null;
+    };
+    return this.#queue.join(take, signalOf('tryLock', options), this.#kind);
+  }
+
+  /** Waits for the lock, does something under it, and releases it. Look at the signal of the grant: it may be lost meanwhile. */
+  async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
+    return runUnder(this.store.clock, await this.lock(options), action);
+  }
+
+  async #untilFirst(turn: Turn): Promise<Grant> {
+    const { place, signal } = turn;
+    const { store } = this.#queue;
+    const look = (): Promise<Entry | null> => store.previous(this.#rivals, place.token, { signal });
+    const first = await retryCall(store, signal, () => this.#rivalBefore(turn));
+    for (let rival = first; rival !== null; rival = await retryCall(store, signal, look)) {
+      await store.untilGone(rival.key, { signal });
+    }
+    if (first !== null) await findPlace(store, place.key, signal); // the engine may have ended the session meanwhile
+    place.requireHeld();
+    return place;
+  }
+
+  /** The last one that must go before it is the turn of a place. */
+  async #rivalBefore({ place, previous, signal }: Turn): Promise<Entry | null> {
+    if (previous === null || previous.key.startsWith(this.#rivals)) return previous;
+    return this.#queue.store.previous(this.#rivals, place.token, { signal });
+  }
+}

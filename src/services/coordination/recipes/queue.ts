@@ -1,0 +1,152 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Report, ReportOptions } from '../../../base/core/report.js';
+import { holdProcess, withAnySignal } from '../../../base/waiting/index.js';
+import { reporterOf } from '../background.js';
+import { requireFencing } from '../checks.js';
+import type { Entry } from '../entry.js';
+import type { Session } from '../session.js';
+import type { CoordinationStore, Guard } from '../store.js';
+import { retryWhenLost } from '../waits.js';
+import { LOCK_FAILED } from './grant.js';
+import { takePlace, type QueuePlace } from './queue-place.js';
+import { awaitSession, sharedSession } from './shared-session.js';
+
+/**
+ * Options of locks, elections and all else that processes wait for in a queue. A lost lock is reported, by default as
+ * the store does.
+ */
+export interface OwnerOptions extends ReportOptions {
+  /**
+   * How long the lock outlives an owner that is silent, in milliseconds: how long others wait after a crash.
+   *
+   * @defaultValue 15,000: pauses of processes are shorter, and people wait for that long
+   */
+  readonly ttlMs?: number;
+  /** Who asks, for people who look at the store. @defaultValue `''` */
+  readonly owner?: string;
+  /**
+   * Whether it works on an engine that gives no fencing tokens, and so may have two owners after a failover: for locks that only save work.
+   *
+   * @defaultValue `false`: it refuses
+   */
+  readonly unsafe?: boolean;
+}
+
+/** @throws InvalidOptionError; QuorateError with code `unknown-option` */
+export function checkOwnerOptions(call: string, options: OwnerOptions = {}): OwnerOptions {
+  return checkOptionKeys(call, checkOptions('options', options), 'ttlMs owner unsafe onError log');
+}
+
+/** Who has a lock, or leads. */
+export interface Holder extends Guard {
+  /** How it calls itself: its option `owner`. */
+  readonly owner: string;
+}
+
+/** A place that was just taken. */
+export interface Turn {
+  readonly place: QueuePlace;
+  /** The entry that was the last one before; `null` for none. */
+  readonly previous: Entry | null;
+  /** Aborts when the wait is given up, or the place is lost. */
+  readonly signal: AbortSignal;
+}
+
+/** Which places of a queue are taken. */
+export interface PlaceKind {
+  /** What their names begin with. @defaultValue `''` */
+  readonly group?: string;
+  /** As of `Grant`. @defaultValue `false` */
+  readonly isShared?: boolean;
+  /** Whether the signal of a place aborts when that is released, too. @defaultValue `false` */
+  readonly abortsOnRelease?: boolean;
+}
+
+/** How a queue is joined. */
+interface JoinOptions extends PlaceKind {
+  /** Whether it waits while the store is away. @defaultValue `false`: it asks again only when an answer was lost */
+  readonly waits?: boolean;
+  /** Is told the key of the place before that is asked for. @defaultValue none */
+  readonly onKey?: (key: string) => void;
+}
+
+/** Places that are taken here get numbers, so that each has a name of its own. */
+let places = 0;
+
+/** A queue in a store: its places have the order in which they were taken, and last as long as their owners live. */
+export class Queue {
+  readonly store: CoordinationStore;
+  /** What all its keys begin with. */
+  readonly prefix: string;
+  readonly report: Report;
+  readonly #ttlMs: number;
+  readonly #owner: string;
+
+  /**
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   */
+  constructor(store: CoordinationStore, prefix: string, options: OwnerOptions) {
+    const { ttlMs = 15_000, owner = '', unsafe = false } = options;
+    requireFencing(store, unsafe);
+    this.store = store;
+    this.prefix = prefix;
+    this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
+    this.#owner = owner;
+    this.report = reporterOf(store, options, LOCK_FAILED);
+  }
+
+  /** Takes the last place and does something there. The place is given up if that fails. */
+  async join<Result>(
+    action: (turn: Turn) => Promise<Result>,
+    given?: AbortSignal,
+    { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions = {},
+  ): Promise<Result> {
+    const { store, prefix, report } = this;
+    const release = holdProcess(store.clock);
+    try {
+      const session = await this.#openSession(waits, given);
+      return await withAnySignal([given, session.signal], async (signal) => {
+        // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
+        const name = `${group}${session.id}-${++places}.`;
+        onKey?.(prefix + name);
+        const options = { store, report, prefix, name, owner: this.#owner, isShared, abortsOnRelease, session, waits };
+        const turn = await takePlace(options, signal);
+        try {
+          return await action({ place: turn.place, previous: turn.previous, signal });
+        } catch (error) {
+          void turn.place.release();
+          throw error;
+        }
+      });
+    } finally {
+      release();
+    }
+  }
+
+  async #openSession(waits: boolean, signal: AbortSignal | undefined): Promise<Session> {
+    try {
+      return await (waits ? awaitSession : sharedSession)(this.store, this.#ttlMs, signal);
+    } catch (error) {
+      if (!isQuorateError(error, 'timeout') || signal?.aborted === true) throw error;
+      throw new QuorateError('timeout', `the lock ${this.prefix} is not taken: ${error.message}`, { cause: error });
+    }
+  }
+
+  /**
+   * As `join`, for what takes long: waits while the store is away, and begins again, at the end of the queue, when the place is lost.
+   *
+   * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
+   */
+  wait<Result>(action: (turn: Turn) => Promise<Result>, signal?: AbortSignal, kind?: PlaceKind): Promise<Result> {
+    return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true }));
+  }
+
+  /** Who stands first. */
+  async first(signal?: AbortSignal): Promise<Holder | null> {
+    const { entries } = await this.store.list(this.prefix, { signal });
+    const [first] = entries.toSorted((a, b) => (a.revision < b.revision ? -1 : 1));
+    return first === undefined ? null : { key: first.key, token: first.revision, owner: first.text };
+  }
+}

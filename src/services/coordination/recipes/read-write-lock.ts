@@ -1,0 +1,30 @@
+import { checkName } from '../checks.js';
+import type { CoordinationStore } from '../store.js';
+import { QueueLock } from './queue-lock.js';
+import { checkOwnerOptions, Queue, type OwnerOptions } from './queue.js';
+
+const READERS = 'readers/';
+const WRITERS = 'writers/';
+
+/**
+ * A lock that many readers hold together, or one writer alone. Those who wait get it in the order in which they asked, so that readers who
+ * come later do not keep a writer waiting. When a writer is done, all readers behind it are woken at once, since all may go on.
+ *
+ * Use a `Mutex` unless reads take long: it costs less.
+ */
+export class ReadWriteLock {
+  /** The lock for reading. */
+  readonly read: QueueLock;
+  /** The lock for writing. */
+  readonly write: QueueLock;
+
+  /**
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   */
+  constructor(store: CoordinationStore, name: string, options?: OwnerOptions) {
+    const queue = new Queue(store, `read-write-locks/${checkName(name)}/`, checkOwnerOptions('ReadWriteLock', options));
+    this.read = new QueueLock(queue, { group: READERS, isShared: true, rivals: WRITERS });
+    this.write = new QueueLock(queue, { group: WRITERS });
+  }
+}

@@ -1,0 +1,214 @@
+import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Report } from '../../../base/core/report.js';
+import {
+  deferred,
+  linkAbort,
+  onAbort,
+  pauseInBackground,
+  retryForever,
+  unlessAborted,
+  whileHeld,
+  withAnySignal,
+} from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { unlessAway } from '../background.js';
+import { checkValue } from '../checks.js';
+import type { Session } from '../session.js';
+import type { CoordinationStore } from '../store.js';
+import { inBackground, retryCall } from '../waits.js';
+import { checkOwnInstance, type RegisteredInstance, type ServiceInstance } from './service-instance.js';
+
+/** What {@link Registration} is made with. */
+interface RegistrationOptions {
+  /** What the keys of the service begin with. */
+  readonly prefix: string;
+  readonly ttlMs: number;
+  readonly report: Report;
+}
+
+/**
+ * An instance in a registry, for as long as its process lives. It registers again by itself when its session was lost or its key
+ * deleted, so others find it after each outage of the store.
+ */
+export class Registration implements AsyncDisposable {
+  readonly #store: CoordinationStore;
+  readonly #options: RegistrationOptions;
+  readonly #over = new AbortController();
+  /** Resolves when the instance changes, or what the store has of it. */
+  #change = deferred();
+  #instance: RegisteredInstance;
+  /** What the store has. */
+  #written: RegisteredInstance | null = null;
+  /** Of its own, so that nothing of it is left when it ends, not even by a write that comes late. */
+  #session: Session | null = null;
+  #closing: Promise<void> | null = null;
+
+  private constructor(store: CoordinationStore, instance: RegisteredInstance, options: RegistrationOptions) {
+    this.#store = store;
+    this.#options = options;
+    this.#instance = instance;
+  }
+
+  /** Registers an instance, and keeps it registered. */
+  static async open(
+    store: CoordinationStore,
+    instance: ServiceInstance,
+    options: RegistrationOptions,
+    signal: AbortSignal | undefined,
+  ): Promise<Registration> {
+    const registration = new Registration(store, checkOwnInstance(instance), options);
+    const unlink = linkAbort(registration.#over, [signal]);
+    try {
+      await whileHeld(
+        store.clock,
+        retryCall(store, registration.#over.signal, () => registration.#write()),
+      );
+      void registration.#keep();
+      void registration.#check();
+      return registration;
+    } catch (error) {
+      await registration.deregister();
+      throw error;
+    } finally {
+      unlink();
+    }
+  }
+
+  /** What others are told. */
+  get instance(): RegisteredInstance {
+    return this.#instance;
+  }
+
+  /** Whether the store has it now, as far as this process knows. */
+  get isRegistered(): boolean {
+    return this.#written !== null && this.#session?.signal.aborted === false;
+  }
+
+  /**
+   * Changes what others are told, and resolves once the store has it: after an outage, if there is one. The change is made also when the
+   * signal ends the waiting. Each field that is given is replaced, `metadata` as a whole. `isDraining: false` undoes a drain.
+   *
+   * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
+   */
+  async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
+    const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal');
+    this.#over.signal.throwIfAborted();
+    const instance = checkOwnInstance({ ...this.#instance, ...changes });
+    checkValue(this.#store, JSON.stringify(instance));
+    this.#instance = instance;
+    this.#changed();
+    // Later changes have this one in them.
+    const written = withAnySignal([signal, this.#over.signal], (either) => this.#until(true, either));
+    await whileHeld(this.#store.clock, written);
+  }
+
+  /**
+   * Tells others to send nothing new. Before a process ends: drain, wait until others know and requests under way are answered, then
+   * deregister.
+   */
+  drain(options?: CallOptions): Promise<void> {
+    return this.update({ isDraining: true }, options);
+  }
+
+  /** Waits until the store has the instance as it is now, or until it has not. @throws the reason of the signal */
+  async #until(isWritten: boolean, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    while ((this.isRegistered && this.#written === this.#instance) !== isWritten) {
+      await unlessAborted(this.#change.promise, signal);
+    }
+  }
+
+  #changed(): void {
+    this.#change.resolve();
+    this.#change = deferred();
+  }
+
+  /** Writes what has changed, and everything after the session was lost. */
+  async #keep(): Promise<void> {
+    const { signal } = this.#over;
+    const write = async (): Promise<void> => {
+      await this.#until(false, signal);
+      await this.#write();
+    };
+    try {
+      for (;;) await retryForever(inBackground(this.#store, signal), write, this.#options.report);
+    } catch {
+      // It has deregistered, or the store is closed.
+    }
+  }
+
+  /** Looks for its key once in `ttlMs`: renewals succeed also when that was deleted. */
+  async #check(): Promise<void> {
+    const { signal } = this.#over;
+    while (!signal.aborted) {
+      await pauseInBackground(this.#store.clock, this.#options.ttlMs, signal);
+      try {
+        const [key, written] = [this.#keyOf(this.#session!), this.#written];
+        if ((await this.#store.get(key, { signal })) !== null || written === null || !this.isRegistered) continue;
+        this.#written = null;
+        this.#changed();
+        this.#options.report(new QuorateError('not-found', `the key ${key} of a registered instance was deleted`));
+      } catch (error) {
+        if (signal.aborted || isQuorateError(error, 'closed')) return;
+        unlessAway(this.#options.report)(error);
+      }
+    }
+  }
+
+  #keyOf(session: Session): string {
+    return this.#options.prefix + encodeURIComponent(session.id);
+  }
+
+  async #write(): Promise<void> {
+    const session = await this.#openSession();
+    const instance = this.#instance;
+    const key = this.#keyOf(session);
+    await this.#store.put(key, JSON.stringify(instance), { session, signal: this.#over.signal });
+    this.#written = instance;
+    this.#changed();
+  }
+
+  async #openSession(): Promise<Session> {
+    if (this.#session?.signal.aborted === false) return this.#session;
+    this.#written = null;
+    const { signal } = this.#over;
+    const { ttlMs, report } = this.#options;
+    const session = await this.#store.openSession({ ttlMs, signal, onError: report });
+    this.#session = session;
+    onAbort(session.signal, () => this.#changed());
+    if (signal.aborted) await session.close();
+    signal.throwIfAborted();
+    return session;
+  }
+
+  /** Takes it out of the registry. Calling it twice is harmless. */
+  deregister(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.#over.abort(new ClosedError('the registration'));
+    const session = this.#session;
+    if (session === null) return;
+    if (this.isRegistered && !this.#instance.isDraining) await this.#sayGoodbye(session);
+    await session.close();
+  }
+
+  /** Tells that it leaves on purpose: who is only gone stays in the lists of balancers for a while. */
+  async #sayGoodbye(session: Session): Promise<void> {
+    const key = this.#keyOf(session);
+    const value = JSON.stringify({ ...this.#instance, isDraining: true });
+    await this.#store.put(key, value, { session, signal: session.signal }).catch(unlessAway(this.#options.report));
+  }
+
+  /** As {@link Registration.deregister}. */
+  close(): Promise<void> {
+    return this.deregister();
+  }
+
+  /** As {@link Registration.deregister}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.deregister();
+  }
+}

@@ -1,0 +1,114 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Report, ReportOptions } from '../../../base/core/report.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
+import { checkName } from '../checks.js';
+import type { Entry } from '../entry.js';
+import type { CoordinationStore } from '../store.js';
+import { signalOf } from '../waits.js';
+import { Registration } from './registration.js';
+import { endpointsOf, skippingInvalid } from './registry-endpoints.js';
+import {
+  mergeInstances,
+  type RegisteredInstance,
+  type ServiceInstance,
+  type ServiceRegistry,
+} from './service-instance.js';
+import { stoppable } from './stoppable.js';
+
+/**
+ * Options of a {@link Registry}. Lost registrations, failed attempts to register again and long outages of watches are
+ * reported, by default as the store does.
+ */
+export interface RegistryOptions extends ReportOptions {
+  /** How long others find an instance whose process died, in milliseconds. @defaultValue 15,000, as of locks */
+  readonly ttlMs?: number;
+}
+
+/** Options of {@link Registry.endpoints}. */
+export interface RegistryEndpointsOptions extends CallOptions {
+  /**
+   * How long a server stays in the list after its registration ended, unless it drained or deregistered, in milliseconds. After an outage of
+   * the store all registrations may have ended, though the servers live.
+   *
+   * @defaultValue 15,000: within that time living servers have registered again
+   */
+  readonly graceMs?: number;
+}
+
+/** Which processes offer a service, and where. An instance is there until its process ends. */
+export class Registry implements ServiceRegistry {
+  readonly #store: CoordinationStore;
+  readonly #ttlMs: number;
+  readonly #report: Report;
+  readonly #reportWatch: Report;
+
+  /** @throws InvalidOptionError */
+  constructor(store: CoordinationStore, options: RegistryOptions = {}) {
+    const { ttlMs = 15_000 } = checkOptionKeys('Registry', checkOptions('options', options), 'ttlMs onError log');
+    const given = Object(store) as Partial<CoordinationStore>;
+    if (given.list === undefined && given.watch === undefined && given.openSession === undefined)
+      throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
+    this.#store = store;
+    this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
+    this.#report = reporterOf(store, options, 'a registration failed, and is made again');
+    this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
+  }
+
+  /**
+   * Registers an instance of a service, and resolves once others can find it. While the store is away it waits.
+   *
+   * @param options - the signal ends only the attempt to register
+   * @throws InvalidOptionError
+   */
+  async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
+    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, report: this.#report };
+    return Registration.open(this.#store, instance, given, signalOf('register', options));
+  }
+
+  /** The instances of a service, by address. */
+  async list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]> {
+    const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options) });
+    return mergeInstances(entries);
+  }
+
+  /** Yields all instances of a service, and again after each change. Each list costs O(instances). */
+  watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
+    const prefix = prefixOf(service);
+    return stoppable(signalOf('watch', options), (signal) => this.#follow(prefix, signal));
+  }
+
+  /**
+   * The instances of a service as a source for `followEndpoints` of `quorate/balancer/layers`. Those that drain have weight 0. The last list
+   * stays while the store is away, and servers that live stay after it.
+   *
+   * @throws InvalidOptionError
+   */
+  endpoints(service: string, options: RegistryEndpointsOptions = {}): AsyncIterableIterator<readonly Endpoint[]> {
+    const { graceMs = 15_000 } = checkOptionKeys('endpoints', checkOptions('options', options), 'signal graceMs');
+    checkNumber('graceMs', graceMs, { min: 0, integer: false });
+    const prefix = prefixOf(service);
+    const settings = { clock: this.#store.clock, graceMs, signal: checkSignal(options.signal) };
+    return skippingInvalid(endpointsOf((signal) => this.#follow(prefix, signal), settings));
+  }
+
+  async *#follow(prefix: string, signal: AbortSignal): AsyncGenerator<readonly RegisteredInstance[], void> {
+    const found = new Map<string, Entry>();
+    for await (const event of this.#store.watch(prefix, { signal, onError: this.#reportWatch })) {
+      if (event.type === 'delete') found.delete(event.key);
+      else if (event.type === 'put') found.set(event.entry.key, event.entry);
+      else {
+        found.clear();
+        for (const entry of event.entries) found.set(entry.key, entry);
+      }
+      yield mergeInstances(found.values());
+    }
+  }
+}
+
+function prefixOf(service: string): string {
+  return `services/${checkName(service)}/`;
+}

@@ -1,0 +1,92 @@
+import { checkNumber } from '../../../base/core/options.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { checkName } from '../checks.js';
+import { SessionLostError } from '../errors.js';
+import type { CoordinationStore } from '../store.js';
+import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.js';
+import { runUnder, type Grant } from './grant.js';
+import { QueueLock } from './queue-lock.js';
+import { checkOwnerOptions, Queue, type OwnerOptions, type Turn } from './queue.js';
+
+const SHARED = { isShared: true };
+
+/**
+ * Permits that several processes share: at most so many hold one at a time. Those who wait get one in the order in which they asked.
+ *
+ * It limits load. The tokens of its grants have no order in which a resource could tell former owners from others: where one too many does
+ * harm, use a `Mutex` for each permit.
+ */
+export class Semaphore {
+  readonly #store: CoordinationStore;
+  readonly #count: number;
+  /** Those who have a permit, and the one who gets the next. */
+  readonly #permits: Queue;
+  /** Those who wait: only the first of them looks at the permits, so that one which is given back wakes one process. */
+  readonly #line: QueueLock;
+
+  /**
+   * @param permits - how many there are: the same number in all processes
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   */
+  constructor(store: CoordinationStore, name: string, permits: number, options?: OwnerOptions) {
+    const prefix = `semaphores/${checkName(name)}/`;
+    const checked = checkOwnerOptions('Semaphore', options);
+    this.#store = store;
+    this.#count = checkNumber('permits', permits, { min: 1 });
+    this.#permits = new Queue(store, `${prefix}permits/`, checked);
+    this.#line = new QueueLock(new Queue(store, `${prefix}line/`, checked));
+  }
+
+  /**
+   * Waits for a permit, also while the store is away.
+   *
+   * @throws TimeoutError with outcome `failed` when `timeoutMs` are over
+   * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
+   */
+  acquire(options: LockOptions = {}): Promise<Grant> {
+    const what = `a permit of ${this.#permits.prefix}`;
+    return withLockOptions(this.#store, { call: 'acquire', what }, options, async (signal) => {
+      const first = await this.#line.lock({ signal });
+      try {
+        return await this.#permits.wait((turn) => this.#untilFree(turn), signal, SHARED);
+      } finally {
+        void first.release();
+      }
+    });
+  }
+
+  /** Takes a permit if one is free; otherwise resolves with null. */
+  async tryAcquire(options?: CallOptions): Promise<Grant | null> {
+    const take = async (turn: Turn): Promise<Grant | null> => {
+      if (await this.#hasPermit(turn)) return turn.place;
+      await turn.place.release();
+      return null;
+    };
+    return this.#permits.join(take, signalOf('tryAcquire', options), SHARED);
+  }
+
+  /** Waits for a permit, does something with it, and gives it back. */
+  async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
+    return runUnder(this.#store.clock, await this.acquire(options), action);
+  }
+
+  async #untilFree(turn: Turn): Promise<Grant> {
+    const { place, signal } = turn;
+    const look = (): Promise<boolean> => retryCall(this.#store, signal, () => this.#hasPermit(turn));
+    if (!(await look())) {
+      for await (const event of this.#store.watch(this.#permits.prefix, { signal })) {
+        if (event.type !== 'put' && (await look())) break;
+      }
+    }
+    place.requireHeld();
+    return place;
+  }
+
+  /** Whether a place is among the first ones, which are the permits. */
+  async #hasPermit({ place, signal }: Turn): Promise<boolean> {
+    const { entries } = await this.#store.list(this.#permits.prefix, { signal });
+    if (!entries.some(({ key }) => key === place.key)) throw new SessionLostError('the engine has ended it');
+    return entries.filter(({ revision }) => revision <= place.token).length <= this.#count;
+  }
+}

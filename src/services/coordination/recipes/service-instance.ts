@@ -1,0 +1,117 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { Endpoint } from '../../../traffic/health/endpoint.js';
+import type { Entry } from '../entry.js';
+import { parseObject } from './json.js';
+
+/** A process that offers a service. */
+export interface ServiceInstance {
+  /** Where it listens, as balancers name it: `10.0.0.7:80`, `[2001:db8::7]:80` or `a.example:80`. */
+  readonly address: string;
+  /** Its share of the requests relative to others, from 0. @defaultValue 1 */
+  readonly weight?: number;
+  /** Where it is. @defaultValue unknown */
+  readonly zone?: string;
+  /** Which version of the program it runs. @defaultValue unknown */
+  readonly version?: string;
+  /** What else others need to know. @defaultValue nothing */
+  readonly metadata?: Readonly<Record<string, string>>;
+}
+
+/** An instance as the registry has it. */
+export interface RegisteredInstance extends ServiceInstance {
+  /** Whether it finishes what it has, and wants nothing new. */
+  readonly isDraining: boolean;
+}
+
+/** What balancers take for a name. */
+const NAME = /^[\x21-\x7e]{1,512}$/;
+
+/** An instance from the program, which is warned of unknown fields. Those of other processes may have newer ones. @throws InvalidOptionError */
+export function checkOwnInstance(instance: ServiceInstance): RegisteredInstance {
+  const fields: ServiceInstance & { readonly isDraining?: boolean } = checkOptions('instance', instance);
+  checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining');
+  return checkInstance(instance);
+}
+
+/** @throws InvalidOptionError */
+function checkInstance(instance: ServiceInstance & { readonly isDraining?: boolean }): RegisteredInstance {
+  const { address, weight, zone, version, metadata, isDraining = false } = checkOptions('instance', instance);
+  checkText('address', address, NAME, 'a name of 1 to 512 printable ASCII characters, such as 10.0.0.7:80');
+  if (weight !== undefined) checkNumber('weight', weight, { min: 0, integer: false });
+  if (zone !== undefined) checkText('zone', zone, NAME, 'a name of 1 to 512 printable ASCII characters');
+  if (version !== undefined) checkText('version', version, /^/, 'a text');
+  if (metadata !== undefined) checkMetadata(metadata);
+  const options = Object.entries({ weight, zone, version, metadata }).filter(([, value]) => value !== undefined);
+  return {
+    address,
+    ...(Object.fromEntries(options) as Partial<ServiceInstance>),
+    isDraining: checkBoolean('isDraining', isDraining),
+  };
+}
+
+function checkMetadata(metadata: Readonly<Record<string, string>>): void {
+  for (const [field, value] of checkRecord('metadata', metadata, 'an object whose values are texts')) {
+    checkText(`metadata.${field}`, value, /^/, 'a text');
+  }
+}
+
+function checkText(name: string, value: unknown, form: RegExp, allowed: string): void {
+  if (typeof value !== 'string' || !form.test(value)) throw new InvalidOptionError(name, value, allowed);
+}
+
+/** What is stored as an instance; `null` for what is none. */
+function parseInstance(text: string): RegisteredInstance | null {
+  try {
+    return checkInstance(parseObject(text) as ServiceInstance);
+  } catch {
+    return null;
+  }
+}
+
+/** One instance for each address: a process that was started again may find the registration of the one before. */
+export function mergeInstances(entries: Iterable<Pick<Entry, 'text' | 'revision'>>): readonly RegisteredInstance[] {
+  const found = new Map<string, { readonly instance: RegisteredInstance; readonly revision: bigint }>();
+  for (const { text, revision } of entries) {
+    const instance = parseInstance(text);
+    if (instance === null) continue;
+    const other = found.get(instance.address);
+    const isBetter =
+      other === undefined ||
+      (other.instance.isDraining === instance.isDraining ? revision > other.revision : other.instance.isDraining);
+    if (isBetter) found.set(instance.address, { instance, revision });
+  }
+  const instances = Array.from(found.values(), ({ instance }) => instance);
+  return instances.sort((a, b) => (a.address < b.address ? -1 : 1));
+}
+
+/** What `Registry` and `MemberRegistry` have in common: for programs that work with either. */
+export interface ServiceRegistry {
+  /** Registers an instance of a service, for as long as its process lives. @throws InvalidOptionError */
+  register(service: string, instance: ServiceInstance, options?: CallOptions): Promise<ServiceRegistration>;
+  /** The instances of a service, by address. */
+  list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]>;
+  /** Yields all instances of a service, and again after each change. */
+  watch(service: string, options?: CallOptions): AsyncIterableIterator<readonly RegisteredInstance[]>;
+  /** The instances of a service as servers for balancers, `balancedFetch` and `rpcClient`. Those that drain have weight 0. */
+  endpoints(service: string, options?: CallOptions): AsyncIterableIterator<readonly Endpoint[]>;
+}
+
+/** An instance in a {@link ServiceRegistry}. Disposing of it deregisters it. */
+export interface ServiceRegistration extends AsyncDisposable {
+  /** What others are told. */
+  readonly instance: RegisteredInstance;
+  /** Whether others can find it now, as far as this process knows. */
+  readonly isRegistered: boolean;
+  /**
+   * Changes what others are told. Each field that is given is replaced, `metadata` as a whole. `isDraining: false` undoes a drain.
+   *
+   * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
+   */
+  update(changes: Partial<RegisteredInstance>, options?: CallOptions): Promise<void>;
+  /** Tells others to send nothing new. @throws ClosedError */
+  drain(options?: CallOptions): Promise<void>;
+  /** Takes it out of the registry. Calling it twice is harmless. */
+  deregister(): Promise<void>;
+}

@@ -1,0 +1,309 @@
+import { isTemporary } from '../../../base/core/error-meaning.js';
+import { ClosedError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { isCount } from '../../../base/core/parsing.js';
+import type { Report, ReportOptions } from '../../../base/core/report.js';
+import { linkAbort, waitAtMost, whileHeld } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { reporterOf, WATCH_FAILED } from '../background.js';
+import { checkName } from '../checks.js';
+import type { Entry } from '../entry.js';
+import { unlessRefused } from '../errors.js';
+import type { CoordinationStore, WatchEvent } from '../store.js';
+import { signalOf } from '../waits.js';
+import { parseObject, toJson } from './json.js';
+import { stoppable } from './stoppable.js';
+
+/** Settings as they were at one time. */
+export interface SettingsVersion<Value> {
+  /** Counts the changes: 0 are those that a program begins with. */
+  readonly version: number;
+  readonly value: Value;
+  /** When they were set, in milliseconds since 1970, by the clock of the process that set them. */
+  readonly changedAt: number;
+  /** Why they were changed, for people. */
+  readonly note: string;
+}
+
+/** A place of this process alone, such as a file. */
+export interface SettingsCache {
+  /** What was saved last; `null` for nothing. */
+  load(): string | null | Promise<string | null>;
+  /** Saves a text in the place of the last one. May return a promise. */
+  save(text: string): unknown;
+}
+
+/**
+ * Options of {@link Settings}. Settings that `check` refuses, a cache that fails and long outages of watches are
+ * reported, by default as the store does.
+ */
+export interface SettingsOptions<Value> extends ReportOptions {
+  /** What holds until settings are set. */
+  readonly initial: Value;
+  /**
+   * Returns settings that are good, and throws for others: before they are stored, and when they arrive. A schema's `parse` is such a function.
+   *
+   * @defaultValue takes all
+   */
+  readonly check?: (value: unknown) => Value;
+  /** How many former versions are kept; 0 to 1000. @defaultValue 20 */
+  readonly historyLimit?: number;
+  /** Where this process keeps the last settings that it saw, so that it can start while the store is away. @defaultValue none */
+  readonly cache?: SettingsCache;
+  /** How long to wait for the store before the cache is asked, in milliseconds. @defaultValue 2000 */
+  readonly cacheAfterMs?: number;
+}
+
+/** Options of {@link Settings.set}. */
+export interface SetOptions extends CallOptions {
+  /** Sets them only if this is the version that holds. @defaultValue sets them in any case */
+  readonly ifVersion?: number;
+  /** Why, for people. @defaultValue `''` */
+  readonly note?: string;
+}
+
+const SET_KEYS = 'ifVersion note signal';
+
+/**
+ * Settings that all processes share, and that change in all of them at once. They are one value: what belongs together changes together.
+ */
+export class Settings<Value> {
+  readonly #store: CoordinationStore;
+  readonly #prefix: string;
+  readonly #key: string;
+  readonly #first: SettingsVersion<Value>;
+  readonly #check: (value: unknown) => Value;
+  readonly #historyLimit: number;
+  readonly #cacheAfterMs: number;
+  readonly #lastSeen: LastSeen;
+  readonly #report: Report;
+  readonly #reportWatch: Report;
+
+  /** @throws InvalidOptionError */
+  constructor(store: CoordinationStore, name: string, options: SettingsOptions<Value>) {
+    const { historyLimit = 20, cacheAfterMs = 2000, cache } = checkOptions('options', options);
+    checkOptionKeys('Settings', options, 'initial check historyLimit cache cacheAfterMs onError log');
+    this.#store = store;
+    this.#prefix = `settings/${checkName(name)}/`;
+    this.#key = `${this.#prefix}current`;
+    this.#check = options.check ?? ((value) => value as Value);
+    this.#first = { version: 0, value: this.#check(options.initial), changedAt: 0, note: '' };
+    this.#historyLimit = checkNumber('historyLimit', historyLimit, { min: 0, max: 1000 });
+    this.#cacheAfterMs = checkNumber('cacheAfterMs', cacheAfterMs, { min: 0, integer: false });
+    this.#report = reporterOf(store, options, 'settings could not be read or kept');
+    this.#reportWatch = reporterOf(store, options, WATCH_FAILED);
+    this.#lastSeen = new LastSeen(cache, this.#report);
+  }
+
+  /**
+   * The settings that hold now.
+   *
+   * @throws what `check` throws; QuorateError with code `unavailable` or `timeout` when neither the store nor the cache has an answer
+   */
+  async get(options?: CallOptions): Promise<SettingsVersion<Value>> {
+    const over = new AbortController();
+    const unlink = linkAbort(over, [signalOf('get', options)]);
+    const asked = this.#store.get(this.#key, { signal: over.signal });
+    const limit = { clock: this.#store.clock, timeoutMs: this.#lastSeen.isKept ? this.#cacheAfterMs : Infinity };
+    try {
+      const entry = await waitAtMost(limit, asked).catch((error: unknown) => {
+        if (over.signal.aborted || !isTemporary(error)) throw error;
+      });
+      const cached = entry === undefined ? await this.#fromCache() : null;
+      if (cached !== null) return cached;
+      const found = await asked;
+      return found === null ? this.#first : this.#take(found.text);
+    } finally {
+      unlink();
+      if (this.#lastSeen.isKept) over.abort(new ClosedError('the read of the settings'));
+    }
+  }
+
+  /** What is in the store, or was. @throws MalformedError; what `check` throws */
+  #take(text: string): SettingsVersion<Value> {
+    const { value, ...version } = parseVersion({ key: this.#key, text });
+    const taken = { ...version, value: this.#check(value) };
+    this.#lastSeen.save(text);
+    return taken;
+  }
+
+  async #fromCache(): Promise<SettingsVersion<Value> | null> {
+    const text = await this.#lastSeen.load();
+    if (text === null) return null;
+    try {
+      return this.#take(text);
+    } catch (error) {
+      this.#report(error);
+      return null;
+    }
+  }
+
+  /**
+   * Replaces the settings of all processes, and resolves with the new version.
+   *
+   * @throws what `check` throws; QuorateError with code `conflict` when `ifVersion` holds no longer
+   */
+  async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
+    const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_KEYS);
+    const checked = this.#check(value);
+    toJson('value', checked);
+    return whileHeld(this.#store.clock, this.#set(checked, options, { signal }));
+  }
+
+  async #set(value: Value, { ifVersion, note = '' }: SetOptions, call: CallOptions): Promise<SettingsVersion<Value>> {
+    const store = this.#store;
+    for (;;) {
+      const entry = await store.get(this.#key, call);
+      const { version } = entry === null ? this.#first : parseVersion(entry);
+      if (ifVersion !== undefined && version !== ifVersion) {
+        const what = `the settings ${this.#prefix} have version ${version}, and no longer ${ifVersion}`;
+        throw new QuorateError('conflict', `${what}; read them, and decide again`);
+      }
+      // Before it is replaced, so that no version is missing when this process ends now.
+      if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, call);
+      const next = { version: version + 1, value, changedAt: Math.max(store.clock.wall(), 0), note };
+      const put = store.put(this.#key, JSON.stringify(next), { ...call, ifRevision: entry?.revision ?? 0n });
+      if ((await unlessRefused('conflict', put)) === null) continue; // another process was faster
+      await this.#forget(next.version - this.#historyLimit).catch(this.#report); // the next change does it
+      return next;
+    }
+  }
+
+  /** Versions have as many digits, so that the oldest are listed first. */
+  #historyKey(version: number): string {
+    return `${this.#prefix}history/${`${version}`.padStart(16, '0')}`;
+  }
+
+  /** Deletes versions before one. */
+  async #forget(before: number): Promise<void> {
+    const first = this.#historyKey(Math.max(before, 0));
+    for (;;) {
+      const { entries } = await this.#store.list(`${this.#prefix}history/`, { limit: 10 });
+      const old = entries.filter(({ key }) => key < first);
+      if (old.length === 0) return;
+      for (const { key } of old) await this.#store.delete(key);
+    }
+  }
+
+  /** The versions that are kept, with the one that holds: newest first, and as they were stored. */
+  async history(options?: CallOptions): Promise<readonly SettingsVersion<unknown>[]> {
+    const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options) });
+    const versions = new Map(entries.map((entry) => [entry.key, parseVersion(entry)]));
+    const current = versions.get(this.#key);
+    if (current === undefined) return [];
+    const former = Array.from(versions.values()).filter(({ version }) => version < current.version);
+    return [current, ...former.reverse()];
+  }
+
+  /**
+   * Sets what an earlier version had, as a new version. Version 0 is the option `initial`.
+   *
+   * @throws QuorateError with code `not-found` for a version that is not kept; what {@link Settings.set} throws
+   */
+  async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
+    checkNumber('version', version, { min: 0 });
+    const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_KEYS);
+    const value = version === 0 ? this.#first.value : await this.#former(version, { signal });
+    return this.set(value, { note: `rollback to version ${version}`, ...pickOptions(options, SET_KEYS) });
+  }
+
+  /** What an earlier version had, before it is checked. */
+  async #former(version: number, options: CallOptions): Promise<Value> {
+    const entry = await this.#store.get(this.#historyKey(version), options);
+    if (entry !== null) return parseVersion(entry).value as Value;
+    const what = `${this.#prefix} has no former version ${version}`;
+    throw new QuorateError('not-found', `${what}; history() lists those that are kept`);
+  }
+
+  /**
+   * The settings that hold, and then each change. Changes that `check` refuses are left out, so that one mistake does not stop all processes.
+   * Begins with the cache while the store is away.
+   *
+   * @throws what `check` throws for the first settings: the process has none to go on with
+   */
+  watch(options: CallOptions = {}): AsyncIterableIterator<SettingsVersion<Value>> {
+    return stoppable(signalOf('watch', options), (signal) => this.#follow(signal));
+  }
+
+  async *#follow(signal: AbortSignal): AsyncGenerator<SettingsVersion<Value>, void> {
+    const { clock } = this.#store;
+    const events = this.#store.watch(this.#key, { signal, onError: this.#reportWatch })[Symbol.asyncIterator]();
+    let last: SettingsVersion<Value> | null = null;
+    try {
+      let next = events.next();
+      if (this.#lastSeen.isKept && (await waitAtMost({ clock, timeoutMs: this.#cacheAfterMs }, next)) === undefined) {
+        last = await this.#fromCache();
+        if (last !== null) yield last;
+      }
+      for (; ; next = events.next()) {
+        const event = await next;
+        if (event.done === true) return;
+        const found = this.#read(event.value, last);
+        if (found === null || (found.version === last?.version && found.changedAt === last.changedAt)) continue;
+        last = found;
+        yield found;
+      }
+    } finally {
+      void events.return?.();
+    }
+  }
+
+  /** The settings after an event; `null` when the last ones stay. */
+  #read(event: WatchEvent, last: SettingsVersion<Value> | null): SettingsVersion<Value> | null {
+    if (event.type === 'delete') return null;
+    const entry = event.type === 'put' ? event.entry : event.entries[0];
+    if (entry === undefined) return last ?? this.#first;
+    try {
+      return this.#take(entry.text);
+    } catch (error) {
+      if (last === null) throw error;
+      this.#report(error);
+      return null;
+    }
+  }
+}
+
+/** What stands in the store. @throws MalformedError */
+function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersion<unknown> {
+  const fields: Partial<SettingsVersion<unknown>> = parseObject(text) ?? {};
+  const { version, value, changedAt, note } = fields;
+  const isVersion = isCount(version) && value !== undefined && isCount(changedAt) && typeof note === 'string';
+  if (isVersion) return { version, value, changedAt, note };
+  throw new MalformedError(`${key} holds no settings of this library; delete it, or use another name`);
+}
+
+/** The last settings that this process saw. A cache that fails is reported, and does no other harm. */
+class LastSeen {
+  readonly #cache: SettingsCache | undefined;
+  readonly #report: Report;
+  #saved = '';
+  #saving: Promise<void> = Promise.resolve();
+
+  constructor(cache: SettingsCache | undefined, report: Report) {
+    this.#cache = cache;
+    this.#report = report;
+  }
+
+  get isKept(): boolean {
+    return this.#cache !== undefined;
+  }
+
+  async load(): Promise<string | null> {
+    try {
+      return (await this.#cache?.load()) ?? null;
+    } catch (error) {
+      this.#report(error);
+      return null;
+    }
+  }
+
+  /** Saves one after another, and only the newest of those that wait. */
+  save(text: string): void {
+    if (this.#cache === undefined || text === this.#saved) return;
+    this.#saved = text;
+    this.#saving = this.#saving.then(async () => {
+      if (this.#saved === text) await this.#cache?.save(text);
+    });
+    this.#saving = this.#saving.catch(this.#report);
+  }
+}

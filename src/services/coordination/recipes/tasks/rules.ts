@@ -1,0 +1,215 @@
+import { QuorateError } from '../../../../base/core/errors.js';
+import { reasonOf } from '../../../../base/core/reason.js';
+import type { Report } from '../../../../base/core/report.js';
+import { backOffMs } from '../../../../base/waiting/index.js';
+import { isOver, type Reminder, type StoredTask, type TaskRecord, type TaskTable } from './table.js';
+
+/** Which attempt of which task has failed. */
+export interface TaskFailure {
+  readonly id: string;
+  /** From 1. */
+  readonly attempt: number;
+  /** Whether this was the last attempt. */
+  readonly isGivenUp: boolean;
+}
+
+/** What is done with tasks, and when. */
+export interface TaskTimes {
+  /** How often a task is begun before it is given up. */
+  readonly maxAttempts: number;
+  /** The longest pause after the first attempt; it doubles each time. */
+  readonly retryMs: number;
+  /** How long tasks are kept that are done. */
+  readonly keepMs: number;
+  /** How long tasks are kept that were given up. */
+  readonly keepFailedMs: number;
+  /** How often workers check that the worker of a task is alive. */
+  readonly lookMs: number;
+  readonly random: () => number;
+  readonly report: Report<[TaskFailure]>;
+}
+
+/** The longest pause before another attempt: an hour. */
+const MAX_RETRY_MS = 3_600_000;
+
+/** How much of the message of an error is kept, in characters. */
+const MAX_REASON_LENGTH = 1000;
+
+/** How long a reminder may be there before its task is. */
+const EARLY_MS = 10_000;
+
+/** How many parts are read at once. */
+const BATCH = 32;
+
+/** The name of a part of a task. */
+export const partId = (id: string, part: number): string => `${id}/${part}`;
+
+/** The steps in the life of a task. Any worker can do each of them, and it is done once. */
+export class TaskRules {
+  readonly #table: TaskTable;
+  readonly #times: TaskTimes;
+
+  constructor(table: TaskTable, times: TaskTimes) {
+    this.#table = table;
+    this.#times = times;
+  }
+
+  /**
+   * Does what is due for a task that no worker has to run now: puts back those of dead workers, deletes old ones.
+   *
+   * @returns the task when it is to be run
+   */
+  async look(reminder: Reminder, signal: AbortSignal): Promise<StoredTask | null> {
+    const table = this.#table;
+    const now = table.now();
+    const task = await table.readFor(reminder, signal);
+    if (task === null ? reminder.due < now - EARLY_MS : task.record.due > now) {
+      await table.forget(reminder, task, signal);
+      return null;
+    }
+    if (task === null) return null;
+    const { state, worker = '' } = task.record;
+    if (state === 'waiting') return task;
+    if (state === 'running' && !(await table.isAlive(worker, signal))) {
+      const error = new QuorateError('task-failed', 'its worker died, or was cut off');
+      if (await this.retry(task, reminder, error, signal)) this.reportFailure(task.record, error);
+    } else if (isOver(task.record) && !(await this.#isAwaited(task.record, signal))) {
+      if (await table.remove(task, signal)) await table.forget(reminder, null, signal);
+    } else if (state !== 'split' || !(await this.gather(task.record.id, signal))) {
+      await table.postpone(reminder, this.#nextLook(task.record, now), task, signal);
+    }
+    return null;
+  }
+
+  /** At fixed times, so that two reminders of a task become one. */
+  #nextLook(record: TaskRecord, now: number): number {
+    const everyMs = isOver(record) ? this.#times.keepMs : this.#times.lookMs;
+    return record.due + (Math.floor((now - record.due) / everyMs) + 1) * everyMs;
+  }
+
+  /** Whether a part has a result that its task still needs. */
+  async #isAwaited({ parent }: TaskRecord, signal: AbortSignal): Promise<boolean> {
+    const whole = parent === undefined ? null : await this.#table.read(parent.id, signal);
+    return whole !== null && !isOver(whole.record);
+  }
+
+  /**
+   * Takes a task for a worker.
+   *
+   * @returns null when another worker was faster
+   */
+  async claim({ record, revision }: StoredTask, worker: string, signal: AbortSignal): Promise<StoredTask | null> {
+    const claimed: TaskRecord = { ...record, state: 'running', worker, attempts: record.attempts + 1 };
+    return this.#table.update({ record, revision }, claimed, signal);
+  }
+
+  /** When other workers first check that the worker of a task is alive. */
+  firstLook({ record }: StoredTask): number {
+    return this.#nextLook(record, this.#table.now());
+  }
+
+  /** Reports that the present attempt of a task has failed. */
+  reportFailure({ id, attempts }: TaskRecord, error: unknown): void {
+    this.#times.report(error, { id, attempt: attempts, isGivenUp: attempts >= this.#times.maxAttempts });
+  }
+
+  /** Runs a task again after a pause, or gives it up; says whether no other process was faster. */
+  async retry(task: StoredTask, reminder: Reminder, reason: unknown, signal: AbortSignal): Promise<boolean> {
+    const { maxAttempts, retryMs, random } = this.#times;
+    const { attempts } = task.record;
+    const error = reasonOf(reason).slice(0, MAX_REASON_LENGTH);
+    if (attempts >= maxAttempts) return this.#giveUp(task, reminder, error, signal);
+    // Not at the same time as others that were lost with the same worker: one of them may have ended it, and would again.
+    const pauseMs = backOffMs({ backoffMs: retryMs, maxBackoffMs: MAX_RETRY_MS }, attempts, random);
+    return this.wait({ ...task.record, error }, task.revision, reminder, { afterMs: Math.ceil(pauseMs), signal });
+  }
+
+  async #giveUp(task: StoredTask, reminder: Reminder, error: string, signal: AbortSignal): Promise<boolean> {
+    await this.#table.markFailed(task.record, signal);
+    const due = this.#table.now() + this.#times.keepFailedMs;
+    return this.#end({ ...task.record, state: 'failed', worker: undefined, error, due }, task, reminder, signal);
+  }
+
+  /** Stores the result of a task. */
+  async finish(task: StoredTask, reminder: Reminder, result: unknown, signal: AbortSignal): Promise<void> {
+    const due = this.#table.now() + this.#times.keepMs;
+    const { checkpoint: _, error: __, worker: ___, ...record } = task.record;
+    await this.#end({ ...record, state: 'done', result, due }, task, reminder, signal);
+  }
+
+  async #end(record: TaskRecord, task: StoredTask, reminder: Reminder, signal: AbortSignal): Promise<boolean> {
+    const ended = await this.#table.schedule(record, task.revision, signal);
+    if (ended === null) return false;
+    await this.#forgetFormer(reminder, ended, signal);
+    const { parent } = record;
+    if (parent === undefined) return true;
+    const whole = await this.#table.read(parent.id, signal);
+    if (whole?.record.partsOver === parent.part) await this.gather(parent.id, signal);
+    return true;
+  }
+
+  /** Lets a task wait for a worker; says whether no other process was faster. */
+  async wait(
+    record: TaskRecord,
+    over: bigint,
+    reminder: Reminder,
+    { afterMs, signal }: { readonly afterMs: number; readonly signal: AbortSignal },
+  ): Promise<boolean> {
+    const due = this.#table.now() + afterMs;
+    const waiting = await this.#table.schedule({ ...record, state: 'waiting', worker: undefined, due }, over, signal);
+    if (waiting === null) return false;
+    this.#table.ring();
+    await this.#forgetFormer(reminder, waiting, signal);
+    return true;
+  }
+
+  /** Removes the former reminder of a task. Two reminders for the same millisecond share one key, and the task needs that key. */
+  async #forgetFormer(reminder: Reminder, task: StoredTask, signal: AbortSignal): Promise<void> {
+    if (reminder.due !== task.record.due) await this.#table.forget(reminder, task, signal);
+  }
+
+  /** Lets a task wait for its parts, which are there. */
+  async split(task: StoredTask, parts: number, signal: AbortSignal): Promise<void> {
+    const record: TaskRecord = { ...task.record, state: 'split', worker: undefined, attempts: 0, parts, partsOver: 0 };
+    const split = await this.#table.update(task, record, signal);
+    if (split !== null) await this.gather(record.id, signal);
+  }
+
+  /**
+   * Counts the parts that are over, and lets the task run again once all are. Each part that ends looks only whether the count waits for it;
+   * so the count is written before the next part is read, and none is missed.
+   *
+   * @returns whether the task waits for them no longer
+   */
+  async gather(id: string, signal: AbortSignal): Promise<boolean> {
+    for (;;) {
+      const task = await this.#table.read(id, signal);
+      if (task?.record.state !== 'split') return true;
+      const { parts = 0, partsOver: before = 0 } = task.record;
+      const partsOver = await this.#countOver(id, before, parts, signal);
+      if (partsOver === parts) {
+        const record = { ...task.record, partsOver };
+        await this.wait(record, task.revision, this.#table.reminderOf(record), { afterMs: 0, signal });
+        return true;
+      }
+      if (partsOver === before) return false;
+      await this.#table.update(task, { ...task.record, partsOver }, signal);
+    }
+  }
+
+  async #countOver(id: string, from: number, parts: number, signal: AbortSignal): Promise<number> {
+    for (let first = from; first < parts; first += BATCH) {
+      const found = await this.readParts(id, first, Math.min(first + BATCH, parts), signal);
+      const open = found.findIndex((part) => part !== null && !isOver(part));
+      if (open >= 0) return first + open;
+    }
+    return parts;
+  }
+
+  /** The parts of a task from one to before another; `null` for those that were removed. */
+  async readParts(id: string, from: number, to: number, signal: AbortSignal): Promise<(TaskRecord | null)[]> {
+    const ids = Array.from({ length: to - from }, (_, index) => partId(id, from + index));
+    const found = await Promise.all(ids.map((part) => this.#table.read(part, signal)));
+    return found.map((part) => part?.record ?? null);
+  }
+}

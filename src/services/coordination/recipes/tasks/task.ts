@@ -1,0 +1,183 @@
+import { QuorateError } from '../../../../base/core/errors.js';
+import { checkList, checkNumber } from '../../../../base/core/options.js';
+import { linkAbort } from '../../../../base/waiting/index.js';
+import { notHeldError } from '../../errors.js';
+import type { Session } from '../../session.js';
+import type { Guard } from '../../store.js';
+import { retryCall } from '../../waits.js';
+import type { Fenced } from '../fence.js';
+import { originOf } from '../grant.js';
+import { toJson } from '../json.js';
+import { partId, type TaskRules } from './rules.js';
+import type { StoredTask, TaskRecord, TaskTable } from './table.js';
+
+/** A task that a worker has. `JSON.stringify` writes what a `Fence` checks of it: `engine` and `token`. */
+export interface Task<Input = unknown, Result = unknown> {
+  readonly id: string;
+  readonly input: Input;
+  /** How often it was begun, with this time: 1 at first. */
+  readonly attempt: number;
+  /**
+   * Higher than at each earlier attempt: a fencing token. Send it along with each write to the outside, so that the target can refuse what a
+   * former worker sends late.
+   */
+  readonly token: bigint;
+  /** Aborts when another worker may have the task, and when this one is to stop. */
+  readonly signal: AbortSignal;
+  /** What the last {@link Task.checkpoint} stored, also of an earlier attempt; `undefined` for nothing. */
+  readonly lastCheckpoint: unknown;
+  /**
+   * Stores how far it is: where the next attempt goes on if this one ends early.
+   *
+   * @throws InvalidOptionError for what JSON cannot hold
+   * @throws QuorateError with code `not-held` or `session-lost` when another worker may have it: stop then
+   */
+  checkpoint(value: unknown): Promise<void>;
+  /**
+   * Adds parts that any worker can do, at most 10,000; return after it. Once all are over the task is run again, and {@link Task.gather} has
+   * their results. It needs no worker meanwhile.
+   *
+   * @throws QuorateError with code `already-split` the second time
+   */
+  split(inputs: Iterable<Input>): Promise<void>;
+  /** The results of the parts, in their order; `null` before it was split. Those that were given up are `rejected`. */
+  gather(): Promise<readonly PromiseSettledResult<Result>[] | null>;
+}
+
+/** As what a worker is known to others. */
+export interface WorkerIdentity {
+  readonly name: string;
+  readonly session: Session;
+  /** The key that says that it is alive. */
+  readonly guard: Guard;
+  /** Aborts when nothing that it still writes can matter. */
+  readonly over: AbortSignal;
+}
+
+const MAX_PARTS = 10_000;
+const BATCH = 32;
+
+/** What a handler gets. */
+export class RunningTask implements Task {
+  readonly token: bigint;
+  readonly lastCheckpoint: unknown;
+  readonly signal: AbortSignal;
+  /** To be called when the attempt is over. */
+  readonly end: () => void;
+  /** How many parts it was split into by this attempt. */
+  parts: number | null = null;
+  readonly #table: TaskTable;
+  readonly #rules: TaskRules;
+  readonly #worker: WorkerIdentity;
+  readonly #lost = new AbortController();
+  #stored: StoredTask;
+  /** Writes happen one after another. */
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor(table: TaskTable, rules: TaskRules, claimed: StoredTask, worker: WorkerIdentity, stop: AbortSignal) {
+    this.#table = table;
+    this.#rules = rules;
+    this.#worker = worker;
+    this.#stored = claimed;
+    this.token = claimed.revision;
+    this.lastCheckpoint = claimed.record.checkpoint;
+    const over = new AbortController();
+    this.end = linkAbort(over, [stop, worker.session.signal, this.#lost.signal]);
+    this.signal = over.signal;
+  }
+
+  get id(): string {
+    return this.#stored.record.id;
+  }
+
+  get input(): unknown {
+    return this.#stored.record.input;
+  }
+
+  get attempt(): number {
+    return this.#stored.record.attempts;
+  }
+
+  /** What a `Fence` checks. */
+  toJSON(): Fenced {
+    return { ...originOf(this.#table.store), token: String(this.token) };
+  }
+
+  /** Tells the handler to stop. */
+  giveUp(reason: QuorateError): void {
+    this.#lost.abort(reason);
+  }
+
+  /** The task as this worker wrote it last. */
+  async settled(): Promise<StoredTask> {
+    await this.#writing;
+    return this.#stored;
+  }
+
+  async checkpoint(value: unknown): Promise<void> {
+    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value)); // as it is now
+    const writing = this.#writing.then(() => this.#write(checkpoint));
+    this.#writing = writing.catch(() => {});
+    await writing;
+  }
+
+  async #write(checkpoint: unknown): Promise<void> {
+    const { session, guard } = this.#worker;
+    this.#lost.signal.throwIfAborted();
+    session.requireValid();
+    const record = { ...this.#stored.record, checkpoint };
+    const written = await this.#table.update(this.#stored, record, session.signal, guard);
+    if (written === null) this.#lost.abort(notHeldError({ key: `task ${this.id}`, token: this.token }));
+    else this.#stored = written;
+    this.#lost.signal.throwIfAborted();
+  }
+
+  async split(given: Iterable<unknown>): Promise<void> {
+    const inputs = checkList('inputs', given, 'inputs of parts');
+    checkNumber('inputs.length', inputs.length, { min: 0, max: MAX_PARTS });
+    if (this.#stored.record.parts !== undefined) {
+      throw new QuorateError('already-split', `the task ${this.id} has parts; call gather() for their results`);
+    }
+    for (let first = 0; first < inputs.length; first += BATCH) {
+      const batch = inputs.slice(first, first + BATCH);
+      await Promise.all(batch.map((input, index) => this.#addPart(input, first + index)));
+      this.#table.ring();
+    }
+    this.parts = inputs.length;
+  }
+
+  async #addPart(input: unknown, part: number): Promise<void> {
+    toJson(`inputs[${part}]`, input);
+    const { id } = this;
+    const due = this.#table.now();
+    const record = { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part } } as const;
+    const { signal } = this.#worker.session;
+    if ((await this.#table.schedule(record, 0n, signal)) !== null) return;
+    const other = await retryCall(this.#table.store, signal, () => this.#table.read(record.id, signal));
+    if (other === null || other.record.parent?.id === id) return; // an earlier attempt added it
+    throw new QuorateError(
+      'conflict',
+      `there is a task ${record.id} already, which is not a part of ${id}; use other ids`,
+    );
+  }
+
+  async gather(): Promise<readonly PromiseSettledResult<never>[] | null> {
+    const { parts } = this.#stored.record;
+    if (parts === undefined) return null;
+    const results: PromiseSettledResult<never>[] = [];
+    while (results.length < parts) {
+      const end = Math.min(results.length + BATCH, parts);
+      const { signal } = this.#worker.session;
+      const read = (): Promise<(TaskRecord | null)[]> => this.#rules.readParts(this.id, results.length, end, signal);
+      for (const part of await retryCall(this.#table.store, signal, read)) {
+        if (part?.state === 'done') results.push({ status: 'fulfilled', value: part.result as never });
+        else results.push({ status: 'rejected', reason: this.#partError(results.length, part?.error) });
+      }
+    }
+    return results;
+  }
+
+  #partError(part: number, why = 'it was removed'): QuorateError {
+    return new QuorateError('task-failed', `the task ${partId(this.id, part)} was given up: ${why}`);
+  }
+}

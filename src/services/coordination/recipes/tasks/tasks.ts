@@ -1,0 +1,224 @@
+import { InvalidOptionError, OverloadedError } from '../../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import type { LogOptions, Report } from '../../../../base/core/report.js';
+import { systemRandom } from '../../../../base/core/system.js';
+import { checkSignal, whileHeld } from '../../../../base/waiting/index.js';
+import type { CallOptions } from '../../../../io/requests/call-options.js';
+import { randomOf, reporterOf } from '../../background.js';
+import { requireFencing } from '../../checks.js';
+import type { CoordinationStore, ListOptions } from '../../store.js';
+import { retryCall, signalOf } from '../../waits.js';
+import { toJson } from '../json.js';
+import { TaskRules, type TaskFailure } from './rules.js';
+import { TaskTable, type TaskRecord, type TaskState } from './table.js';
+import type { Task } from './task.js';
+import { TaskWorker } from './worker.js';
+
+/** Options of {@link Tasks}. */
+export interface TasksOptions extends LogOptions {
+  /** How long a worker keeps its tasks while it is silent, in milliseconds: others have them after twice that time. @defaultValue 15,000 */
+  readonly ttlMs?: number;
+  /** How often a task is begun before it is given up; also when its worker dies each time. @defaultValue 5 */
+  readonly maxAttempts?: number;
+  /** The longest first pause, in milliseconds; it doubles each time, up to an hour. @defaultValue 1000 */
+  readonly retryMs?: number;
+  /** How long tasks are kept that are done, in milliseconds: as long, adding one again does nothing. @defaultValue 3,600,000: an hour */
+  readonly keepMs?: number;
+  /** How long tasks are kept that were given up, in milliseconds. @defaultValue 2,592,000,000: 30 days */
+  readonly keepFailedMs?: number;
+  /** About how many tasks there may be, with those that are kept. @defaultValue 100,000 */
+  readonly maxTasks?: number;
+  /**
+   * Gets the error of each attempt that fails, with its task; and, without a task, the worker's trouble with the store.
+   *
+   * @defaultValue `log` gets them; without it, they are reported as the store does
+   */
+  readonly onError?: ((error: unknown, task?: TaskFailure) => void) | undefined;
+  /**
+   * Whether it works on an engine that gives no fencing tokens, and so may run a task twice at once after a failover.
+   *
+   * @defaultValue `false`: it refuses
+   */
+  readonly unsafe?: boolean;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+}
+
+/** Options of {@link Tasks.add}. */
+export interface AddTaskOptions extends CallOptions {
+  /** When to run it: a `Date`, or milliseconds since 1970. @defaultValue at once */
+  readonly runAt?: Date | number;
+}
+
+/** Options of {@link Tasks.work}. */
+export interface WorkOptions extends CallOptions {
+  /** How many tasks run at once; 1 to 1000. @defaultValue 1 */
+  readonly concurrency?: number;
+  /**
+   * How long a handler may take, in milliseconds. Then the signal of its task aborts, and the attempt counts as failed, whatever the handler
+   * goes on to do.
+   *
+   * @defaultValue `Infinity`: a living worker keeps its tasks
+   */
+  readonly timeoutMs?: number;
+}
+
+/** What is known of a task. */
+export interface TaskStatus {
+  readonly id: string;
+  readonly state: TaskState;
+  readonly input: unknown;
+  readonly attempts: number;
+  readonly checkpoint: unknown;
+  readonly result: unknown;
+  /** Why the last attempt failed. */
+  readonly error: string | undefined;
+}
+
+/** After how many tasks a process counts all, at first. */
+const FIRST_COUNT = 100;
+
+/** How long it refuses tasks before it counts again. */
+const COUNT_AGAIN_MS = 5000;
+
+/**
+ * A queue of tasks that outlives its processes. Each task is run at least once: again when it fails, or when its worker dies or is cut off; then
+ * from its last checkpoint. Two workers can be at the same task for a moment, so send its `token` along with what must happen once.
+ */
+export class Tasks<Input = unknown, Result = unknown> {
+  readonly #store: CoordinationStore;
+  readonly #table: TaskTable;
+  readonly #rules: TaskRules;
+  readonly #options: Required<Pick<TasksOptions, 'ttlMs' | 'maxTasks' | 'random'>>;
+  readonly #report: Report;
+  /** How many tasks this process adds before it counts all. */
+  #untilCount: number;
+  #fullUntil = -Infinity;
+
+  /**
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` on an engine without tokens
+   */
+  constructor(store: CoordinationStore, name: string, options: TasksOptions = {}) {
+    const { ttlMs = 15_000, maxTasks = 100_000, unsafe = false } = checkOptions('options', options);
+    const { maxAttempts = 5, retryMs = 1000, keepMs = 3_600_000, keepFailedMs = 2_592_000_000 } = options;
+    const { random = randomOf(store) ?? systemRandom } = options;
+    checkOptionKeys(
+      'Tasks',
+      options,
+      'ttlMs maxAttempts retryMs keepMs keepFailedMs maxTasks unsafe random onError log',
+    );
+    requireFencing(store, unsafe);
+    for (const [option, value] of Object.entries({ ttlMs, retryMs, keepMs, keepFailedMs }))
+      checkNumber(option, value, { min: 1, max: 1e12 });
+    checkNumber('maxAttempts', maxAttempts, { min: 1 });
+    checkNumber('maxTasks', maxTasks, { min: 1 });
+    this.#store = store;
+    this.#report = reporterOf(store, options, 'a worker of tasks failed, and goes on');
+    this.#table = new TaskTable(store, name, this.#report);
+    const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
+    // Two, so that the warning of a failed attempt does not hold back that of the last one.
+    const [failed, givenUp] = ['failed, and is run again', 'was given up'].map((what) =>
+      reporterOf(store, options, `a task of ${JSON.stringify(name)} ${what}`, fieldsOf),
+    );
+    const report = (error: unknown, task: TaskFailure): void => (task.isGivenUp ? givenUp : failed)!(error, task);
+    const times = { maxAttempts, retryMs, keepMs, keepFailedMs, lookMs: ttlMs, random, report };
+    this.#rules = new TaskRules(this.#table, times);
+    this.#options = { ttlMs, maxTasks, random };
+    this.#untilCount = Math.min(FIRST_COUNT, maxTasks);
+  }
+
+  /**
+   * Adds a task, and says whether it is new: with an id of yours, adding it again does nothing. While the store is away it waits.
+   *
+   * @throws InvalidOptionError; OverloadedError beyond `maxTasks`; QuorateError with code `too-large`
+   */
+  async add(id: string, input: Input, options: AddTaskOptions = {}): Promise<boolean> {
+    const { runAt = this.#table.now() } = checkOptionKeys('add', checkOptions('options', options), 'runAt signal');
+    if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a text that is not empty');
+    const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
+    toJson('input', input);
+    const signal = checkSignal(options.signal) ?? new AbortController().signal;
+    const record = { id, state: 'waiting', due, input, attempts: 0 } as const;
+    const adding = this.#requireRoom(signal).then(() => this.#table.schedule(record, 0n, signal));
+    const isAdded = (await whileHeld(this.#store.clock, adding)) !== null;
+    if (isAdded) this.#table.ring();
+    return isAdded;
+  }
+
+  /** Counts now and then, and more often when there is less room. */
+  async #requireRoom(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#store;
+    const { maxTasks } = this.#options;
+    if (clock.now() < this.#fullUntil) throw new OverloadedError('the queue of tasks', maxTasks);
+    if (this.#untilCount-- > 0) return;
+    const room =
+      maxTasks - (await retryCall(this.#store, signal, () => this.#table.reminders(maxTasks, signal))).length;
+    this.#untilCount = Math.ceil(room / 10);
+    if (room > 0) return;
+    this.#fullUntil = clock.now() + COUNT_AGAIN_MS;
+    throw new OverloadedError('the queue of tasks', maxTasks);
+  }
+
+  /**
+   * Runs tasks as they come, until the signal aborts: then the signals of running tasks abort, and it resolves once their handlers have ended.
+   * What a handler returns is the result of the task; when it throws, the task is run again later.
+   *
+   * @throws InvalidOptionError; ClosedError when the store is closed
+   */
+  async work(
+    handler: (task: Task<Input, Result>) => Result | void | Promise<Result | void>,
+    options: WorkOptions = {},
+  ): Promise<void> {
+    const { concurrency = 1, timeoutMs = Infinity, signal } = checkOptions('options', options);
+    checkOptionKeys('work', options, 'concurrency timeoutMs signal');
+    checkFunction('handler', handler);
+    checkNumber('concurrency', concurrency, { min: 1, max: 1000 });
+    if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    const stop = checkSignal(signal) ?? new AbortController().signal;
+    const { ttlMs, random } = this.#options;
+    const run = handler as (task: Task<never, never>) => unknown;
+    const common = { table: this.#table, rules: this.#rules, ttlMs, report: this.#report, random };
+    const worker = new TaskWorker({ ...common, handler: (task) => run(task as never), concurrency, timeoutMs, stop });
+    await whileHeld(this.#store.clock, worker.run());
+  }
+
+  /** What is known of a task; `null` when there is none, or no longer. */
+  async get(id: string, options?: CallOptions): Promise<TaskStatus | null> {
+    const task = await this.#table.read(id, signalOf('get', options));
+    return task === null ? null : toStatus(task.record);
+  }
+
+  /** Tasks that were given up, the first 100 unless `limit` says more: look at them, then `retry` or `remove` them. */
+  async failed(options: ListOptions = {}): Promise<readonly TaskStatus[]> {
+    const { limit = 100, signal } = checkOptionKeys('failed', checkOptions('options', options), 'limit signal');
+    const ids = await this.#table.markedFailed({ limit, signal });
+    const tasks = await Promise.all(ids.map((id) => this.get(id, { signal })));
+    return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];
+  }
+
+  /** Runs a task again that was given up, from its last checkpoint; says whether it was. */
+  async retry(id: string, options: CallOptions = {}): Promise<boolean> {
+    const signal = signalOf('retry', options) ?? new AbortController().signal;
+    const task = await this.#table.read(id, signal);
+    if (task?.record.state !== 'failed') return false;
+    const reminder = this.#table.reminderOf(task.record);
+    return this.#table.reviving(task.record, signal, () => {
+      return this.#rules.wait({ ...task.record, attempts: 0 }, task.revision, reminder, { afterMs: 0, signal });
+    });
+  }
+
+  /** Removes a task, and says whether there was one. A worker that has it learns so at its next checkpoint. */
+  async remove(id: string, options?: CallOptions): Promise<boolean> {
+    const signal = signalOf('remove', options);
+    for (;;) {
+      const task = await this.#table.read(id, signal);
+      if (task === null) return false;
+      if (await this.#table.remove(task, signal)) return true;
+    }
+  }
+}
+
+function toStatus({ id, state, input, attempts, checkpoint, result, error }: TaskRecord): TaskStatus {
+  return { id, state, input, attempts, checkpoint, result, error };
+}

@@ -1,0 +1,138 @@
+import { compactBytes } from '../../../base/core/bytes.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { newIdentity } from '../../../io/driver/group.js';
+import { EngineCalls } from '../engine-calls.js';
+import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
+import { decoder, StoredEntry, type Entry } from '../entry.js';
+import { requireWritten } from '../errors.js';
+import { Lookout } from '../lookout.js';
+import type { ServerSettings } from '../server.js';
+import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
+import { RedisConnections, type RedisClient, type RedisReply } from './connections.js';
+
+/** What a {@link RedisEngine} is made with. */
+export interface RedisEngineOptions extends ServerSettings {
+  readonly url: string;
+  readonly keyPrefix: string;
+  readonly pollMs: number;
+}
+
+/** More entries than there are. */
+const ALL = Number.MAX_SAFE_INTEGER;
+
+/** A store in Redis: see `script.ts`. */
+export class RedisEngine implements StoreEngine {
+  readonly name = 'Redis';
+  readonly caps: StoreCapabilities = {
+    ...USUAL_CAPS,
+    fencing: 'none',
+    linearizable: false, // a failover loses acknowledged writes
+  };
+  readonly clock: Clock;
+  readonly #connections: RedisConnections;
+  readonly #calls: EngineCalls;
+  readonly #lookout: Lookout;
+
+  constructor(Redis: RedisClient, options: RedisEngineOptions) {
+    const { clock, callTimeoutMs, pollMs } = options;
+    this.clock = clock;
+    this.#connections = new RedisConnections(Redis, { ...options, hint: (message) => this.#lookout.hint(message) });
+    this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
+    this.#lookout = new Lookout({ clock, pollMs, look: () => this.look() });
+  }
+
+  #run(signal: AbortSignal | undefined, ...args: readonly (string | Uint8Array)[]): Promise<RedisReply> {
+    return this.#calls.run(signal, (until) => this.#connections.run(args, until));
+  }
+
+  /** The revision of the last change. */
+  async look(): Promise<bigint> {
+    const [revision] = await this.#run(undefined, 'look');
+    return BigInt(textOf(revision));
+  }
+
+  async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
+    const id = newIdentity();
+    const ttl = `${Math.ceil(ttlMs)}`;
+    await this.#run(signal, 'open_session', id, ttl);
+    return {
+      id,
+      ttlMs,
+      renew: async (until) => (await this.#run(until, 'renew_session', id, ttl)).length === 0,
+      end: async () => void (await this.#run(undefined, 'end_session', id)),
+    };
+  }
+
+  async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
+    const [entry] = await this.#run(signal, 'get', key);
+    return entry ? entryOf(key, entry) : null;
+  }
+
+  async list(prefix: string, signal?: AbortSignal, limit = ALL): Promise<Listing> {
+    const [revision, ...found] = await this.#run(signal, 'list', prefix, `${limit}`);
+    return { entries: entriesOf(found), revision: BigInt(textOf(revision)) };
+  }
+
+  async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
+    return entriesOf(await this.#run(signal, 'previous', prefix, `${revision}`))[0] ?? null;
+  }
+
+  async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
+    const { session = '' } = conditions;
+    const [refusal, revision] = await this.#run(signal, 'put', key, value, session, ...argsOf(conditions));
+    requireWritten(textOf(refusal), key, conditions);
+    return BigInt(textOf(revision));
+  }
+
+  async enqueue(
+    prefix: string,
+    name: string,
+    value: string | Uint8Array,
+    session = '',
+    signal?: AbortSignal,
+  ): Promise<Enqueued> {
+    const key = prefix + name;
+    const [refusal, revision, ...previous] = await this.#run(signal, 'enqueue', prefix, key, value, session);
+    requireWritten(textOf(refusal), key, { ifRevision: 0n });
+    return { revision: BigInt(textOf(revision)), previous: entriesOf(previous)[0] ?? null };
+  }
+
+  async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
+    const refusal = textOf((await this.#run(signal, 'delete', key, ...argsOf(conditions)))[0]);
+    if (refusal === 'missing') return false;
+    requireWritten(refusal, key, conditions);
+    return true;
+  }
+
+  changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {
+    this.#connections.listen();
+    return this.#lookout.changed(prefix, revision, signal);
+  }
+
+  async close(): Promise<void> {
+    this.#calls.close();
+    this.#connections.close();
+  }
+}
+
+function argsOf({ ifRevision, guard }: WriteConditions): readonly string[] {
+  return [`${ifRevision ?? ''}`, guard?.key ?? '', `${guard?.token ?? ''}`];
+}
+
+function textOf(bytes: Uint8Array | null | undefined): string {
+  return decoder.decode(bytes ?? undefined);
+}
+
+/** Of keys, each with what the script stores under it. */
+function entriesOf(found: RedisReply): readonly Entry[] {
+  return Array.from({ length: found.length / 2 }, (_, i) => entryOf(textOf(found[2 * i]), found[2 * i + 1]!));
+}
+
+const SPACE = 0x20;
+
+/** @param stored - the revision, the session and the value, parted by spaces */
+function entryOf(key: string, stored: Uint8Array): Entry {
+  const endOfRevision = stored.indexOf(SPACE);
+  const value = stored.subarray(stored.indexOf(SPACE, endOfRevision + 1) + 1);
+  return new StoredEntry(key, compactBytes(value), BigInt(textOf(stored.subarray(0, endOfRevision))));
+}

@@ -1,0 +1,190 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ClosedError, isQuorateError } from '../../base/core/errors.js';
+import { checkNumber, checkOptions } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import type { Report, ReportOptions } from '../../base/core/report.js';
+import { backOffMs, onDeadline, waitAtMost, whileHeld, withLimit } from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { unlessAway, whenLasting } from './background.js';
+import type { EngineSession } from './engine.js';
+import { SessionLostError } from './errors.js';
+
+/** Options of `openSession`. Renewals that keep failing and the loss are reported, by default as the store does. */
+export interface SessionOptions extends CallOptions, ReportOptions {
+  /**
+   * How long the session lives after its owner was last heard, in milliseconds; 1000 to 86,400,000. Longer survives longer pauses of the
+   * owner, shorter frees its locks sooner.
+   *
+   * @defaultValue 15,000: pauses of processes are shorter, and people wait for that long
+   */
+  readonly ttlMs?: number;
+}
+
+/**
+ * Says to a store that its owner is alive: keys that were put with it live as long. It is renewed by itself.
+ */
+export interface Session extends AsyncDisposable {
+  /** How the engine calls it. */
+  readonly id: string;
+  /**
+   * Until when it certainly lives, by the clock of the store: counted from before the last renewal was sent. Nothing tells an owner that
+   * is cut off, so nothing else is safe to go by.
+   */
+  readonly validUntil: number;
+  /** Aborts with a {@link SessionLostError} when the session is lost, or with a `ClosedError` when it is closed. */
+  readonly signal: AbortSignal;
+  /**
+   * Looks at the clock: a process that was paused notices here, and perhaps later by the signal.
+   *
+   * @throws SessionLostError; ClosedError
+   */
+  requireValid(): void;
+  /** Ends it, and deletes its keys. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** What a {@link KeptSession} keeps alive. */
+interface Opened {
+  readonly session: EngineSession;
+  readonly clock: Clock;
+  /** When the request that opened it was sent, by this clock. */
+  readonly openedAt: number;
+  readonly report: Report;
+  readonly random: (() => number) | undefined;
+}
+
+/** @throws InvalidOptionError */
+export function checkTtl(options: SessionOptions, minMs = 1000): number {
+  const { ttlMs = 15_000 } = checkOptions('options', options);
+  return checkNumber('ttlMs', ttlMs, { min: minMs, max: 86_400_000, integer: false });
+}
+
+/** Clocks of two machines may differ in speed by so much: far more than any quartz. */
+const CLOCK_DRIFT = 0.01;
+
+/** How often a session is renewed in the time that it lives, when all goes well. */
+const RENEWALS = 3;
+
+/** How long closing a session waits for the engine, in milliseconds. */
+const END_WITHIN_MS = 5000;
+
+/** Ends a session here that the engine has ended, as the answer to another request says. */
+export function loseSession(session: Session): void {
+  if (session instanceof KeptSession) session.lose(ENDED);
+}
+
+/** Why a session is lost when the engine says so. */
+const ENDED = 'the engine has ended it';
+
+/** Keeps a session alive that was just opened. */
+export class KeptSession implements Session {
+  readonly id: string;
+  readonly #session: EngineSession;
+  readonly #clock: Clock;
+  readonly #over = new AbortController();
+  readonly #report: Report;
+  readonly #random: (() => number) | undefined;
+  /** Since the last renewal that succeeded. */
+  #outage: { readonly error: unknown; readonly report: Report } | null = null;
+  #validUntil = 0;
+  #cancelRenewal: Cancel;
+  #cancelExpiry: Cancel = () => {};
+  #ending: Promise<void> | null = null;
+
+  constructor({ session, clock, openedAt, report, random }: Opened) {
+    this.#report = report;
+    this.#random = random;
+    this.id = session.id;
+    this.#session = session;
+    this.#clock = clock;
+    this.#extend(openedAt);
+    // Opening may have taken most of the time, as during an election: then it is renewed at once.
+    const dueIn = openedAt + session.ttlMs / RENEWALS - clock.now();
+    this.#cancelRenewal = clock.after(Math.max(dueIn, 0), () => void this.#renew());
+  }
+
+  get validUntil(): number {
+    return this.#validUntil;
+  }
+
+  get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  requireValid(): void {
+    this.#over.signal.throwIfAborted();
+    if (this.#clock.now() < this.#validUntil) return;
+    this.#expire();
+    this.#over.signal.throwIfAborted();
+  }
+
+  /** The engine counts from a moment after this one. */
+  #extend(sentAt: number): void {
+    const clock = this.#clock;
+    const { ttlMs } = this.#session;
+    this.#validUntil = sentAt + ttlMs * (1 - CLOCK_DRIFT);
+    this.#cancelExpiry();
+    this.#cancelExpiry = onDeadline(clock, this.#validUntil - clock.now(), () => this.#expire());
+  }
+
+  /** Asks again and again, since an answer can be lost: the engine counts from the last question that it got. */
+  async #renew(): Promise<void> {
+    const clock = this.#clock;
+    const intervalMs = this.#session.ttlMs / RENEWALS;
+    const sentAt = clock.now();
+    let pauseMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
+    const limit = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessEnd: true };
+    try {
+      const isAlive = await withLimit(limit, (signal) => this.#session.renew(signal));
+      if (this.#over.signal.aborted) return;
+      if (!isAlive) return this.lose(ENDED);
+      this.#extend(sentAt);
+      this.#outage = null;
+      pauseMs = Math.max(sentAt + intervalMs - clock.now(), pauseMs);
+    } catch (error) {
+      if (this.#over.signal.aborted) return;
+      if (isQuorateError(error, 'session-lost')) return this.lose(ENDED);
+      // Without an answer it lives on until its time is over: ask again soon.
+      this.#outage = { error, report: this.#outage?.report ?? whenLasting(clock, this.#report) };
+      this.#outage.report(error);
+    }
+    if (this.#over.signal.aborted) return;
+    this.#cancelRenewal = clock.after(pauseMs, () => void this.#renew());
+  }
+
+  #expire(): void {
+    const cause = this.#outage?.error;
+    const detail = cause === undefined ? ', or this process was paused' : ` (${reasonOf(cause)})`;
+    this.lose(`no renewal was answered in time${detail}`, cause);
+    void this.#end(); // what is left of it would keep others waiting
+  }
+
+  lose(why: string, cause?: unknown): void {
+    if (this.#over.signal.aborted) return;
+    const error = new SessionLostError(why, { cause });
+    this.#stop(error);
+    this.#report(error);
+  }
+
+  #stop(reason: unknown): void {
+    this.#cancelRenewal();
+    this.#cancelExpiry();
+    this.#over.abort(reason);
+  }
+
+  /** Does not wait for an engine that does not answer: that ends it when its time is over. */
+  #end(): Promise<void> {
+    const limit = { clock: this.#clock, timeoutMs: END_WITHIN_MS, letsProcessEnd: true };
+    return (this.#ending ??= waitAtMost(limit, this.#session.end().catch(unlessAway(this.#report))));
+  }
+
+  async close(): Promise<void> {
+    const isLost = this.#over.signal.aborted;
+    this.#stop(new ClosedError('the session'));
+    if (!isLost || this.#ending !== null) await whileHeld(this.#clock, this.#end());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

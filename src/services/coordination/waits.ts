@@ -1,0 +1,106 @@
+import { isTemporary } from '../../base/core/error-meaning.js';
+import { isQuorateError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { Report } from '../../base/core/report.js';
+import {
+  backOffMs,
+  checkSignal,
+  noteError,
+  pause,
+  retryTemporary,
+  withLimit,
+  type RetryOptions,
+} from '../../base/waiting/index.js';
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { randomOf, whenLasting } from './background.js';
+import type { CoordinationStore } from './store.js';
+
+/** Options of calls that wait for others. */
+export interface LockOptions extends CallOptions {
+  /** How long to wait for other processes and for a store that is away, in milliseconds. @defaultValue `Infinity` */
+  readonly timeoutMs?: number;
+}
+
+/** The pauses of a call: it goes on at most a second after an outage. */
+const IN_CALLS = { backoffMs: 50, maxBackoffMs: 1000 };
+
+/** The pauses of work that reports each failure. */
+const IN_BACKGROUND = { backoffMs: 50, maxBackoffMs: 5000 };
+
+/** The signal of a call that has no other option. @throws its reason; InvalidOptionError */
+export function signalOf(call: string, options: CallOptions | undefined): AbortSignal | undefined {
+  if (options === undefined) return undefined;
+  return checkSignal(checkOptionKeys(call, checkOptions('options', options), 'signal').signal);
+}
+
+/**
+ * Waits within the limits that the caller gave. Without `timeoutMs` it makes no signal: most locks are free, and a
+ * signal would take a tenth of their time.
+ *
+ * @param call - the public call, for the warning of an unknown option
+ * @param what - what is waited for, for the error message
+ * @throws TimeoutError with outcome `failed`, which names the last error of the store; InvalidOptionError
+ */
+export async function withLockOptions<Result>(
+  { clock }: CoordinationStore,
+  { call, what }: { readonly call: string; readonly what: string },
+  options: LockOptions,
+  wait: (signal: AbortSignal | undefined) => Promise<Result>,
+): Promise<Result> {
+  const { timeoutMs = Infinity } = checkOptionKeys(call, checkOptions('options', options), 'signal timeoutMs');
+  const signal = checkSignal(options.signal);
+  if (timeoutMs === Infinity) return wait(signal);
+  checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+  return withLimit({ clock, timeoutMs, signal, what, outcome: 'failed', awaitsAction: true }, wait);
+}
+
+/** `retryTemporary` with the clock and the pauses of a store. */
+export function retryCall<Result>(
+  store: CoordinationStore,
+  signal: AbortSignal | undefined,
+  attempt: () => Promise<Result>,
+  mayRetry?: (error: unknown) => boolean,
+): Promise<Result> {
+  const { backoffMs, maxBackoffMs } = IN_CALLS;
+  const options = { backoffMs, maxBackoffMs, clock: store.clock, signal, random: randomOf(store) };
+  return retryTemporary(options, attempt, mayRetry);
+}
+
+/** As {@link retryCall}, for a watch. Its reader cannot tell an outage from silence, so a long one is reported. */
+export function retryWatch<Result>(
+  store: CoordinationStore,
+  signal: AbortSignal | undefined,
+  report: Report,
+  attempt: () => Promise<Result>,
+): Promise<Result> {
+  const failed = whenLasting(store.clock, report);
+  return retryCall(store, signal, attempt, (error) => isTemporary(error) && (failed(error), true));
+}
+
+/** The options of `retryForever` for work on a store. */
+export function inBackground(store: CoordinationStore, signal: AbortSignal): RetryOptions {
+  return { ...IN_BACKGROUND, clock: store.clock, signal, random: randomOf(store) };
+}
+
+/** The pause of a call after so many failures. @throws the reason of the signal */
+export function pauseAfter(store: CoordinationStore, failures: number, signal: AbortSignal | undefined): Promise<void> {
+  return pause(store.clock, backOffMs(IN_CALLS, failures, randomOf(store)), signal);
+}
+
+/** Begins again when the session of an attempt is lost: at once the first time, since a new session usually helps. */
+export async function retryWhenLost<Result>(
+  store: CoordinationStore,
+  signal: AbortSignal | undefined,
+  attempt: () => Promise<Result>,
+): Promise<Result> {
+  for (let losses = 0; ; losses++) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (signal?.aborted === true || !isQuorateError(error, 'session-lost')) throw error;
+      if (losses === 0) continue;
+      noteError(signal, error);
+      await pauseAfter(store, losses, signal);
+    }
+  }
+}

@@ -1,0 +1,158 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { Report } from '../../base/core/report.js';
+import { WakeablePause } from '../../base/waiting/index.js';
+import type { StoreEngine } from './engine.js';
+import type { CoordinationStore, Listing, WatchEvent } from './store.js';
+import { pauseAfter, retryWatch } from './waits.js';
+
+/** A single change, as an engine tells it. */
+export type StoreChange = Exclude<WatchEvent, { readonly type: 'resync' }>;
+
+/** What happened after a revision. */
+export interface ChangesAfter {
+  /** In order; `null` when the engine has forgotten some of them. */
+  readonly changes: readonly StoreChange[] | null;
+  /** All up to here is in the answer. */
+  readonly revision: bigint;
+}
+
+/** What is followed, and until when. */
+interface Watch {
+  readonly store: CoordinationStore;
+  readonly engine: StoreEngine;
+  readonly prefix: string;
+  readonly signal: AbortSignal;
+  /** Gets outages that last. */
+  readonly report: Report;
+}
+
+type Events = AsyncGenerator<WatchEvent, never, undefined>;
+
+/** The revision of a change. */
+export function revisionOf(change: StoreChange): bigint {
+  return change.type === 'put' ? change.entry.revision : change.revision;
+}
+
+/** Follows a prefix in the best way that the engine has. */
+export function eventsOf(watch: Watch): Events {
+  if (watch.engine.changesAfter !== undefined) return replayed(watch);
+  return watch.engine.subscribe === undefined ? polled(watch) : pushed(watch);
+}
+
+/** For an engine that remembers what happened after a revision: nothing is missed when an answer is lost. */
+async function* replayed({ store, engine, prefix, signal, report }: Watch): Events {
+  for (;;) {
+    const listing = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
+    yield { type: 'resync', ...listing };
+    for (let known = listing.revision; ;) {
+      const answer = await retryWatch(store, signal, report, () => engine.changesAfter!(prefix, known, signal));
+      if (answer.changes === null) break;
+      yield* answer.changes;
+      known = answer.revision;
+    }
+  }
+}
+
+/** For an engine that does not tell what changed: compares listings. Several changes of a key may arrive as one. */
+async function* polled({ store, engine, prefix, signal, report }: Watch): Events {
+  let known = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
+  yield { type: 'resync', ...known };
+  for (;;) {
+    let attempts = 0;
+    const listing = await retryWatch(store, signal, report, async () => {
+      // After a failure it looks at once: an engine that has lost its data would wait for a revision that is long over.
+      if (attempts++ === 0) await engine.changed!(prefix, known, signal);
+      signal.throwIfAborted();
+      return engine.list(prefix, signal);
+    });
+    yield* changesBetween(known, listing);
+    known = listing;
+  }
+}
+
+/** What happened between two listings, in the order of revisions. */
+function changesBetween(before: Listing, after: Listing): StoreChange[] {
+  const old = new Map(before.entries.map((entry) => [entry.key, entry]));
+  const puts: StoreChange[] = [];
+  for (const entry of after.entries) {
+    if (old.get(entry.key)?.revision !== entry.revision) puts.push({ type: 'put', entry });
+    old.delete(entry.key);
+  }
+  const deletes = Array.from(old.keys(), (key): StoreChange => ({ type: 'delete', key, revision: after.revision }));
+  puts.sort((a, b) => (revisionOf(a) < revisionOf(b) ? -1 : 1));
+  return [...puts, ...deletes];
+}
+
+/** For an engine that tells each change: a listing, what changed since, and another listing after each gap. */
+async function* pushed(watch: Watch): Events {
+  const { store, signal, report } = watch;
+  for (let cuts = 0; ;) {
+    const { changes, listing, end } = await retryWatch(store, signal, report, () => subscribe(watch));
+    try {
+      yield { type: 'resync', ...listing };
+      for (let next = await changes.next(signal); next !== null; next = await changes.next(signal)) {
+        cuts = 0;
+        for (const change of next) if (revisionOf(change) > listing.revision) yield change;
+      }
+    } finally {
+      end();
+    }
+    if (changes.isCut) await pauseAfter(store, ++cuts, signal); // all clients may have been cut together
+  }
+}
+
+async function subscribe({ store, engine, prefix, signal, report }: Watch): Promise<Subscription> {
+  const changes = new Changes(store.clock);
+  const end = await engine.subscribe!(
+    prefix,
+    (change) => changes.push(change),
+    () => changes.cut(),
+    { signal, report },
+  );
+  try {
+    return { changes, end, listing: await engine.list(prefix, signal) };
+  } catch (error) {
+    end();
+    throw error;
+  }
+}
+
+interface Subscription {
+  readonly changes: Changes;
+  readonly listing: Listing;
+  readonly end: () => void;
+}
+
+/** How many changes wait for a slow reader. Then it gets a listing in their place. */
+const MOST_WAITING = 1024;
+
+/** Changes that wait for their reader. */
+class Changes {
+  /** Whether the engine has ended the subscription. */
+  isCut = false;
+  /** `null` after a gap. */
+  #waiting: StoreChange[] | null = [];
+  readonly #pause: WakeablePause;
+
+  constructor(clock: Clock) {
+    this.#pause = new WakeablePause(clock);
+  }
+
+  push(change: StoreChange): void {
+    if (this.#waiting !== null && this.#waiting.push(change) > MOST_WAITING) this.#waiting = null;
+    this.#pause.wake();
+  }
+
+  cut(): void {
+    this.isCut = true;
+    this.#waiting = null;
+    this.#pause.wake();
+  }
+
+  /** Waits for changes; `null` after a gap. @throws the reason of the signal */
+  async next(signal: AbortSignal): Promise<readonly StoreChange[] | null> {
+    while (this.#waiting?.length === 0 && !signal.aborted) await this.#pause.wait(Infinity, signal);
+    signal.throwIfAborted();
+    return this.#waiting?.splice(0) ?? null;
+  }
+}

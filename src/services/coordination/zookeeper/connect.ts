@@ -1,0 +1,49 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkUser } from '../checks.js';
+import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import type { CoordinationStore } from '../store.js';
+import { ZooKeeperEngine } from './engine.js';
+import { loadZooKeeper } from './load.js';
+import { Paths } from './paths.js';
+
+/** Options of {@link connectZooKeeper}. */
+export interface ZooKeeperOptions extends ServerStoreOptions {
+  /** The servers, with commas between them, such as `'10.0.0.1:2181,10.0.0.2:2181'`. @defaultValue `'127.0.0.1:2181'` */
+  readonly servers?: string;
+  /** The node below which all is stored; created when it is missing. @defaultValue `'/quorate'` */
+  readonly root?: string;
+  /** The user of the scheme `digest`: only this user may use what is stored. @defaultValue none: all may */
+  readonly username?: string;
+  readonly password?: string;
+}
+
+/**
+ * Opens a store on ZooKeeper 3.4 or newer. Needs the package `node-zookeeper-client`.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `timeout` when there is no server, `unauthorized`, `wrong-server` or `missing-package`
+ */
+export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<CoordinationStore> {
+  const { servers = '127.0.0.1:2181', root = '/quorate' } = checkOptions('options', options);
+  checkOptionKeys('connectZooKeeper', options, `servers root username password ${SERVER_KEYS}`);
+  const settings = checkServerOptions(options);
+  const engine = new ZooKeeperEngine({
+    ...settings,
+    servers: checkServers(servers),
+    paths: new Paths(checkRoot(root)),
+    user: checkUser(options),
+    library: await loadZooKeeper(),
+  });
+  return startStore(engine, options, () => engine.prepare());
+}
+
+function checkServers(servers: string): string {
+  if (typeof servers === 'string' && /^[^\s,/]+(,[^\s,/]+)*$/.test(servers)) return servers;
+  throw new InvalidOptionError('servers', servers, 'hosts with ports and commas between them, such as a:2181,b:2181');
+}
+
+function checkRoot(root: string): string {
+  if (typeof root === 'string' && /^(\/(?!\.{1,2}(\/|$))[\w.-]+)+$/.test(root)) return root;
+  throw new InvalidOptionError('root', root, 'a path of letters, digits, dots and dashes, such as /quorate');
+}

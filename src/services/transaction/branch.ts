@@ -1,0 +1,57 @@
+import type { Database } from '../../io/sql/database.js';
+import type { Query } from '../../io/sql/query.js';
+
+/** Which part of which transaction is worked at. Pass the names to the other side: with a `BranchFence` it does each operation once. */
+export interface BranchContext {
+  /** The id of the transaction. */
+  readonly transaction: string;
+  /** The branch: unique within the transaction, and the same when its work is repeated. */
+  readonly branch: string;
+  /** Aborted when the coordinator stops, and the work is repeated later, perhaps by another process; and when the transaction aborts. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * One part of a transaction that spans several services or databases. What it offers says how it takes part: a step of a saga has `cancel`, which
+ * undoes it; a reservation has `confirm` and `cancel`. Each function may be called again after a crash or a lost answer, and must then do no more
+ * than the first time.
+ *
+ * @typeParam Result - what `run` resolves with: plain data, since it is stored
+ */
+export interface Branch<Result> {
+  /** Does the work, or reserves what it needs. If it throws, the transaction may go on without it or abort. */
+  run(context: BranchContext): Result | Promise<Result>;
+  /** Makes it final, once all have decided to commit. Called until it succeeds. */
+  confirm?(context: BranchContext): unknown;
+  /** Takes it back, once it was decided to abort; also when it is unknown whether `run` took effect. Called until it succeeds. */
+  cancel?(context: BranchContext): unknown;
+}
+
+/** A branch that keeps the result of `run` itself, and gives it again when `run` is repeated: the coordinator then stores nothing. */
+export interface RecallingBranch<Result> extends Branch<Result> {
+  /** Resolves with the result in a list if `run` took effect; otherwise with `null`, and then it never will. */
+  recall(context: BranchContext): Promise<readonly [Result] | null>;
+}
+
+/** Does the work of a branch by statements in its transaction. It may be called again after a deadlock, so it should do nothing else. */
+export type BranchWork<Result> = (query: Query, context: BranchContext) => Result | Promise<Result>;
+
+/**
+ * Branches whose work ends prepared in a database. They can be confirmed at the same time, and again at no harm. Copies of a branch are not here: they
+ * may do something else.
+ */
+export const preparedBranches = new WeakSet<object>();
+
+/** Work of a step in one transaction of a database. What the coordinator writes there can be part of it. */
+export interface JointWork {
+  readonly database: Database;
+  /**
+   * Does the work.
+   *
+   * @param end - gets the result, last in the transaction. Both run again when the database ended it for the sake of another transaction
+   */
+  run(context: BranchContext, end: (query: Query, result: unknown) => Promise<void>): Promise<void>;
+}
+
+/** By the branch that does the same by itself. Copies of a branch are not here: they may do something else. */
+export const jointWorks = new WeakMap<object, JointWork>();

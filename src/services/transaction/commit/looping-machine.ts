@@ -1,0 +1,151 @@
+import { BaseMachine } from '../../../base/core/base-machine.js';
+import type { Input } from '../../../base/core/machine.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkNumber } from '../../../base/core/options.js';
+import type { HeuristicOutcome, Vote } from './participant.js';
+import type { CommitCommand, CommitOutput } from './protocol.js';
+
+/** What a {@link LoopingMachine} needs of its state. */
+interface RoundState {
+  readonly id: NodeId;
+  /** The transactions that this node coordinates. */
+  readonly coordinated: object;
+  /** Those in which it takes part. */
+  readonly joined: object;
+  /** `-Infinity` until the machine has started. */
+  readonly timers: { round: number };
+}
+
+/** The options of all protocols that work in rounds, checked and complete. */
+export interface RoundOptions {
+  readonly retryMs: number;
+  /** How often the timer comes before those are given up who are silent. */
+  readonly maxRounds: number;
+  readonly maxTransactions: number;
+}
+
+/** @throws InvalidOptionError */
+export function resolveRoundOptions({
+  prepareTimeoutMs = 5000,
+  retryMs = 500,
+  maxTransactions = 10_000,
+}): RoundOptions {
+  checkNumber('retryMs', retryMs, { min: 1, integer: false });
+  checkNumber('prepareTimeoutMs', prepareTimeoutMs, { min: 1, integer: false });
+  checkNumber('maxTransactions', maxTransactions, { min: 1 });
+  return { retryMs, maxRounds: Math.ceil(prepareTimeoutMs / retryMs), maxTransactions };
+}
+
+/** The coordinator or the participant of a node. */
+export abstract class Role<State, Options, Message, Write> {
+  protected readonly state: State;
+  protected readonly options: Options;
+  protected readonly effects: RoleEffects<Message, Write>;
+
+  constructor(state: State, options: Options, effects: RoleEffects<Message, Write>) {
+    this.state = state;
+    this.options = options;
+    this.effects = effects;
+  }
+
+  /** Begins again with what the journal holds. */
+  start(): void {}
+
+  /** Repeats what was not answered, and gives up those who are silent for too long. */
+  abstract round(): void;
+}
+
+interface Coordinating extends Role<unknown, unknown, never, never> {
+  begin(command: CommitCommand & { type: 'commit' }): void;
+  recorded?(command: CommitCommand & { type: 'recorded' }): void;
+}
+
+interface Participating extends Role<unknown, unknown, never, never> {
+  voted(transaction: string, vote: Vote): void;
+  ended(transaction: string, heuristic: HeuristicOutcome | null): void;
+  found(transaction: string): void;
+}
+
+/**
+ * A machine whose node may be coordinator and participant of one transaction. What a node sends itself arrives within the same
+ * step, without waiting for the disk: all that leaves the node waits for what was written before, the first record included.
+ * One timer serves all transactions: its roles have a round every `retryMs` while there are any.
+ */
+export abstract class LoopingMachine<Message, Write, State extends RoundState> extends BaseMachine<
+  Message,
+  CommitCommand,
+  CommitOutput,
+  Write,
+  State
+> {
+  protected abstract readonly coordination: Coordinating;
+  protected abstract readonly participation: Participating;
+  readonly #retryMs: number;
+  readonly #toSelf: Message[] = [];
+
+  constructor(state: State, retryMs: number) {
+    super(state);
+    this.#retryMs = retryMs;
+  }
+
+  /** For the roles. */
+  protected readonly effects: RoleEffects<Message, Write> = {
+    write: (record) => this.write(record),
+    send: (to, message) => {
+      if (to === this.state().id) this.#toSelf.push(message);
+      else this.send(to, message);
+    },
+    sendAtOnce: (to, message) => {
+      if (to === this.state().id) this.#toSelf.push(message);
+      else this.sendAtOnce(to, message);
+    },
+    output: (output) => this.output(output),
+    outputAtOnce: (output) => this.outputAtOnce(output),
+  };
+
+  /** Takes one input in. */
+  override step(input: Input<Message, CommitCommand>, now: number): void {
+    super.step(input, now);
+    for (let message = this.#toSelf.shift(); message !== undefined; message = this.#toSelf.shift()) {
+      this.onMessage(this.state().id, message, now);
+    }
+    const { timers, coordinated, joined } = this.state();
+    if (timers.round === Infinity && !(isEmpty(coordinated) && isEmpty(joined))) timers.round = now + this.#retryMs;
+  }
+
+  protected override onCommand(command: CommitCommand): void {
+    if (command.type === 'commit') this.coordination.begin(command);
+    else if (command.type === 'recorded') this.coordination.recorded?.(command);
+    else if (command.type === 'voted') this.participation.voted(command.transaction, command.vote);
+    else if (command.type === 'ended') this.participation.ended(command.transaction, command.heuristic);
+    else this.participation.found(command.transaction);
+  }
+
+  protected override onWake(now: number): void {
+    const { timers } = this.state();
+    if (timers.round > now) return;
+    const roles = [this.coordination, this.participation];
+    if (timers.round === -Infinity) for (const role of roles) role.start();
+    for (const role of roles) role.round();
+    timers.round = Infinity;
+  }
+}
+
+function isEmpty(record: object): boolean {
+  for (const _ in record) return false;
+  return true;
+}
+
+/** What the roles of a machine do: as the methods of `BaseMachine`, but that a node may send messages to itself. */
+export interface RoleEffects<Message, Write> {
+  /** Makes a record durable. */
+  write(record: Write): void;
+  /** Sends a message once all that was written is durable. */
+  send(to: NodeId, message: Message): void;
+  /** Sends a message that stays right if a crash takes back what is not durable yet. */
+  sendAtOnce(to: NodeId, message: Message): void;
+  /** Tells the host something once all that was written is durable. */
+  output(output: CommitOutput): void;
+  /** Tells the host something that stays right if a crash takes back what is not durable yet. */
+  outputAtOnce(output: CommitOutput): void;
+}

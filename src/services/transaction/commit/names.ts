@@ -1,0 +1,48 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkList } from '../../../base/core/options.js';
+import { nodeId, parseList, type Parse } from '../../../replication/consensus/fields.js';
+import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
+
+/** The most participants that a transaction may have. */
+export const MAX_PARTICIPANTS = 64;
+
+/** Whether a value can name a transaction: 1 to 128 printable ASCII characters without spaces, and nothing that all objects have. */
+export function isTransactionName(value: unknown): value is string {
+  return isNodeId(value) && !(value in {});
+}
+
+/**
+ * Returns the name of a transaction.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkTransaction(transaction: unknown): string {
+  if (isTransactionName(transaction)) return transaction;
+  const allowed = '1 to 128 printable ASCII characters without spaces, and not the name of a property of all objects';
+  throw new InvalidOptionError('transaction', transaction, allowed);
+}
+
+/** @throws InvalidOptionError */
+export function checkNodeIds(option: string, ids: Iterable<NodeId>): readonly NodeId[] {
+  return checkList(option, ids, 'node ids').map((id) => checkNodeId(option, id));
+}
+
+/** The participants of a transaction, each once and in order. @throws InvalidOptionError */
+export function checkParticipants(participants: Iterable<NodeId>): readonly NodeId[] {
+  const distinct = [...new Set(checkNodeIds('participants', participants))].sort();
+  if (distinct.length > 0 && distinct.length <= MAX_PARTICIPANTS) return distinct;
+  throw new InvalidOptionError('participants', distinct.length, `a list of 1 to ${MAX_PARTICIPANTS} node ids`);
+}
+
+/** Checks that a value from outside is one of these. */
+export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
+  return (given) => values.find((value) => value === given);
+}
+
+// Parsers of the fields that the messages and records of all protocols have.
+export const transaction: Parse<string> = (given) => (isTransactionName(given) ? given : undefined);
+export const participants: Parse<NodeId[]> = (given) => parseList(given, nodeId, MAX_PARTICIPANTS);
+export const decision = /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted');
+export const vote = /* @__PURE__ */ oneOf<Vote>('yes', 'no', 'read-only');
+export const heuristic = /* @__PURE__ */ oneOf<HeuristicOutcome | null>('committed', 'aborted', 'mixed', null);

@@ -1,0 +1,60 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
+import type { ReportOptions } from '../../../base/core/report.js';
+import { checkMethods } from '../../../io/driver/check-methods.js';
+import { setAddresses } from '../../../io/driver/member-addresses.js';
+import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.js';
+import type { Participant } from './participant.js';
+import type { AnyCommitProtocol } from './protocol.js';
+import { twoPhaseCommit } from './two-phase/protocol.js';
+
+/** Options of a `CommitNode`. */
+export interface CommitNodeOptions extends NodeOptions, ReportOptions {
+  /**
+   * The resource of this node that takes part in transactions.
+   * @defaultValue none: the node only coordinates, and votes no where it is named as a participant
+   */
+  readonly participant?: Participant;
+  /**
+   * How the nodes agree. The same on all nodes of a group.
+   * @defaultValue `twoPhaseCommit()`
+   */
+  readonly protocol?: AnyCommitProtocol;
+  /**
+   * Where the nodes are reached, by id; `null` when the transport knows it already. This node is one of them.
+   * @defaultValue the transport knows them all
+   */
+  readonly members?: Readonly<Record<NodeId, string | null>>;
+  /**
+   * How long a call may take before it is given up with outcome `unknown`. The transaction goes on.
+   * @defaultValue 10000
+   */
+  readonly callTimeoutMs?: number;
+}
+
+/** {@link CommitNodeOptions}, checked and complete. */
+export type ResolvedCommitNodeOptions = Required<Omit<CommitNodeOptions, 'members' | keyof ReportOptions>> &
+  ReportOptions;
+
+const KEYS = 'transport journal clock group participant protocol members callTimeoutMs onError log';
+
+/** Without a resource nothing can be committed, and there is nothing to abort. */
+const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, abort: () => {} };
+
+/**
+ * Checks options, fills in the defaults, and tells the transport where the nodes are.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function resolveCommitNodeOptions(options: CommitNodeOptions): ResolvedCommitNodeOptions {
+  checkOptionKeys('CommitNode.open', options, KEYS);
+  const { protocol = twoPhaseCommit(), participant = NOTHING_TO_COMMIT, callTimeoutMs = 10_000 } = options;
+  checkMethods('protocol', protocol, ['create'], 'a protocol of quorate/transaction/commit, such as twoPhaseCommit()');
+  const { members, ...node } = resolveNodeOptions(options, protocol.name);
+  const methods = ['prepare', 'commit', 'abort'];
+  checkMethods('participant', participant, methods, `an object with the methods ${methods.join(', ')}`);
+  checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, integer: false });
+  const reporting = checkReporting(options);
+  setAddresses(node.transport, members);
+  return { ...node, protocol, participant, callTimeoutMs, ...reporting };
+}

@@ -1,0 +1,256 @@
+import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { reporter, type Report } from '../../../base/core/report.js';
+import { systemSeed } from '../../../base/core/system.js';
+import { whileHeld } from '../../../base/waiting/index.js';
+import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
+import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
+import { tell, tellFailure } from '../../../io/driver/node-events.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.js';
+import type { Requests } from '../../../io/requests/request.js';
+import { CommitJournal } from './journal.js';
+import { checkParticipants, checkTransaction } from './names.js';
+import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.js';
+import { serveOperators } from './operator.js';
+import type { CommitDecision } from './participant.js';
+import type { CommitCommand, CommitOutput, CommitProblem, CommitStatus, HeuristicReport } from './protocol.js';
+import { Recorder } from './recorder.js';
+import { RepeatedCalls, type ReportProblem } from './repeated-calls.js';
+import { Resource, type StuckTransaction } from './resource.js';
+import { checkSettlement, type Settlement } from './settlements.js';
+
+/** What a {@link CommitNode} tells, with the arguments of its listeners. */
+export interface CommitNodeEvents {
+  /**
+   * A participant of a transaction that this node coordinates did not do what was decided. People must put that
+   * right. Without a listener, `onError` or `log` gets it.
+   */
+  heuristic: [report: HeuristicReport];
+  /** The participant here threw, or the log of decisions fails. Without a listener, `onError` or `log` gets it. */
+  problem: [problem: CommitProblem];
+  /** Its journal failed. Open it again. Without a listener or `onError` the error is uncaught. */
+  failed: [error: unknown];
+}
+
+/** What can be seen of a {@link CommitNode} now. */
+export interface CommitNodeStatus extends Omit<NodeStatus, 'admitted'>, CommitStatus {
+  /** What the participant here fails to commit or abort. It is told again until it succeeds. */
+  readonly stuck: readonly StuckTransaction[];
+  /** Calls that wait for a decision. */
+  readonly pendingCalls: number;
+}
+
+/**
+ * One node of a group that commits transactions atomically: all participants of a transaction commit it, or all abort it. Each
+ * node may coordinate, take part with its {@link Participant}, or both. Made by {@link CommitNode.open}.
+ *
+ * For changes on several databases or services that can prepare. Where one of them cannot, use a saga; where all data is in one
+ * database, use its transactions.
+ */
+export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDisposable {
+  readonly #options: ResolvedCommitNodeOptions;
+  readonly #state: unknown;
+  readonly #driver: ChannelDriver<unknown, CommitCommand, CommitOutput, unknown, unknown>;
+  readonly #journal: CommitJournal;
+  readonly #operators: Requests | undefined;
+  readonly #repeated: RepeatedCalls;
+  readonly #resource: Resource;
+  readonly #recorder: Recorder | null;
+  readonly #calls: OpenCalls<string, OpenCall<CommitDecision>>;
+  readonly #report: Report;
+  #stopping = false;
+
+  /**
+   * Brings the state back from the journal and from the participant, and takes part.
+   *
+   * @throws InvalidOptionError naming the option, the value and what is allowed
+   * @throws MalformedError when another protocol wrote the group of the journal
+   */
+  static async open(options: CommitNodeOptions): Promise<CommitNode> {
+    const resolved = resolveCommitNodeOptions(options);
+    const { transport, group, participant, protocol } = resolved;
+    const state = protocol.initialState(transport.id);
+    const report = reporter(resolved, 'a checkpoint of the journal failed');
+    const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report);
+    const found = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
+    return new CommitNode(resolved, journal, state, found);
+  }
+
+  /** @param found - what the participant has prepared */
+  private constructor(options: ResolvedCommitNodeOptions, journal: CommitJournal, state: unknown, found: string[]) {
+    super();
+    const { transport, clock, group, participant, protocol, callTimeoutMs } = options;
+    this.#options = options;
+    this.#state = state;
+    this.#journal = journal;
+    this.#report = reporter(options, 'a commit node has a problem');
+    this.#calls = new OpenCalls(clock, 'the commit', callTimeoutMs);
+    const report: ReportProblem = (transaction, error) =>
+      tell(() => {
+        if (!this.emit('problem', { transaction, message: error.message })) this.#report(error);
+      });
+    const answer = (command: CommitCommand): void => this.#driver.command(command);
+    this.#repeated = new RepeatedCalls(clock);
+    this.#resource = new Resource(participant, journal, this.#repeated, answer, report);
+    const { decisions } = protocol;
+    this.#recorder = decisions ? new Recorder(decisions, this.#repeated, answer, report) : null;
+    const machine = protocol.create(transport.id, state);
+    for (const transaction of found)
+      machine.step({ type: 'command', command: { type: 'found', transaction } }, clock.now());
+    this.#driver = new ChannelDriver({
+      machine,
+      clock,
+      channel: transport.channel(group),
+      parse: (value) => protocol.parseMessage(value),
+      store: (writes) => journal.append(writes),
+      deliver: (output) => this.#deliver(output),
+      ended: (reason) => this.#ended(reason),
+      failed: (error) => tellFailure(error, () => this.emit('failed', error), options.onError),
+    });
+    try {
+      this.#operators = serveOperators(this, options);
+    } catch (error) {
+      this.#driver.close();
+      throw error;
+    }
+    this.#recorder?.resume();
+  }
+
+  /**
+   * Commits a transaction, of which the participants have done their work, and resolves with the decision once that is durable:
+   * `committed` when all voted yes, else `aborted`. The participants carry it out then, whatever fails.
+   *
+   * @param transaction - its name, the same on all participants, and never used again
+   * @param participants - the nodes that take part
+   * @throws InvalidOptionError
+   * @throws QuorateError whose `outcome` tells whether the transaction may be committed yet. `failed`: `overloaded`,
+   * `commit-pending` for one that this node is asked to commit twice at the same time, `closed`; `unknown`: `timeout`, and `closed`
+   * and `node-failed` while it was under way
+   */
+  async commit(transaction: string, participants: Iterable<NodeId>, options?: CallOptions): Promise<CommitDecision> {
+    this.#driver.requireOpen();
+    checkOptionKeys('commit', options, 'signal');
+    if (this.#stopping) throw new ClosedError('the node');
+    const command = {
+      type: 'commit',
+      transaction: checkTransaction(transaction),
+      attempt: systemSeed(),
+      participants: checkParticipants(participants),
+    } as const;
+    if (this.#calls.has(transaction)) throw pendingError(transaction);
+    const begin = (call: OpenCall<CommitDecision>): void => {
+      this.#calls.add(transaction, call);
+      this.#driver.command(command);
+    };
+    return openCall(this.#calls.deadline(), options, begin, this.#options.clock);
+  }
+
+  /**
+   * Ends the part of a transaction that this node has, though the decision is not known here: for operators, when locks cannot wait for a coordinator
+   * that is gone. **It can break the transaction**: other participants may end it in the other way. Ask them first: one that has committed or aborted
+   * knows the decision. What was done is written down (see {@link settlements}), and reported as `heuristic` if the decision turns out to be another.
+   *
+   * @param reason - who does it and why, in at most 1000 characters
+   * @throws QuorateError with code `not-in-doubt`, or `settled` when it was ended by hand in the other way
+   * @throws what the participant throws: call it again
+   */
+  async settle(transaction: string, decision: CommitDecision, reason: string): Promise<void> {
+    this.#driver.requireOpen();
+    checkSettlement(decision, reason);
+    const { inDoubt } = this.status();
+    if (!inDoubt.includes(checkTransaction(transaction))) throw notInDoubt(transaction, inDoubt);
+    this.#journal.settlements.check(transaction, decision);
+    const at = this.#options.clock.wall();
+    const settling = this.#resource.settle({ transaction, settled: decision, reason, at, decided: null });
+    await whileHeld(this.#options.clock, settling);
+  }
+
+  /** What operators ended by hand here, the first one first: the last thousand. */
+  settlements(): readonly Settlement[] {
+    return this.#journal.settlements.all;
+  }
+
+  /** What can be seen of the node now. */
+  status(): CommitNodeStatus {
+    const { transport, protocol } = this.#options;
+    return {
+      id: transport.id,
+      ...protocol.status(this.#state),
+      stuck: this.#resource.stuck,
+      pendingCalls: this.#calls.size,
+      ...this.#driver.status,
+    };
+  }
+
+  /** Closes it in good order: takes no more calls, and lets those end that are open, which is within `callTimeoutMs`. */
+  async stop(): Promise<void> {
+    this.#stopping = true;
+    if (this.#driver.over === null) await whileHeld(this.#options.clock, this.#calls.drained());
+    await this.close();
+  }
+
+  /**
+   * Closes it at once; open calls reject with outcome `unknown`. Transport and journal stay open, and what is under way goes on
+   * when the node is opened again. Closing twice is harmless.
+   */
+  async close(): Promise<void> {
+    this.#driver.close();
+  }
+
+  /** Closes it: for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  #deliver(output: CommitOutput): void {
+    switch (output.type) {
+      case 'prepare':
+        return this.#resource.prepare(output.transaction);
+      case 'end':
+        return this.#resource.end(output.transaction, output.decision);
+      case 'decided':
+        return this.#calls.take(output.transaction)?.resolve(output.decision);
+      case 'refused':
+        return this.#calls.take(output.transaction)?.reject(tooMany(output.limit));
+      case 'record':
+        return this.#recorder?.record(output);
+      case 'forget':
+        return this.#recorder?.forget(output.transaction);
+      case 'heuristic':
+        return tell(() => {
+          if (!this.emit('heuristic', output.report)) this.#report(heuristicError(output.report));
+        });
+    }
+  }
+
+  #ended(reason: Error): void {
+    void this.#operators?.close();
+    this.#repeated.close();
+    this.#calls.rejectAll(reason);
+    this.#calls.close();
+  }
+}
+
+function heuristicError({ transaction, participant, decision, outcome }: HeuristicReport): QuorateError {
+  const message = `${transaction} is ${decision}, but ${outcome} at ${participant}: put the data right by hand`;
+  return new QuorateError('needs-attention', message, { outcome: 'unknown' });
+}
+
+function notInDoubt(transaction: string, inDoubt: readonly string[]): QuorateError {
+  const others = inDoubt.length === 0 ? 'none is' : `these are: ${inDoubt.slice(0, 10).join(', ')}`;
+  return new QuorateError('not-in-doubt', `${transaction} is not in doubt at this node; ${others}`);
+}
+
+function tooMany(limit: number): OverloadedError {
+  return new OverloadedError('the number of open transactions', limit);
+}
+
+function pendingError(transaction: string): QuorateError {
+  const message = `this node is committing ${transaction} already; wait for the first call, or use a new name`;
+  return new QuorateError('commit-pending', message);
+}
+
+/** What `Emitter` has besides. */
+export interface CommitNode extends NodeEmitter {}

@@ -1,0 +1,102 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.js';
+import { systemClock } from '../../../base/core/system.js';
+import type { Channel, Transport } from '../../../base/core/transport.js';
+import { retryTemporary } from '../../../base/waiting/index.js';
+import { openRequests, type Requests } from '../../../io/requests/request.js';
+import type { ResolvedCommitNodeOptions } from './node-options.js';
+import type { CommitNode, CommitNodeStatus } from './node.js';
+import type { CommitDecision } from './participant.js';
+import type { WaitingTransaction } from './protocol.js';
+import type { Settlement } from './settlements.js';
+
+/** What an operator sees of a `CommitNode` from elsewhere. */
+export interface CommitNodeReport extends Pick<CommitNodeStatus, 'inDoubt' | 'stuck'> {
+  readonly waiting: readonly WaitingTransaction[];
+  readonly settlements: readonly Settlement[];
+}
+
+/** Options of a {@link CommitOperator}. */
+export interface CommitOperatorOptions {
+  /** The option `group` of the nodes. @defaultValue `'two-phase-commit'`, as theirs for that protocol */
+  readonly group?: string;
+  /** How long a node has to connect and to answer, in milliseconds. @defaultValue 5000 */
+  readonly timeoutMs?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** How many entries of each list are sent: they must fit into a message. */
+const MAX_SHOWN = 500;
+
+/** The pauses before a node is asked again that is not connected yet. */
+const BACK_OFF = { backoffMs: 50, maxBackoffMs: 200 };
+
+const channelOf = (transport: Transport, group: string): Channel => transport.channel(`${group}/operator`);
+
+/** Lets a {@link CommitOperator} see and settle what a node has. Whoever may take part in the protocol may do that, too. */
+export function serveOperators(node: CommitNode, options: ResolvedCommitNodeOptions): Requests {
+  const handler = async (body: unknown): Promise<unknown> => {
+    const { type, transaction, decision, reason } = Object(body) as Readonly<Record<string, unknown>>;
+    if (type === 'settle') {
+      await node.settle(transaction as string, decision as CommitDecision, reason as string);
+      return null;
+    }
+    const { inDoubt, stuck, waiting = [] } = node.status();
+    const all = { inDoubt, stuck, waiting, settlements: node.settlements().toReversed() };
+    return Object.fromEntries(Object.entries(all).map(([name, list]) => [name, list.slice(0, MAX_SHOWN)]));
+  };
+  return openRequests(channelOf(options.transport, options.group), {
+    ...pickOptions(options, 'clock onError log'),
+    handler,
+  });
+}
+
+/** Sees and settles transactions of `CommitNode`s from another process, over a transport that reaches them. */
+export class CommitOperator implements AsyncDisposable {
+  readonly #requests: Requests;
+  readonly #clock: Clock;
+  readonly #timeoutMs: number;
+
+  /** @throws InvalidOptionError */
+  constructor(transport: Transport, options: CommitOperatorOptions = {}) {
+    const { group = 'two-phase-commit', timeoutMs = 5000, clock = systemClock } = options;
+    checkOptionKeys('CommitOperator', options, 'group timeoutMs clock');
+    this.#requests = openRequests(channelOf(transport, group), { timeoutMs, clock });
+    this.#clock = clock;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /**
+   * What waits at a node, and what was settled there by hand, the last one first: 500 of each.
+   *
+   * @throws as {@link Requests.request}
+   */
+  async report(node: NodeId): Promise<CommitNodeReport> {
+    return (await this.#ask(node, { type: 'report' })) as CommitNodeReport;
+  }
+
+  /** Has a node end its part of a transaction by hand: see {@link CommitNode.settle}. @throws as that, and as {@link Requests.request} */
+  async settle(node: NodeId, transaction: string, decision: CommitDecision, reason: string): Promise<void> {
+    await this.#ask(node, { type: 'settle', transaction, decision, reason });
+  }
+
+  #ask(node: NodeId, body: object): Promise<unknown> {
+    const clock = this.#clock;
+    const deadline = clock.now() + this.#timeoutMs;
+    const mayRetry = (error: unknown): boolean => isQuorateError(error, 'unreachable') && clock.now() < deadline;
+    return retryTemporary({ ...BACK_OFF, clock }, () => this.#requests.request(node, body), mayRetry);
+  }
+
+  /** Gives the channel free. The transport stays open. */
+  close(): Promise<void> {
+    return this.#requests.close();
+  }
+
+  /** Closes it: for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

@@ -1,0 +1,139 @@
+import type { Machine } from '../../../base/core/machine.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
+
+/** What a `CommitNode` asks of its machine, and answers to its outputs. */
+export type CommitCommand =
+  /**
+   * A program wants a transaction committed. The answer is `decided` or `refused`, also for one that is under way or over. The
+   * participants are distinct and in ascending order, at least one.
+   */
+  | {
+      readonly type: 'commit';
+      readonly transaction: string;
+      /** A random number, which tells this attempt from others for the same transaction, also before a restart. */
+      readonly attempt: number;
+      readonly participants: readonly NodeId[];
+    }
+  /** What the participant here answered to `prepare`. */
+  | { readonly type: 'voted'; readonly transaction: string; readonly vote: Vote }
+  /** The participant here has done what `end` asked; `heuristic` if it had ended by other means. */
+  | { readonly type: 'ended'; readonly transaction: string; readonly heuristic: HeuristicOutcome | null }
+  /** The decision log has this decision, which may be another one than was to be recorded. */
+  | (DecisionRecord & { readonly type: 'recorded' })
+  /** The participant here had this transaction prepared when the node opened. Comes before all other inputs. */
+  | { readonly type: 'found'; readonly transaction: string };
+
+/** What the machine of a commit protocol wants of its `CommitNode`. */
+export type CommitOutput =
+  /** The participant here is to prepare and vote. */
+  | { readonly type: 'prepare'; readonly transaction: string }
+  /** The participant here is to commit or abort. Waits by itself for a `prepare` that is under way, whose vote comes first. */
+  | { readonly type: 'end'; readonly transaction: string; readonly decision: CommitDecision }
+  /** The answer to `commit`: this is durable, and will happen everywhere. */
+  | { readonly type: 'decided'; readonly transaction: string; readonly decision: CommitDecision }
+  /** The answer to `commit`: it was not begun, since too many are open. */
+  | { readonly type: 'refused'; readonly transaction: string; readonly limit: number }
+  /** The decision log is to record this, unless it has a decision. The answer is `recorded`. */
+  | (DecisionRecord & { readonly type: 'record' })
+  /** All participants have committed, so that no node will ask the decision log. */
+  | { readonly type: 'forget'; readonly transaction: string }
+  /** A participant did not do what was decided. */
+  | { readonly type: 'heuristic'; readonly report: HeuristicReport };
+
+/** A participant whose work ended otherwise than the transaction: people must put that right. */
+export interface HeuristicReport {
+  readonly transaction: string;
+  readonly participant: NodeId;
+  /** What was decided. */
+  readonly decision: CommitDecision;
+  /** What the participant did. */
+  readonly outcome: HeuristicOutcome;
+}
+
+/** Something that a `CommitNode` asks for again and again, since it fails. */
+export interface CommitProblem {
+  /** `null` when it concerns all. */
+  readonly transaction: string | null;
+  /** What fails, and why. */
+  readonly message: string;
+}
+
+/** What a protocol knows of the transactions on a node. */
+export interface CommitStatus {
+  /** How many transactions this node coordinates that are not over everywhere. */
+  readonly coordinating: number;
+  /** The transactions that are prepared here and whose decision is not known here: they keep their locks. */
+  readonly inDoubt: readonly string[];
+  /** For whom this node waits. Protocols of your own may leave it out. */
+  readonly waiting?: readonly WaitingTransaction[];
+}
+
+/** A transaction that cannot go on at a node before others answer. */
+export interface WaitingTransaction {
+  readonly transaction: string;
+  /** `coordinator`: for votes, or until others have ended it. `participant`: it is in doubt, and keeps its locks. */
+  readonly role: 'coordinator' | 'participant';
+  readonly waitsFor: readonly NodeId[];
+}
+
+/**
+ * A protocol of atomic commitment, as the option `protocol` of a `CommitNode` takes it.
+ *
+ * @typeParam Message - what nodes send each other
+ * @typeParam Write - the records of its journal: plain data
+ * @typeParam State - plain data
+ */
+export interface CommitProtocol<Message, Write, State> {
+  /** The channel and the group of the journal, unless the option `group` says otherwise. */
+  readonly name: string;
+  /** The state of a node that has never run. */
+  initialState(id: NodeId): State;
+  /** Folds a record of the journal into a state. */
+  replay(state: State, record: Write): void;
+  /** A machine that goes on from a state, and changes it. */
+  create(id: NodeId, state: State): Machine<Message, CommitCommand, CommitOutput, Write, State>;
+  /** The message that a value from outside is, as a copy; `undefined` if it is not a message. */
+  parseMessage(value: unknown): Message | undefined;
+  /** The record that a value from a journal is; `undefined` when it is none. */
+  parseRecord(value: unknown): Write | undefined;
+  /** Records that lead to what of the state must be durable: they replace the journal from time to time. */
+  recordsOf(state: State): Iterable<Write>;
+  /** What can be seen of a state. */
+  status(state: State): CommitStatus;
+  /** Where decisions are recorded, if the machine puts out `record`. */
+  readonly decisions?: DecisionLog;
+}
+
+/** Any {@link CommitProtocol}. */
+export type AnyCommitProtocol = CommitProtocol<unknown, unknown, unknown>;
+
+/** How a transaction ends, as a {@link DecisionLog} keeps it. */
+export interface DecisionRecord {
+  readonly transaction: string;
+  /** Tells this attempt from others for the same transaction. */
+  readonly attempt: number;
+  readonly decision: CommitDecision;
+  /** Who must hear of it. */
+  readonly participants: readonly NodeId[];
+}
+
+/**
+ * Where coordinators record decisions, so that each can go on in place of another: the first record of a transaction counts. Made by
+ * `replicatedDecisions`, or your own on a database that all coordinators reach.
+ */
+export interface DecisionLog {
+  /** Records a decision unless there is one for this transaction, and resolves with the one that counts. May be repeated. */
+  record(decision: DecisionRecord): Promise<DecisionRecord>;
+  /** All participants have committed. It stays known for a while, for programs that ask again. */
+  forget(transaction: string): Promise<void>;
+  /** The transactions that were committed, but perhaps not by all participants yet. */
+  unfinished(): Promise<readonly DecisionRecord[]>;
+}
+
+/** The status of a node at which these wait. */
+export function statusOf(transactions: Iterable<WaitingTransaction>): CommitStatus {
+  const waiting = [...transactions];
+  const inDoubt = waiting.filter(({ role }) => role === 'participant').map(({ transaction }) => transaction);
+  return { coordinating: waiting.length - inDoubt.length, inDoubt, waiting };
+}

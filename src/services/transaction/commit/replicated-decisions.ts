@@ -1,0 +1,112 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { blocksIn } from '../../../io/driver/blocks.js';
+import { recordChunks } from '../../../io/driver/record-checkpoints.js';
+import { count, parseFields, parseKind, type Fields, type Kinds } from '../../../replication/consensus/fields.js';
+import type { ReplicatedLog } from '../../../replication/log/replicated-log.js';
+import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.js';
+import { decision, participants, transaction } from './names.js';
+import type { DecisionLog, DecisionRecord } from './protocol.js';
+
+/** How many decisions are known after they are over: once to twice this. */
+const REMEMBERED = 100_000;
+
+type Command =
+  (DecisionRecord & { readonly type: 'record' }) | { readonly type: 'forget'; readonly transaction: string };
+
+/** What a {@link DecisionTable} answers to a command: the decision that counts, if it is asked for one. */
+export type DecisionAnswer = DecisionRecord | null;
+
+const codec = messagePackCodec();
+
+const RECORD: Fields<DecisionRecord> = { transaction, attempt: count, decision, participants };
+const COMMANDS: Kinds<Command> = { record: RECORD, forget: { transaction } };
+
+/** The state machine behind {@link replicatedDecisions}: the first decision on a transaction counts. */
+export class DecisionTable implements StateMachine<DecisionAnswer> {
+  /** Commits that not all participants have acknowledged. */
+  readonly #unfinished = new Map<string, DecisionRecord>();
+  #recent = new Map<string, DecisionRecord>();
+  #older = new Map<string, DecisionRecord>();
+
+  /** The commits that not all participants have acknowledged. */
+  get unfinished(): readonly DecisionRecord[] {
+    return [...this.#unfinished.values()];
+  }
+
+  /** Applies commands in order; those of a version to come change nothing. */
+  apply(commands: readonly CommittedCommand[]): readonly DecisionAnswer[] {
+    return commands.map(({ data }) => {
+      const command = parseKind(codec.decode(data), COMMANDS);
+      if (command?.type === 'record') return this.#record(command);
+      if (command?.type === 'forget') this.#forget(command.transaction);
+      return null;
+    });
+  }
+
+  /** All decisions that are known. */
+  snapshot(): AsyncIterable<Uint8Array> {
+    const all = [...this.#older.values(), ...this.#recent.values(), ...this.#unfinished.values()];
+    const unfinished = this.#unfinished.size;
+    return recordChunks(encoded(all, all.length - unfinished));
+  }
+
+  /** Takes the decisions of a snapshot. */
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#unfinished.clear();
+    this.#recent.clear();
+    this.#older.clear();
+    for await (const block of blocksIn(chunks, 'a snapshot of decisions')) {
+      const { isOver, record } = codec.decode(block) as { readonly isOver: boolean; readonly record: unknown };
+      const found = parseFields(record, RECORD);
+      if (found === undefined) continue;
+      if (isOver) this.#remember(found);
+      else this.#unfinished.set(found.transaction, found);
+    }
+  }
+
+  #record({ transaction, attempt, decision, participants }: DecisionRecord): DecisionRecord {
+    const known = this.#unfinished.get(transaction) ?? this.#recent.get(transaction) ?? this.#older.get(transaction);
+    if (known !== undefined) return known;
+    const record = { transaction, attempt, decision, participants };
+    if (decision === 'committed') this.#unfinished.set(transaction, record);
+    else this.#remember(record);
+    return record;
+  }
+
+  #forget(transaction: string): void {
+    const record = this.#unfinished.get(transaction);
+    if (record === undefined) return;
+    this.#unfinished.delete(transaction);
+    this.#remember(record);
+  }
+
+  #remember(record: DecisionRecord): void {
+    this.#recent.set(record.transaction, record);
+    if (this.#recent.size < REMEMBERED) return;
+    this.#older = this.#recent;
+    this.#recent = new Map();
+  }
+}
+
+function* encoded(records: readonly DecisionRecord[], over: number): Generator<Uint8Array> {
+  for (const [i, record] of records.entries()) yield codec.encode({ isOver: i < over, record });
+}
+
+/**
+ * Decisions on a replicated log, such as a `RaftNode`: they are there while a majority of its members is, and any member can go on
+ * with the transactions of another.
+ *
+ * @param log - a member of the log, whose state machine is `table`. It must forward proposals to the leader (`forwardProposals`): otherwise only the
+ *   leader decides
+ */
+export function replicatedDecisions(log: ReplicatedLog<DecisionAnswer>, table: DecisionTable): DecisionLog {
+  const propose = (command: Command): Promise<DecisionAnswer> => log.propose(codec.encode(command));
+  return {
+    record: async (record) => (await propose({ type: 'record', ...record }))!,
+    forget: async (transaction) => void (await propose({ type: 'forget', transaction })),
+    unfinished: async () => {
+      await log.read();
+      return table.unfinished;
+    },
+  };
+}

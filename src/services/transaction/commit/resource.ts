@@ -1,0 +1,116 @@
+import { reasonOf } from '../../../base/core/reason.js';
+import type { CommitJournal } from './journal.js';
+import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.js';
+import { problemOf, type Answer, type RepeatedCalls, type ReportProblem } from './repeated-calls.js';
+import type { Settlement } from './settlements.js';
+
+/** A transaction that a participant does not commit or abort, though it was told to: it is told again and again. */
+export interface StuckTransaction {
+  readonly transaction: string;
+  /** What was decided. */
+  readonly decision: CommitDecision;
+  /** How often the participant has failed. */
+  readonly attempts: number;
+  /** Its last error, as text. */
+  readonly reason: string;
+}
+
+/** Calls a {@link Participant} for a machine: one thing at a time for each transaction, and endings until they succeed. */
+export class Resource {
+  readonly #participant: Participant;
+  readonly #journal: CommitJournal;
+  readonly #answer: Answer;
+  readonly #report: ReportProblem;
+  /** The last call for each transaction that has one. */
+  readonly #calls = new Map<string, Promise<void>>();
+  readonly #stuck = new Map<string, StuckTransaction>();
+  readonly #repeated: RepeatedCalls;
+
+  constructor(
+    participant: Participant,
+    journal: CommitJournal,
+    repeated: RepeatedCalls,
+    answer: Answer,
+    report: ReportProblem,
+  ) {
+    this.#report = report;
+    this.#participant = participant;
+    this.#journal = journal;
+    this.#repeated = repeated;
+    this.#answer = answer;
+  }
+
+  /** What the participant fails to end now. */
+  get stuck(): readonly StuckTransaction[] {
+    return [...this.#stuck.values()];
+  }
+
+  /** Has the participant prepare, and answers with its vote. */
+  prepare(transaction: string): void {
+    this.#queue(transaction, async () => {
+      this.#answer({ type: 'voted', transaction, vote: await this.#voteOn(transaction) });
+    });
+  }
+
+  /** Has the participant commit or abort, and answers when it has. */
+  end(transaction: string, decision: CommitDecision): void {
+    const end = async (): Promise<void> => {
+      const byHand = this.#journal.settlements.get(transaction);
+      const ending = await this.#call(transaction, byHand?.settled ?? decision);
+      const heuristic = heuristicOf(ending ?? byHand?.settled, decision);
+      this.#stuck.delete(transaction);
+      if (byHand?.decided === null) await this.#journal.addSettlement({ ...byHand, decided: decision });
+      this.#answer({ type: 'ended', transaction, heuristic });
+    };
+    const failed = (error: Error, attempts: number): void => {
+      this.#stuck.set(transaction, { transaction, decision, attempts, reason: reasonOf(error.cause) });
+      this.#report(transaction, error);
+    };
+    const what = `the participant fails to ${decision === 'committed' ? 'commit' : 'abort'} ${transaction}`;
+    this.#queue(transaction, () => this.#repeated.run(what, end, failed));
+  }
+
+  /**
+   * Has the participant end its part before the decision is known. That is written down first: the decision may come at any time.
+   *
+   * @throws what the participant throws
+   */
+  settle(settlement: Settlement): Promise<void> {
+    const { transaction, settled } = settlement;
+    return new Promise((resolve, reject) => {
+      this.#queue(transaction, async () => {
+        const isNew = this.#journal.settlements.get(transaction) === undefined;
+        const done = isNew ? this.#journal.addSettlement(settlement) : Promise.resolve();
+        await done.then(() => this.#call(transaction, settled)).then(() => resolve(), reject);
+      });
+    });
+  }
+
+  #queue(transaction: string, call: () => Promise<void>): void {
+    const last = this.#calls.get(transaction);
+    const ended = (last === undefined ? call() : last.then(call)).then(() => {
+      if (this.#calls.get(transaction) === ended) this.#calls.delete(transaction);
+    });
+    this.#calls.set(transaction, ended);
+  }
+
+  async #voteOn(transaction: string): Promise<Vote> {
+    try {
+      const vote = await this.#participant.prepare(transaction);
+      return vote === 'yes' || vote === 'read-only' ? vote : 'no';
+    } catch (error) {
+      this.#report(transaction, problemOf(`the participant fails to prepare ${transaction}, which aborts it`, error));
+      return 'no';
+    }
+  }
+
+  async #call(transaction: string, decision: CommitDecision): Promise<Ending> {
+    return decision === 'committed'
+      ? await this.#participant.commit(transaction)
+      : await this.#participant.abort(transaction);
+  }
+}
+
+function heuristicOf(ending: Ending, decision: CommitDecision): HeuristicOutcome | null {
+  return ending === undefined || ending === decision ? null : ending;
+}

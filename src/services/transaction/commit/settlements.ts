@@ -1,0 +1,87 @@
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
+import { parseKind, type Kinds, type Parse } from '../../../replication/consensus/fields.js';
+import { decision, oneOf, transaction } from './names.js';
+import type { CommitDecision } from './participant.js';
+
+/** How an operator ended the part of a transaction that a node has, before the decision was known there: a record for audits. */
+export interface Settlement {
+  readonly transaction: string;
+  /** What the participant was told by hand. */
+  readonly settled: CommitDecision;
+  /** Who did it and why, as the operator wrote it. */
+  readonly reason: string;
+  /** When, in milliseconds since 1970, by the clock of the node. */
+  readonly at: number;
+  /** What was decided about the transaction; `null` until this node hears of it. If it is not the same, people must put the data right. */
+  readonly decided: CommitDecision | null;
+}
+
+/** A {@link Settlement} as the journal keeps it. */
+export type SettlementRecord = Settlement & { readonly type: 'settlement' };
+
+/** How many are kept. */
+const MAX_SETTLEMENTS = 1000;
+
+/** The longest reason, in characters. */
+const MAX_REASON_LENGTH = 1000;
+
+const text: Parse<string> = (given) => (typeof given === 'string' ? given : undefined);
+const time: Parse<number> = (given) => (typeof given === 'number' ? given : undefined);
+const RECORD: Kinds<SettlementRecord> = {
+  settlement: {
+    transaction,
+    settled: decision,
+    reason: text,
+    at: time,
+    decided: /* @__PURE__ */ oneOf<CommitDecision | null>('committed', 'aborted', null),
+  },
+};
+
+/** The settlement that a record of a journal is; `undefined` for those of protocols. */
+export function parseSettlement(given: unknown): SettlementRecord | undefined {
+  return parseKind(given, RECORD);
+}
+
+/** @throws InvalidOptionError */
+export function checkSettlement(decision: CommitDecision, reason: string): void {
+  if (decision !== 'committed' && decision !== 'aborted')
+    throw new InvalidOptionError('decision', decision, 'committed or aborted');
+  const allowed = `a text of 1 to ${MAX_REASON_LENGTH} characters: who does it and why`;
+  if (typeof reason !== 'string' || reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
+    throw new InvalidOptionError('reason', reason, allowed);
+}
+
+/** What operators ended by hand on a node: the last thousand. */
+export class Settlements {
+  readonly #all = new Map<string, Settlement>();
+
+  /** The first one first. */
+  get all(): readonly Settlement[] {
+    return [...this.#all.values()];
+  }
+
+  get(transaction: string): Settlement | undefined {
+    return this.#all.get(transaction);
+  }
+
+  /** Adds one or replaces it. When there are too many, the oldest goes whose decision is known. */
+  set({ transaction, settled, reason, at, decided }: Settlement): void {
+    this.#all.set(transaction, { transaction, settled, reason, at, decided });
+    if (this.#all.size <= MAX_SETTLEMENTS) return;
+    const oldest = this.all.find((settlement) => settlement.decided !== null);
+    if (oldest !== undefined) this.#all.delete(oldest.transaction);
+  }
+
+  /**
+   * @throws QuorateError with code `settled`: it was ended by hand in the other way
+   * @throws OverloadedError when all that are kept wait for their decisions
+   */
+  check(transaction: string, decision: CommitDecision): void {
+    const before = this.#all.get(transaction);
+    if (before !== undefined && before.settled !== decision)
+      throw new QuorateError('settled', `${transaction} was ${before.settled} by hand before: ${before.reason}`);
+    const isFull = this.#all.size >= MAX_SETTLEMENTS && this.all.every(({ decided }) => decided === null);
+    if (before === undefined && isFull)
+      throw new OverloadedError('the transactions that were settled by hand and wait for a decision', MAX_SETTLEMENTS);
+  }
+}

@@ -1,0 +1,80 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { Role } from '../looping-machine.js';
+import type { CommitDecision } from '../participant.js';
+import type { CommitCommand } from '../protocol.js';
+import type { ResolvedThreePhaseOptions } from './options.js';
+import type { ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState } from './state.js';
+
+/** The coordinator of three-phase commit. It writes nothing down: the participants can end a transaction without it. */
+export class Coordination extends Role<
+  ThreePhaseState,
+  ResolvedThreePhaseOptions,
+  ThreePhaseMessage,
+  ThreePhaseRecord
+> {
+  /** A program wants a transaction committed. */
+  begin({ transaction, attempt, participants }: CommitCommand & { type: 'commit' }): void {
+    const { coordinated } = this.state;
+    const { maxTransactions: limit } = this.options;
+    if (coordinated[transaction] !== undefined) return;
+    if (Object.keys(coordinated).length >= limit) {
+      return this.effects.outputAtOnce({ type: 'refused', transaction, limit });
+    }
+    coordinated[transaction] = { attempt, participants, phase: 'voting', reached: [], rounds: 0 };
+    this.#ask(transaction);
+  }
+
+  /** A participant votes. No participant pre-commits before all have voted yes, so that an abort needs no quorum until then. */
+  vote(from: NodeId, { transaction, attempt, vote }: ThreePhaseMessage & { type: 'vote' }): void {
+    const open = this.state.coordinated[transaction];
+    if (open?.attempt !== attempt || open.phase !== 'voting') return;
+    if (vote === 'no') return this.#decide(transaction, 'aborted');
+    if (!open.reached.includes(from)) open.reached = [...open.reached, from];
+    if (open.reached.length < open.participants.length) return;
+    open.phase = 'pre-committing';
+    open.reached = [];
+    open.rounds = 0;
+    this.#ask(transaction);
+  }
+
+  /** A participant says how far it is: it has pre-committed, or others have ended the transaction. */
+  hear(from: NodeId, { transaction, attempt, standing }: ThreePhaseMessage & { type: 'standing' }): void {
+    const open = this.state.coordinated[transaction];
+    if (open === undefined) return;
+    if (standing === 'committed') return this.#decide(transaction, standing);
+    if (open.phase === 'voting' && standing === 'aborted') return this.#decide(transaction, standing);
+    if (open.attempt !== attempt || open.phase !== 'pre-committing' || standing !== 'pre-committed') return;
+    if (!open.reached.includes(from)) open.reached = [...open.reached, from];
+    const { commit } = this.options.quorums(open.participants.length);
+    if (open.reached.length >= commit) this.#decide(transaction, 'committed');
+  }
+
+  /** Repeats what was not answered. Once it has asked for pre-commits it can no more abort by itself. */
+  round(): void {
+    for (const [transaction, open] of Object.entries(this.state.coordinated)) {
+      const rounds = open.rounds++;
+      if (rounds === 0) continue;
+      if (rounds < this.options.maxRounds) this.#ask(transaction);
+      else if (open.phase === 'voting') this.#decide(transaction, 'aborted');
+      else delete this.state.coordinated[transaction]; // the participants decide; the caller gets no answer
+    }
+  }
+
+  #ask(transaction: string): void {
+    const { attempt, participants, phase, reached } = this.state.coordinated[transaction]!;
+    for (const id of participants) {
+      if (reached.includes(id)) continue;
+      if (phase === 'voting') this.effects.sendAtOnce(id, { type: 'prepare', transaction, attempt, participants });
+      else this.effects.send(id, { type: 'pre', transaction, attempt, decision: 'committed' });
+    }
+  }
+
+  #decide(transaction: string, decision: CommitDecision): void {
+    const { attempt, participants } = this.state.coordinated[transaction]!;
+    delete this.state.coordinated[transaction];
+    for (const id of participants) {
+      this.effects.send(id, { type: 'decision', transaction, attempt, decision });
+    }
+    this.effects.output({ type: 'decided', transaction, decision });
+  }
+}

@@ -1,0 +1,51 @@
+import { InvalidOptionError } from '../../../../base/core/errors.js';
+import { majoritySize } from '../../../../base/quorum/majority.js';
+import { resolveRoundOptions, type RoundOptions } from '../looping-machine.js';
+import { MAX_PARTICIPANTS } from '../names.js';
+
+/** How many participants must help towards each decision. */
+export interface CommitQuorums {
+  readonly commit: number;
+  readonly abort: number;
+}
+
+/** Options of three-phase commit. */
+export interface ThreePhaseOptions {
+  /** How long a node may be silent before others act. @defaultValue 5000 */
+  readonly prepareTimeoutMs?: number;
+  /** After how long something that was not answered is repeated. @defaultValue 500 */
+  readonly retryMs?: number;
+  /** How many transactions a node may coordinate at once, and in how many it may take part. @defaultValue 10000 */
+  readonly maxTransactions?: number;
+  /**
+   * How many of so many participants must help towards a commit, and how many towards an abort: together more than there are.
+   * @defaultValue a majority for each
+   */
+  readonly quorums?: (participants: number) => CommitQuorums;
+}
+
+/** {@link ThreePhaseOptions}, checked and complete. */
+export interface ResolvedThreePhaseOptions extends RoundOptions {
+  readonly quorums: (participants: number) => CommitQuorums;
+}
+
+function majorities(participants: number): CommitQuorums {
+  return { commit: majoritySize(participants), abort: majoritySize(participants) };
+}
+
+/**
+ * Checks options and fills in the defaults.
+ *
+ * @throws InvalidOptionError when quorums are too small, or another option is wrong
+ */
+export function resolveThreePhaseOptions(options: ThreePhaseOptions): ResolvedThreePhaseOptions {
+  const { quorums = majorities } = options;
+  const resolved = { ...resolveRoundOptions(options), quorums };
+  for (let participants = 1; participants <= MAX_PARTICIPANTS; participants++) {
+    const { commit, abort } = resolved.quorums(participants);
+    if (commit + abort > participants && Math.max(commit, abort) <= participants) continue;
+    const allowed = `such that commit + abort is more than ${participants} for ${participants} participants, and neither is more than that; else a partition can commit on one side and abort on the other`;
+    throw new InvalidOptionError('quorums', `${commit} and ${abort}`, allowed);
+  }
+  return resolved;
+}

@@ -1,0 +1,116 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { checkOptionKeys } from '../../../../base/core/options.js';
+import { count, parseKind, type Kinds } from '../../../../replication/consensus/fields.js';
+import { LoopingMachine, resolveRoundOptions } from '../looping-machine.js';
+import { decision, oneOf, participants, transaction } from '../names.js';
+import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
+import { Coordination } from './coordination.js';
+import { resolveThreePhaseOptions, type ResolvedThreePhaseOptions, type ThreePhaseOptions } from './options.js';
+import { Participation } from './participation.js';
+import {
+  initialThreePhaseState,
+  isDecided,
+  recordsOfThreePhase,
+  replayThreePhase,
+  type Standing,
+  type ThreePhaseMessage,
+  type ThreePhaseRecord,
+  type ThreePhaseState,
+} from './state.js';
+
+/** What {@link threePhaseCommit} returns. */
+export type ThreePhaseCommit = CommitProtocol<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState>;
+
+const PHASES = ['prepared', 'pre-committed', 'pre-aborted', 'committed', 'aborted'] as const;
+const standing = /* @__PURE__ */ oneOf<Standing>(...PHASES, 'unknown');
+const ATTEMPT = { transaction, attempt: count };
+
+const KEYS = 'prepareTimeoutMs retryMs maxTransactions';
+
+const MESSAGES: Kinds<ThreePhaseMessage> = {
+  prepare: { ...ATTEMPT, participants },
+  vote: { ...ATTEMPT, vote: /* @__PURE__ */ oneOf<'yes' | 'no'>('yes', 'no') },
+  pre: { ...ATTEMPT, decision },
+  decision: { ...ATTEMPT, decision },
+  poll: { ...ATTEMPT, participants, standing },
+  standing: { ...ATTEMPT, standing },
+};
+
+const RECORDS: Kinds<ThreePhaseRecord> = {
+  phase: { ...ATTEMPT, participants, phase: /* @__PURE__ */ oneOf(...PHASES) },
+  forgotten: { transaction },
+};
+
+/**
+ * Three-phase commit with quorums: participants end a transaction without its coordinator while a majority of them is connected. It
+ * costs a round trip and n forced writes more than two-phase commit, and aborts or blocks more often than decisions on a replicated
+ * log do: it is here to learn from, and to compare with.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed; also for quorums that do not overlap
+ */
+export function threePhaseCommit(options: ThreePhaseOptions = {}): ThreePhaseCommit {
+  checkOptionKeys('threePhaseCommit', options, `${KEYS} quorums`);
+  return protocolOf(resolveThreePhaseOptions(options));
+}
+
+/**
+ * Three-phase commit as in textbooks, without quorums. **It breaks transactions**: when the network is cut, one side may commit and the
+ * other abort. For lessons and tests only.
+ */
+export function threePhaseCommitThatMaySplit(options: Omit<ThreePhaseOptions, 'quorums'> = {}): ThreePhaseCommit {
+  checkOptionKeys('threePhaseCommitThatMaySplit', options, KEYS);
+  return protocolOf({ ...resolveRoundOptions(options), quorums: () => ({ commit: 1, abort: 1 }) });
+}
+
+function protocolOf(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
+  return {
+    name: 'three-phase-commit',
+    initialState: initialThreePhaseState,
+    replay: replayThreePhase,
+    create: (_, state) => new ThreePhaseMachine(options, state),
+    parseMessage: (given) => parseKind(given, MESSAGES),
+    parseRecord: (given) => parseKind(given, RECORDS),
+    recordsOf: recordsOfThreePhase,
+    status: (state) => statusOf(waitingIn(state)),
+  };
+}
+
+function* waitingIn({ id, coordinated, joined }: ThreePhaseState): Generator<WaitingTransaction> {
+  for (const [transaction, { participants, reached }] of Object.entries(coordinated)) {
+    yield { transaction, role: 'coordinator', waitsFor: participants.filter((one) => !reached.includes(one)) };
+  }
+  for (const [transaction, { phase, participants }] of Object.entries(joined)) {
+    if (phase === 'preparing' || isDecided(phase)) continue;
+    yield { transaction, role: 'participant', waitsFor: participants.filter((one) => one !== id) };
+  }
+}
+
+/** Three-phase commit as a machine: a coordinator, and a participant that can take its place. */
+class ThreePhaseMachine extends LoopingMachine<ThreePhaseMessage, ThreePhaseRecord, ThreePhaseState> {
+  protected readonly coordination: Coordination;
+  protected readonly participation: Participation;
+
+  constructor(options: ResolvedThreePhaseOptions, state: ThreePhaseState) {
+    super(state, options.retryMs);
+    this.coordination = new Coordination(state, options, this.effects);
+    this.participation = new Participation(state, options, this.effects);
+  }
+
+  protected override onMessage(from: NodeId, message: ThreePhaseMessage): void {
+    switch (message.type) {
+      case 'prepare':
+        return this.participation.prepare(from, message);
+      case 'vote':
+        return this.coordination.vote(from, message);
+      case 'pre':
+        return this.participation.pre(from, message);
+      case 'decision':
+        return this.participation.decided(message);
+      case 'poll':
+        return this.participation.poll(from, message);
+      case 'standing':
+        this.coordination.hear(from, message);
+        this.participation.hear(from, message);
+    }
+  }
+}

@@ -1,0 +1,96 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import type { CommitDecision } from '../participant.js';
+import type { Attempt } from '../two-phase/messages.js';
+
+/**
+ * How far a participant is. `preparing`: its resource has not voted. `prepared`: it has voted yes. `pre-committed`, `pre-aborted`: it
+ * helps towards a commit or an abort, and never towards the other one.
+ */
+export type Phase = 'preparing' | 'prepared' | 'pre-committed' | 'pre-aborted' | CommitDecision;
+
+/** What a participant can say of itself; `unknown`: it has forgotten the transaction, or never knew it. */
+export type Standing = Exclude<Phase, 'preparing'> | 'unknown';
+
+/** What the nodes of three-phase commit send each other. */
+export type ThreePhaseMessage =
+  | (Attempt & { readonly type: 'prepare'; readonly participants: readonly NodeId[] })
+  | (Attempt & { readonly type: 'vote'; readonly vote: 'yes' | 'no' })
+  /** Help towards this decision. */
+  | (Attempt & { readonly type: 'pre'; readonly decision: CommitDecision })
+  | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
+  /** How far are you? The sender says how far it is. */
+  | (Attempt & { readonly type: 'poll'; readonly participants: readonly NodeId[]; readonly standing: Standing })
+  | (Attempt & { readonly type: 'standing'; readonly standing: Standing });
+
+/** What a participant of three-phase commit writes down. */
+export type ThreePhaseRecord =
+  | (Attempt & {
+      readonly type: 'phase';
+      readonly phase: Exclude<Phase, 'preparing'>;
+      readonly participants: readonly NodeId[];
+    })
+  | { readonly type: 'forgotten'; readonly transaction: string };
+
+/** A transaction that a node coordinates. */
+export interface Coordinated {
+  readonly attempt: number;
+  readonly participants: readonly NodeId[];
+  phase: 'voting' | 'pre-committing';
+  /** Who has voted yes, then who has pre-committed. */
+  reached: readonly NodeId[];
+  rounds: number;
+}
+
+/** A transaction in which a node takes part. */
+export interface Joined {
+  readonly attempt: number;
+  /** Who wants the vote. */
+  readonly coordinator: NodeId;
+  readonly participants: readonly NodeId[];
+  phase: Phase;
+  /** Whether the resource was told to commit or abort, and has not answered. */
+  isEnding: boolean;
+  rounds: number;
+  /** What the others said last. */
+  standings: Record<NodeId, Standing>;
+}
+
+/** All that a `ThreePhaseMachine` knows. Plain data. */
+export interface ThreePhaseState {
+  readonly id: NodeId;
+  readonly coordinated: Record<string, Coordinated>;
+  readonly joined: Record<string, Joined>;
+  readonly timers: { round: number };
+}
+
+/** The state of a node that has never run. */
+export function initialThreePhaseState(id: NodeId): ThreePhaseState {
+  return { id, coordinated: {}, joined: {}, timers: { round: -Infinity } };
+}
+
+/** Folds a record of the journal into a state. */
+export function replayThreePhase({ joined }: ThreePhaseState, record: ThreePhaseRecord): void {
+  if (record.type === 'forgotten') delete joined[record.transaction];
+  else joined[record.transaction] = joining(record, record.phase);
+}
+
+/** The records that lead to a state, as far as it must be durable. */
+export function* recordsOfThreePhase({ joined }: ThreePhaseState): Generator<ThreePhaseRecord> {
+  for (const [transaction, { attempt, participants, phase }] of Object.entries(joined)) {
+    if (phase !== 'preparing') yield { type: 'phase', transaction, attempt, phase, participants };
+  }
+}
+
+/** A participant that comes to a phase. */
+export function joining(
+  { attempt, participants }: Pick<Joined, 'attempt' | 'participants'>,
+  phase: Phase,
+  coordinator: NodeId = '',
+): Joined {
+  return { attempt, coordinator, participants, phase, isEnding: false, rounds: 0, standings: {} };
+}
+
+/** Whether a participant knows how the transaction ends. */
+export function isDecided(phase: Phase | Standing): phase is CommitDecision {
+  return phase === 'committed' || phase === 'aborted';
+}

@@ -1,0 +1,193 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { Role } from '../looping-machine.js';
+import type { CommitDecision } from '../participant.js';
+import type { CommitCommand } from '../protocol.js';
+import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
+import type { ResolvedTwoPhaseOptions } from './options.js';
+import { committedBefore, committing, end, type Coordinated, type TwoPhaseState } from './state.js';
+
+/**
+ * The coordinator of two-phase commit with presumed abort (Mohan, Lindsay, Obermarck 1986). It writes down nothing but that it
+ * commits: a transaction of which it knows nothing was aborted.
+ */
+export class Coordination extends Role<TwoPhaseState, ResolvedTwoPhaseOptions, TwoPhaseMessage, TwoPhaseRecord> {
+  #open = Object.keys(this.state.coordinated).length;
+
+  /** A program wants a transaction committed. */
+  begin({ transaction, attempt, participants }: CommitCommand & { type: 'commit' }): void {
+    const open = this.state.coordinated[transaction];
+    if (open?.phase === 'voting' || open?.phase === 'recording') return;
+    if (open !== undefined || committedBefore(this.state, transaction) !== undefined) {
+      return this.#answer(transaction, 'committed');
+    }
+    const { maxTransactions: limit } = this.options;
+    if (this.#open >= limit) return this.effects.output({ type: 'refused', transaction, limit });
+    this.state.coordinated[transaction] = {
+      attempt,
+      participants,
+      phase: 'voting',
+      waiting: participants,
+      prepared: [],
+      rounds: 0,
+    };
+    this.#open++;
+    this.#askForVotes({ transaction, attempt }, participants, participants);
+  }
+
+  /** A participant votes. */
+  vote(from: NodeId, { transaction, attempt, vote }: TwoPhaseMessage & { type: 'vote' }): void {
+    const open = this.#find({ transaction, attempt });
+    if (open?.phase !== 'voting') {
+      if (vote === 'yes') this.ask(from, { transaction, attempt });
+      return;
+    }
+    if (!open.waiting.includes(from)) return;
+    open.waiting = open.waiting.filter((id) => id !== from);
+    if (vote === 'no') return this.#abort(transaction, open);
+    if (vote === 'yes') open.prepared = [...open.prepared, from];
+    if (open.waiting.length === 0) this.#commit(transaction, open);
+  }
+
+  /**
+   * The only participant has committed. That is news also for a coordinator that has given it up, or was restarted: a program may ask
+   * again.
+   */
+  committedAlone(from: NodeId, { transaction, attempt }: Attempt): void {
+    if (this.state.coordinated[transaction] !== undefined) this.#open--;
+    if (committedBefore(this.state, transaction) === undefined) {
+      this.effects.write({ type: 'ended', transaction, attempt });
+      end(this.state, { transaction, attempt });
+    }
+    // Another node has made that durable.
+    if (from === this.state.id) this.#answer(transaction, 'committed');
+    else this.effects.outputAtOnce({ type: 'decided', transaction, decision: 'committed' });
+    this.effects.sendAtOnce(from, { type: 'settled', transactions: [transaction] });
+  }
+
+  /** A participant has committed, or did otherwise than was decided. */
+  acknowledge(from: NodeId, ack: TwoPhaseMessage & { type: 'ack' }): void {
+    const { transaction, attempt, decision, heuristic } = ack;
+    if (heuristic !== null) {
+      const report = { transaction, participant: from, decision, outcome: heuristic };
+      this.effects.outputAtOnce({ type: 'heuristic', report });
+    }
+    const open = this.#find({ transaction, attempt });
+    if (open?.phase !== 'committing') return;
+    open.waiting = open.waiting.filter((id) => id !== from);
+    if (open.waiting.length > 0) return;
+    this.effects.write({ type: 'ended', transaction, attempt });
+    if (this.options.decisions !== null) this.effects.outputAtOnce({ type: 'forget', transaction });
+    end(this.state, { transaction, attempt });
+    this.#open--;
+  }
+
+  /**
+   * The decision log has a decision: that of this node, or of another one that was first. A commit is carried out here, whichever node began
+   * it.
+   */
+  recorded({ transaction, attempt, decision, participants }: CommitCommand & { type: 'recorded' }): void {
+    const open = this.state.coordinated[transaction];
+    if (open?.phase === 'committing') return;
+    if (open !== undefined && (decision === 'committed' || open.attempt === attempt)) this.#leave(transaction);
+    if (decision === 'committed') {
+      this.state.coordinated[transaction] = committing(attempt, participants);
+      this.#open++;
+    }
+    for (const id of participants) this.#tell(id, { transaction, attempt }, decision);
+    this.#answer(transaction, decision);
+  }
+
+  /** A participant does not know how a transaction ended. */
+  ask(from: NodeId, { transaction, attempt }: Attempt): void {
+    const open = this.#find({ transaction, attempt });
+    if (open?.phase === 'voting' || open?.phase === 'recording') return;
+    if (open === undefined && this.options.decisions !== null) {
+      return this.#record({ transaction, attempt }, 'aborted', [from]);
+    }
+    const isCommitted = open !== undefined || committedBefore(this.state, transaction) === attempt;
+    this.#tell(from, { transaction, attempt }, isCommitted ? 'committed' : 'aborted');
+  }
+
+  /** Which of these transactions are over everywhere. */
+  settled(transactions: readonly string[]): readonly string[] {
+    return transactions.filter((transaction) => this.state.coordinated[transaction] === undefined);
+  }
+
+  /** Repeats what was not answered, and gives up those who do not vote. */
+  round(): void {
+    const { maxRounds } = this.options;
+    for (const [transaction, open] of Object.entries(this.state.coordinated)) {
+      const { attempt, phase, rounds, waiting, participants } = open;
+      open.rounds = phase === 'voting' ? rounds + 1 : 1;
+      if (rounds === 0) continue;
+      if (phase === 'recording') continue;
+      if (phase === 'committing') for (const id of waiting) this.#tell(id, { transaction, attempt }, 'committed');
+      else if (rounds < maxRounds) this.#askForVotes({ transaction, attempt }, participants, waiting);
+      else if (participants.length > 1) this.#abort(transaction, open);
+      else this.#leave(transaction); // it may have committed: the caller finds out that the outcome is unknown
+    }
+  }
+
+  override start(): void {
+    for (const open of Object.values(this.state.coordinated)) open.rounds = 1;
+  }
+
+  #leave(transaction: string): void {
+    delete this.state.coordinated[transaction];
+    this.#open--;
+  }
+
+  #find({ transaction, attempt }: Attempt): Coordinated | undefined {
+    const open = this.state.coordinated[transaction];
+    return open?.attempt === attempt ? open : undefined;
+  }
+
+  #askForVotes(attempt: Attempt, participants: readonly NodeId[], of: readonly NodeId[]): void {
+    for (const id of of) this.effects.sendAtOnce(id, { type: 'prepare', ...attempt, participants });
+  }
+
+  #commit(transaction: string, open: Coordinated): void {
+    const { attempt, prepared } = open;
+    if (prepared.length > 0 && this.options.decisions !== null) {
+      open.phase = 'recording';
+      return this.#record({ transaction, attempt }, 'committed', prepared);
+    }
+    if (prepared.length === 0) {
+      end(this.state, { transaction, attempt }); // all have only read
+      this.#open--;
+    } else {
+      this.effects.write({ type: 'decided', transaction, attempt, participants: prepared });
+      this.state.coordinated[transaction] = committing(attempt, prepared);
+      for (const id of prepared) this.#tell(id, { transaction, attempt }, 'committed');
+    }
+    this.#answer(transaction, 'committed');
+  }
+
+  /** Those who voted no, or read-only, need not be told. */
+  #abort(transaction: string, open: Coordinated): void {
+    const { attempt, prepared, waiting } = open;
+    if (this.options.decisions !== null) {
+      open.phase = 'recording'; // another coordinator may have had the same transaction committed
+      return this.#record({ transaction, attempt }, 'aborted', [...prepared, ...waiting]);
+    }
+    this.#leave(transaction);
+    for (const id of [...prepared, ...waiting]) this.#tell(id, { transaction, attempt }, 'aborted');
+    this.#answer(transaction, 'aborted');
+  }
+
+  #record(attempt: Attempt, decision: CommitDecision, participants: readonly NodeId[]): void {
+    this.effects.outputAtOnce({ type: 'record', ...attempt, decision, participants });
+  }
+
+  #tell(to: NodeId, attempt: Attempt, decision: CommitDecision): void {
+    const message = { type: 'decision', ...attempt, decision } as const;
+    if (decision === 'committed') this.effects.send(to, message);
+    else this.effects.sendAtOnce(to, message);
+  }
+
+  #answer(transaction: string, decision: CommitDecision): void {
+    const answer = { type: 'decided', transaction, decision } as const;
+    if (decision === 'committed') this.effects.output(answer);
+    else this.effects.outputAtOnce(answer);
+  }
+}

@@ -1,0 +1,47 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
+
+/** One attempt to commit a transaction. A coordinator that was restarted may be asked for the same transaction again. */
+export interface Attempt {
+  readonly transaction: string;
+  /** Tells this attempt from others for the same transaction. */
+  readonly attempt: number;
+}
+
+/** What the nodes of two-phase commit send each other. */
+export type TwoPhaseMessage =
+  /** The coordinator wants a vote. Who takes part alone and would vote yes commits instead, and says so. */
+  | (Attempt & { readonly type: 'prepare'; readonly participants: readonly NodeId[] })
+  | (Attempt & { readonly type: 'vote'; readonly vote: Vote })
+  | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
+  /** The only participant has committed. */
+  | (Attempt & { readonly type: 'committed' })
+  /** A participant has committed; or it did not do what was decided. */
+  | (Attempt & {
+      readonly type: 'ack';
+      readonly decision: CommitDecision;
+      readonly heuristic: HeuristicOutcome | null;
+    })
+  /** A participant in doubt asks the coordinator and the other participants. */
+  | (Attempt & { readonly type: 'ask'; readonly coordinator: NodeId })
+  /** A participant asks the coordinator which of these are over everywhere, so that it can forget them. */
+  | { readonly type: 'settle'; readonly transactions: readonly string[] }
+  /** These are over. */
+  | { readonly type: 'settled'; readonly transactions: readonly string[] };
+
+/** What a node of two-phase commit writes down. */
+export type TwoPhaseRecord =
+  /** A coordinator decides to commit. These participants must hear of it. */
+  | (Attempt & { readonly type: 'decided'; readonly participants: readonly NodeId[] })
+  /** All participants have committed, as their coordinator knows. */
+  | (Attempt & { readonly type: 'ended' })
+  /** A participant can commit, and waits for the decision. */
+  | (Attempt & { readonly type: 'prepared'; readonly coordinator: NodeId; readonly participants: readonly NodeId[] })
+  /** A participant commits; if it is the only one, its coordinator must hear that from it. */
+  | (Attempt & { readonly type: 'committed'; readonly coordinator: NodeId; readonly isAlone: boolean })
+  /** A participant that has not voted will not vote yes: others rely on that. */
+  | (Attempt & { readonly type: 'refused'; readonly coordinator: NodeId })
+  /** A participant forgets these: they were aborted, or are over everywhere. */
+  | { readonly type: 'forgotten'; readonly transactions: readonly string[] }
+  /** This participant votes read-only from now on, which leaves no record: see `Participation`. */
+  | { readonly type: 'read-only' };

@@ -1,0 +1,54 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { checkMethods } from '../../../../io/driver/check-methods.js';
+import { resolveRoundOptions, type RoundOptions } from '../looping-machine.js';
+import { checkNodeIds } from '../names.js';
+import type { DecisionLog } from '../protocol.js';
+
+/** Options of two-phase commit. */
+export interface TwoPhaseOptions {
+  /**
+   * How long a coordinator waits for votes before it aborts.
+   * @defaultValue 5000: time for a busy database to prepare
+   */
+  readonly prepareTimeoutMs?: number;
+  /**
+   * After how long something that was not answered is repeated, and how long a participant waits before it asks for the decision.
+   * @defaultValue 500
+   */
+  readonly retryMs?: number;
+  /**
+   * How many transactions a node may coordinate at once, and in how many it may take part. Beyond that it refuses further ones, and
+   * votes no.
+   * @defaultValue 10000
+   */
+  readonly maxTransactions?: number;
+  /**
+   * Where this node records its decisions, so that another node with the same log can go on in its place. Each decision costs a
+   * round trip more.
+   * @defaultValue the journal of the node: participants wait for it while it is down
+   */
+  readonly decisions?: DecisionLog;
+  /**
+   * The nodes that have a decision log, all of them: whom a participant asks when the coordinator does not answer.
+   * @defaultValue none
+   */
+  readonly coordinators?: readonly NodeId[];
+}
+
+/** {@link TwoPhaseOptions}, checked and complete. */
+export interface ResolvedTwoPhaseOptions extends RoundOptions {
+  readonly decisions: DecisionLog | null;
+  readonly coordinators: readonly NodeId[];
+}
+
+/**
+ * Checks options and fills in the defaults.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function resolveTwoPhaseOptions(options: TwoPhaseOptions): ResolvedTwoPhaseOptions {
+  const rounds = resolveRoundOptions(options);
+  const { decisions = null } = options;
+  if (decisions !== null) checkMethods('decisions', decisions, ['record'], 'a DecisionLog: see replicatedDecisions');
+  return { ...rounds, decisions, coordinators: checkNodeIds('coordinators', options.coordinators ?? []) };
+}

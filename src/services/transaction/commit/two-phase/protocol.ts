@@ -1,0 +1,121 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import { checkOptionKeys } from '../../../../base/core/options.js';
+import {
+  count,
+  nodeId,
+  parseKind,
+  parseList,
+  truth,
+  type Kinds,
+  type Parse,
+} from '../../../../replication/consensus/fields.js';
+import { LoopingMachine } from '../looping-machine.js';
+import { decision, heuristic, participants, transaction, vote } from '../names.js';
+import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.js';
+import { Coordination } from './coordination.js';
+import type { TwoPhaseMessage, TwoPhaseRecord } from './messages.js';
+import { resolveTwoPhaseOptions, type ResolvedTwoPhaseOptions, type TwoPhaseOptions } from './options.js';
+import { MAX_SETTLED, Participation } from './participation.js';
+import { initialTwoPhaseState, recordsOfTwoPhase, replayTwoPhase, type TwoPhaseState } from './state.js';
+
+const transactions: Parse<string[]> = (given) => parseList(given, transaction, MAX_SETTLED);
+const ATTEMPT = { transaction, attempt: count };
+
+const MESSAGES: Kinds<TwoPhaseMessage> = {
+  prepare: { ...ATTEMPT, participants },
+  vote: { ...ATTEMPT, vote },
+  decision: { ...ATTEMPT, decision },
+  committed: ATTEMPT,
+  ack: { ...ATTEMPT, decision, heuristic },
+  ask: { ...ATTEMPT, coordinator: nodeId },
+  settle: { transactions },
+  settled: { transactions },
+};
+
+const RECORDS: Kinds<TwoPhaseRecord> = {
+  decided: { ...ATTEMPT, participants },
+  ended: ATTEMPT,
+  prepared: { ...ATTEMPT, coordinator: nodeId, participants },
+  committed: { ...ATTEMPT, coordinator: nodeId, isAlone: truth },
+  refused: { ...ATTEMPT, coordinator: nodeId },
+  forgotten: { transactions },
+  'read-only': {},
+};
+
+/** What {@link twoPhaseCommit} returns. */
+export type TwoPhaseCommit = CommitProtocol<TwoPhaseMessage, TwoPhaseRecord, TwoPhaseState>;
+
+/**
+ * Two-phase commit: the coordinator asks all participants to prepare, and commits if all vote yes. The fewest messages and writes, but
+ * participants that have voted yes keep their locks while the coordinator is down.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
+  checkOptionKeys('twoPhaseCommit', options, 'prepareTimeoutMs retryMs maxTransactions decisions coordinators');
+  const resolved = resolveTwoPhaseOptions(options);
+  return {
+    name: 'two-phase-commit',
+    ...(resolved.decisions !== null && { decisions: resolved.decisions }),
+    initialState: initialTwoPhaseState,
+    replay: replayTwoPhase,
+    create: (_, state) => new TwoPhaseMachine(resolved, state),
+    parseMessage: (given) => parseKind(given, MESSAGES),
+    parseRecord: (given) => parseKind(given, RECORDS),
+    recordsOf: recordsOfTwoPhase,
+    status: (state) => statusOf(waitingIn(state)),
+  };
+}
+
+function* waitingIn({ coordinated, joined }: TwoPhaseState): Generator<WaitingTransaction> {
+  for (const [transaction, { waiting }] of Object.entries(coordinated)) {
+    yield { transaction, role: 'coordinator', waitsFor: waiting };
+  }
+  for (const [transaction, { phase, coordinator }] of Object.entries(joined)) {
+    if (phase === 'prepared') yield { transaction, role: 'participant', waitsFor: [coordinator] };
+  }
+}
+
+/**
+ * Two-phase commit with presumed abort and cooperative termination, as a machine: a coordinator and a participant. It blocks when
+ * the coordinator stops between the votes and its decision, and all participants that are left have voted yes.
+ */
+class TwoPhaseMachine extends LoopingMachine<TwoPhaseMessage, TwoPhaseRecord, TwoPhaseState> {
+  readonly #options: ResolvedTwoPhaseOptions;
+  protected readonly coordination: Coordination;
+  protected readonly participation: Participation;
+
+  constructor(options: ResolvedTwoPhaseOptions, state: TwoPhaseState) {
+    super(state, options.retryMs);
+    this.#options = options;
+    this.coordination = new Coordination(state, options, this.effects);
+    this.participation = new Participation(state, options, this.effects);
+  }
+
+  protected override onMessage(from: NodeId, message: TwoPhaseMessage): void {
+    switch (message.type) {
+      case 'prepare':
+        return this.participation.prepare(from, message);
+      case 'vote':
+        return this.coordination.vote(from, message);
+      case 'decision':
+        return this.participation.decided(from, message);
+      case 'committed':
+        return this.coordination.committedAlone(from, message);
+      case 'ack':
+        return this.coordination.acknowledge(from, message);
+      case 'ask':
+        if (message.coordinator === this.state().id || this.#options.decisions !== null)
+          this.coordination.ask(from, message);
+        else this.participation.ask(from, message);
+        break;
+      case 'settle': {
+        const transactions = this.coordination.settled(message.transactions);
+        if (transactions.length > 0) this.effects.sendAtOnce(from, { type: 'settled', transactions });
+        break;
+      }
+      case 'settled':
+        this.participation.settled(from, message.transactions);
+    }
+  }
+}

@@ -1,0 +1,129 @@
+import type { NodeId } from '../../../../base/core/node-id.js';
+import type { Attempt, TwoPhaseRecord } from './messages.js';
+
+/** How many committed transactions a coordinator remembers after they are over: once to twice this. */
+const REMEMBERED = 10_000;
+
+/** A transaction that a node coordinates. */
+export interface Coordinated {
+  readonly attempt: number;
+  readonly participants: readonly NodeId[];
+  /** `recording`: the decision log has been asked. */
+  phase: 'voting' | 'recording' | 'committing';
+  /** Who owes an answer: a vote, then an acknowledgement. */
+  waiting: readonly NodeId[];
+  /** Who has voted yes. */
+  prepared: readonly NodeId[];
+  /** How often the timer has come since the phase began; after a commit at most once. */
+  rounds: number;
+}
+
+/** A transaction in which a node takes part. */
+export interface Joined {
+  readonly attempt: number;
+  readonly coordinator: NodeId;
+  readonly participants: readonly NodeId[];
+  /**
+   * `preparing`: its resource has not voted. `prepared`: it has, and waits for the decision. `committed`: kept for others that are in
+   * doubt, until all have committed. `aborted`: gone once the resource has aborted. `refused`: it will never vote yes, and others
+   * may have aborted because of that.
+   */
+  phase: 'preparing' | 'prepared' | 'committed' | 'aborted' | 'refused';
+  /** Whether the resource was told to commit or abort, and has not answered. */
+  isEnding: boolean;
+  /** How often the timer has come since the phase began, at most so often as a coordinator waits for votes. */
+  rounds: number;
+}
+
+/** All that a `TwoPhaseMachine` knows. Plain data. */
+export interface TwoPhaseState {
+  readonly id: NodeId;
+  /** By transaction. */
+  readonly coordinated: Record<string, Coordinated>;
+  /** By transaction. */
+  readonly joined: Record<string, Joined>;
+  /** The attempts of transactions that were committed and are over: the latest, and some before. */
+  remembered: { recent: Record<string, number>; older: Record<string, number>; count: number };
+  /** Whether the participant here has ever voted read-only. */
+  votesReadOnly: boolean;
+  readonly timers: { round: number };
+}
+
+/** The state of a node that has never run. */
+export function initialTwoPhaseState(id: NodeId): TwoPhaseState {
+  const remembered = { recent: {}, older: {}, count: 0 };
+  return { id, coordinated: {}, joined: {}, remembered, votesReadOnly: false, timers: { round: -Infinity } };
+}
+
+/** Folds a record of the journal into a state. */
+export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): void {
+  const { coordinated, joined } = state;
+  switch (record.type) {
+    case 'decided':
+      coordinated[record.transaction] = committing(record.attempt, record.participants);
+      return;
+    case 'ended':
+      return end(state, record);
+    case 'prepared':
+      joined[record.transaction] = joining(record, 'prepared', record.participants);
+      return;
+    case 'committed':
+      joined[record.transaction] = joining(record, 'committed', record.isAlone ? [state.id] : []);
+      return;
+    case 'refused':
+      joined[record.transaction] = joining(record, 'refused');
+      return;
+    case 'forgotten':
+      for (const transaction of record.transactions) delete joined[transaction];
+      return;
+    case 'read-only':
+      state.votesReadOnly = true;
+  }
+}
+
+/** The records that lead to a state, as far as it must be durable. */
+export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseRecord> {
+  const { coordinated, joined, remembered, votesReadOnly } = state;
+  if (votesReadOnly) yield { type: 'read-only' };
+  for (const [transaction, attempt] of [...Object.entries(remembered.older), ...Object.entries(remembered.recent)]) {
+    yield { type: 'ended', transaction, attempt };
+  }
+  for (const [transaction, { phase, attempt, prepared }] of Object.entries(coordinated)) {
+    if (phase === 'committing') yield { type: 'decided', transaction, attempt, participants: prepared };
+  }
+  for (const [transaction, { phase, attempt, coordinator, participants }] of Object.entries(joined)) {
+    if (phase === 'prepared') yield { type: 'prepared', transaction, attempt, coordinator, participants };
+    else if (phase === 'refused') yield { type: 'refused', transaction, attempt, coordinator };
+    else if (phase === 'committed') {
+      yield { type: 'committed', transaction, attempt, coordinator, isAlone: participants.length === 1 };
+    }
+  }
+}
+
+/** A coordinator has decided to commit. */
+export function committing(attempt: number, prepared: readonly NodeId[]): Coordinated {
+  return { attempt, participants: prepared, phase: 'committing', waiting: prepared, prepared, rounds: 0 };
+}
+
+/** A participant comes to a phase. */
+export function joining(
+  { attempt, coordinator }: Pick<Joined, 'attempt' | 'coordinator'>,
+  phase: Joined['phase'],
+  participants: readonly NodeId[] = [],
+): Joined {
+  return { attempt, coordinator, participants, phase, isEnding: false, rounds: 0 };
+}
+
+/** A transaction is over everywhere: its coordinator remembers only that it was committed. */
+export function end(state: TwoPhaseState, { transaction, attempt }: Attempt): void {
+  delete state.coordinated[transaction];
+  const { recent, count } = state.remembered;
+  recent[transaction] = attempt;
+  if (count + 1 < REMEMBERED) state.remembered.count = count + 1;
+  else state.remembered = { recent: {}, older: recent, count: 0 };
+}
+
+/** The attempt in which a transaction was committed that is over, as far as its coordinator remembers it. */
+export function committedBefore({ remembered }: TwoPhaseState, transaction: string): number | undefined {
+  return remembered.recent[transaction] ?? remembered.older[transaction];
+}

@@ -1,0 +1,388 @@
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { backOffMs, checkSignal, holdProcess, waitAtMost, WakeablePause } from '../../../base/waiting/index.js';
+import {
+  isLocal,
+  type LocalStore,
+  type NewTransaction,
+  type TransactionHistory,
+  type TransactionRecord,
+} from '../store/store.js';
+import { Beginning } from './beginning.js';
+import { encodeResult } from './ledger.js';
+import { TransactionOperator, unknownTransaction } from './operator.js';
+import { checkCoordinatorOptions, type CoordinatorOptions, type CoordinatorSettings } from './options.js';
+import { Run, type RunEnd } from './run.js';
+import type { AnySaga, Saga } from './saga.js';
+import { Waiters } from './waiters.js';
+
+/** What a {@link Coordinator} is at. */
+export interface CoordinatorStatus {
+  /** Transactions that run here. */
+  readonly running: number;
+  /** Calls that wait for the end of a transaction. */
+  readonly waiting: number;
+  /** Names of transactions that are due, and that no process goes on with: this one lacks them. */
+  readonly missing: readonly string[];
+  /** Why the store did not answer when it was last asked for work; `null` if it did. */
+  readonly storeProblem: string | null;
+}
+
+/** Options of a call that waits for a transaction. */
+export interface WaitOptions {
+  /** Ends the wait. The transaction goes on. */
+  readonly signal?: AbortSignal;
+}
+
+/** What a call says of the transaction that it begins. */
+type Begun = Pick<NewTransaction, 'id' | 'name' | 'input'>;
+
+/** How many transactions are claimed at once, or looked at for those who wait. */
+const BATCH_SIZE = 200;
+
+/** How often the coordinator deletes old transactions, and looks for those that no process runs. */
+const HOUSEKEEPING_MS = 60_000;
+
+/** How many old transactions are deleted at once. */
+const CLEANED_AT_ONCE = 1000;
+
+/**
+ * Opens a coordinator: it runs transactions, and goes on with those that a process left when it died.
+ *
+ * @throws InvalidOptionError
+ */
+export function openCoordinator(options: CoordinatorOptions): Coordinator {
+  return new Coordinator(options);
+}
+
+/** Runs transactions. Made by {@link openCoordinator}. */
+export class Coordinator implements AsyncDisposable {
+  /** What an operator can see and do. */
+  readonly operator: TransactionOperator;
+  readonly #options: CoordinatorSettings;
+  readonly #definitions: ReadonlyMap<string, AnySaga>;
+  readonly #owner: string;
+  readonly #runs = new Map<string, Run>();
+  /** Transactions of which it is not known yet whether they are in the store. */
+  readonly #beginnings = new Map<string, Promise<void>>();
+  /** Places of transactions that are being created or claimed. */
+  #reserved = 0;
+  readonly #waiters: Waiters;
+  readonly #work: Promise<void>;
+  #isClosing = false;
+  readonly #pause: WakeablePause;
+  /** When the store is asked again: a transaction that waits for its next attempt may be due before the next poll. */
+  #nextLookAt = 0;
+  #renewedAt = 0;
+  #tidiedAt = -Infinity;
+  /** Whether more transactions may be due than there was room for. */
+  #hasMore = false;
+  #missing: readonly string[] = [];
+  #storeProblem: string | null = null;
+
+  /** @throws InvalidOptionError */
+  constructor(options: CoordinatorOptions) {
+    this.#options = checkCoordinatorOptions(options);
+    const { store, transactions, maxWaiting, clock, random } = this.#options;
+    this.operator = new TransactionOperator(store);
+    this.#definitions = new Map(transactions.map((definition) => [definition.name, definition]));
+    this.#owner = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
+    this.#waiters = new Waiters(maxWaiting);
+    this.#pause = new WakeablePause(clock);
+    this.#work = this.#lookForWork();
+  }
+
+  /**
+   * Runs a transaction, and waits for its end. A call with the same id gets the same result, and does nothing twice. The input is plain data, as
+   * JSON has it; leave it out if the function takes none.
+   *
+   * @param id - at most 128 characters, such as the number of an order
+   * @returns what its function returned
+   * @throws TransactionAbortedError when it was aborted and undone
+   * @throws QuorateError with code `needs-attention` and outcome `unknown`, when it does not come to an end by itself
+   * @throws as {@link start}
+   */
+  run<Result>(definition: Saga<undefined, Result>, id: string): Promise<Result>;
+  run<Input, Result>(definition: Saga<Input, Result>, id: string, input: Input, options?: WaitOptions): Promise<Result>;
+  async run(definition: AnySaga, id: string, input?: unknown, options?: WaitOptions): Promise<unknown> {
+    return this.#wait('run', options, (signal) => this.#run(definition, this.#check(definition, id, input), signal));
+  }
+
+  /** Keeps the process alive and follows the signal, also while the store is asked. */
+  #wait(
+    call: string,
+    options: WaitOptions | undefined,
+    wait: (signal?: AbortSignal) => Promise<unknown>,
+  ): Promise<unknown> {
+    this.#waiters.requireRoom();
+    const signal = checkSignal(checkOptionKeys(call, options, 'signal')?.signal);
+    return waitAtMost({ clock: this.#options.clock, signal }, wait(signal));
+  }
+
+  async #run(definition: AnySaga, begun: Begun, signal?: AbortSignal): Promise<unknown> {
+    const { id } = begun;
+    while (this.#beginnings.has(id)) await this.#beginnings.get(id);
+    const { store } = this.#options;
+    if (isLocal(store) && this.#room > 0 && !this.#runs.has(id))
+      return this.#runJointly(definition, begun, store, signal);
+    let result: Promise<unknown> | undefined;
+    await this.#begin(definition, begun, () => {
+      result = this.#waiters.wait(id, signal);
+    });
+    return result;
+  }
+
+  /**
+   * Begins a transaction. When the promise resolves, it is stored, and goes on even if this process ends.
+   *
+   * @throws QuorateError with code `id-reused` when there is another transaction with this id
+   * @throws ClosedError; InvalidOptionError; as the store
+   */
+  start(definition: Saga<undefined>, id: string): Promise<void>;
+  start<Input>(definition: Saga<Input>, id: string, input: Input): Promise<void>;
+  async start(definition: AnySaga, id: string, input?: unknown): Promise<void> {
+    const begun = this.#check(definition, id, input);
+    while (this.#beginnings.has(id)) await this.#beginnings.get(id);
+    await this.#begin(definition, begun, () => {});
+  }
+
+  #check(definition: AnySaga, id: string, input: unknown): Begun {
+    const { name } = definition;
+    this.#requireOpen();
+    if (this.#definitions.get(name) !== definition)
+      throw new InvalidOptionError('the transaction', name, 'one of the option `transactions` of the coordinator');
+    return { id, name, input: encodeResult('the input', input) };
+  }
+
+  #requireOpen(): void {
+    if (this.#isClosing) throw new ClosedError('the coordinator');
+  }
+
+  /** @param onStored - called before the transaction can end */
+  async #begin(definition: AnySaga, begun: Begun, onStored: () => void): Promise<void> {
+    this.#requireOpen();
+    const { store, leaseMs } = this.#options;
+    const hasRoom = this.#room > 0;
+    const transaction = { ...begun, owner: hasRoom ? this.#owner : null, dueInMs: hasRoom ? leaseMs : 0 };
+    const creation = this.#reserve(Number(hasRoom), () => store.create(transaction));
+    this.#keepOthersWaiting(begun.id, creation);
+    const existing = await creation;
+    requireSame(existing, begun);
+    onStored();
+    if (existing !== null) this.#waiters.settle(existing);
+    else if (hasRoom) this.#launch(definition, historyOf(transaction));
+    else {
+      this.#hasMore = true;
+      this.#lookIfThereIsRoom(); // others may have ended meanwhile
+    }
+  }
+
+  /** Runs a transaction that gets into the store with its first step: that saves a write. */
+  #runJointly(definition: AnySaga, begun: Begun, store: LocalStore, signal?: AbortSignal): Promise<unknown> {
+    this.#requireOpen();
+    const { id } = begun;
+    const transaction = { ...begun, owner: this.#owner, dueInMs: this.#options.leaseMs };
+    const beginning = new Beginning(transaction, store);
+    const stored = beginning.stored.then((existing) => {
+      requireSame(existing, begun);
+      if (existing !== null) this.#waiters.settle(existing);
+    });
+    this.#keepOthersWaiting(id, stored);
+    const result = this.#waiters.wait(id, signal, stored);
+    this.#launch(definition, historyOf(transaction), beginning);
+    return result;
+  }
+
+  /** Calls with the same id begin one after the other. */
+  #keepOthersWaiting(id: string, begun: Promise<unknown>): void {
+    const end = (): void => void this.#beginnings.delete(id);
+    this.#beginnings.set(id, begun.then(end, end));
+  }
+
+  /**
+   * Waits for the end of a transaction that any process runs.
+   *
+   * @throws as {@link run}; QuorateError with code `unknown-transaction`
+   */
+  async result(id: string, options?: WaitOptions): Promise<unknown> {
+    this.#requireOpen();
+    return this.#wait('result', options, async (signal) => {
+      const found = await this.#options.store.get(id);
+      if (found === null) throw unknownTransaction(id);
+      const result = this.#waiters.wait(id, signal);
+      this.#waiters.settle(found);
+      return result;
+    });
+  }
+
+  /** What it is at. */
+  status(): CoordinatorStatus {
+    const [running, waiting] = [this.#runs.size, this.#waiters.size];
+    return { running, waiting, missing: this.#missing, storeProblem: this.#storeProblem };
+  }
+
+  /** Tells steps to give up, and leaves all transactions to other coordinators, or to the next one of this process. Undoes nothing. */
+  async close(): Promise<void> {
+    if (!this.#isClosing) {
+      this.#isClosing = true;
+      for (const run of this.#runs.values()) run.stop();
+      this.#waiters.close(new ClosedError('the coordinator', { outcome: 'unknown' }));
+      this.#pause.wake();
+    }
+    await this.#work;
+  }
+
+  /** Closes it: for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #lookForWork(): Promise<void> {
+    const { clock, random, pollMs, report } = this.#options;
+    const releaseProcess = holdProcess(clock);
+    while (!this.#isClosing || this.#runs.size > 0) {
+      this.#nextLookAt = clock.now() + pollMs;
+      try {
+        await this.#look();
+        this.#storeProblem = null;
+      } catch (error) {
+        const message = `the store of transactions does not answer: ${reasonOf(error)}`;
+        if (this.#storeProblem !== message) report.store(null, message, error);
+        this.#storeProblem = message;
+        const pauseMs = backOffMs({ backoffMs: pollMs, maxBackoffMs: pollMs }, 1, random);
+        this.#nextLookAt = Math.min(this.#nextLookAt, clock.now() + pauseMs);
+      }
+      do {
+        await this.#pause.wait(Math.max(this.#nextLookAt - clock.now(), 0));
+      } while (!this.#isClosing && clock.now() < this.#nextLookAt); // it may have been moved
+    }
+    releaseProcess();
+  }
+
+  /** Keeps the claims of this coordinator, if it is time for that. */
+  async #renew(): Promise<void> {
+    const { store, clock, leaseMs } = this.#options;
+    const now = clock.now();
+    if (now - this.#renewedAt < leaseMs / 4) return;
+    for (const run of this.#runs.values()) run.show();
+    const ids = [...this.#runs.keys()];
+    for (let at = 0; at < ids.length; at += BATCH_SIZE)
+      await store.renew(this.#owner, ids.slice(at, at + BATCH_SIZE), leaseMs);
+    this.#renewedAt = now;
+  }
+
+  /** Claims what is due, and looks for the ends that calls wait for. */
+  async #look(): Promise<void> {
+    const { store, clock, leaseMs } = this.#options;
+    const now = clock.now();
+    await this.#renew();
+    if (this.#isClosing) return;
+    const limit = Math.min(this.#room, BATCH_SIZE);
+    const names = [...this.#definitions.keys()];
+    const claim = () => store.claim({ owner: this.#owner, names, leaseMs, limit });
+    const claimed = limit < 1 ? [] : await this.#reserve(limit, claim);
+    for (const history of claimed) this.#launch(this.#definitions.get(history.name)!, history);
+    this.#hasMore = claimed.length > 0 || limit < 1;
+    if (this.#hasMore && this.#room > 0) this.#nextLookAt = now;
+    for (const id of this.#waiters.next(BATCH_SIZE)) {
+      if (this.#runs.has(id)) continue;
+      const found = await store.get(id);
+      if (found !== null) this.#waiters.settle(found);
+      await this.#renew(); // a busy store may take longer for all of them than a claim holds
+    }
+    if (now - this.#tidiedAt >= HOUSEKEEPING_MS) await this.#tidy(now);
+  }
+
+  async #tidy(now: number): Promise<void> {
+    const { store, keepMs, leaseMs, report } = this.#options;
+    this.#tidiedAt = now;
+    if ((await store.clean(keepMs, CLEANED_AT_ONCE)) === CLEANED_AT_ONCE) {
+      this.#tidiedAt = -Infinity; // there are more: the next look goes on
+      return;
+    }
+    const isMissing = ({ name, overdueMs }: { readonly name: string; readonly overdueMs: number }): boolean =>
+      overdueMs > leaseMs && !this.#definitions.has(name);
+    const missing = (await store.count()).filter(isMissing).map(({ name }) => name);
+    const added = missing.filter((name) => !this.#missing.includes(name));
+    this.#missing = missing;
+    for (const name of added) {
+      const message = `transactions "${name}" wait, and no process runs them; start one that has them in transactions`;
+      report.missing(null, message, needsAttention(message));
+    }
+  }
+
+  /** How many more may run here. */
+  get #room(): number {
+    return this.#options.maxRunning - this.#runs.size - this.#reserved;
+  }
+
+  /** Keeps places free while it is not known how many are needed. */
+  async #reserve<Result>(places: number, work: () => Promise<Result>): Promise<Result> {
+    this.#reserved += places;
+    try {
+      return await work();
+    } finally {
+      this.#reserved -= places;
+    }
+  }
+
+  #launch(definition: AnySaga, history: TransactionHistory, beginning: Beginning | null = null): void {
+    const { id } = history;
+    const run = new Run(definition, history, this.#options, beginning);
+    this.#runs.set(id, run);
+    if (this.#isClosing) run.stop();
+    void run.run().then((end) => {
+      this.#runs.delete(id);
+      this.#ended(id, end);
+    });
+  }
+
+  #ended(id: string, end: RunEnd): void {
+    const { clock, report } = this.#options;
+    if (end.type === 'ended') this.#waiters.settle({ id, ...end });
+    if (end.type === 'waits') {
+      this.#lookAt(clock.now() + end.dueInMs + 1);
+      const { problem } = end;
+      if (problem !== null) {
+        const message = `transaction ${id} needs attention: ${problem}. It is tried again`;
+        const error = needsAttention(message);
+        this.#waiters.reject(id, error);
+        report.attention(id, message, error);
+      }
+    }
+    // While the store is down every transaction fails to write, and that was reported once.
+    if (end.type === 'failed' && this.#storeProblem === null)
+      report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(end.error)}`, end.error);
+    this.#lookIfThereIsRoom();
+    if (this.#isClosing && this.#runs.size === 0) this.#lookAt(clock.now());
+  }
+
+  #lookIfThereIsRoom(): void {
+    const { clock, maxRunning } = this.#options;
+    if (this.#hasMore && this.#runs.size <= maxRunning / 2) this.#lookAt(clock.now());
+  }
+
+  /** Looks into the store at this time, if it would look later. */
+  #lookAt(at: number): void {
+    if (at >= this.#nextLookAt) return;
+    this.#nextLookAt = at;
+    this.#pause.wake();
+  }
+}
+
+function needsAttention(message: string): QuorateError {
+  return new QuorateError('needs-attention', message, { outcome: 'unknown' });
+}
+
+/** A transaction as it is right after it was stored. */
+function historyOf(transaction: Begun & Pick<TransactionRecord, 'owner' | 'dueInMs'>): TransactionHistory {
+  const rest = { state: 'open', token: 1, output: null, attempts: 0, problem: null, ageMs: 0, steps: [] } as const;
+  return { ...transaction, ...rest };
+}
+
+/** @throws QuorateError with code `id-reused` */
+function requireSame(existing: TransactionRecord | null, { id, name, input }: Begun): void {
+  if (existing === null || (existing.name === name && existing.input === input)) return;
+  throw new QuorateError('id-reused', `there is a transaction ${id} with another name or input; choose a new id`);
+}

@@ -1,0 +1,106 @@
+import { meaningOf } from '../../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError, type Outcome, type QuorateErrorOptions } from '../../../base/core/errors.js';
+import { causesOf, reasonOf } from '../../../base/core/reason.js';
+import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
+
+/**
+ * A step throws it to say that it cannot succeed: it is not repeated, and its transaction aborts. It also says that the step had no effect, so that
+ * there is nothing to undo; unless `outcome` is `unknown`. Code `final`.
+ */
+export class FinalError extends QuorateError {
+  static override get name(): string {
+    return 'FinalError';
+  }
+
+  constructor(message: string, options: QuorateErrorOptions = {}) {
+    super('final', message, options);
+  }
+}
+
+/** The transaction was aborted, and all of it was undone. Code `transaction-aborted`; `cause` is the error that led to it, and `step` says where. */
+export class TransactionAbortedError extends QuorateError {
+  static override get name(): string {
+    return 'TransactionAbortedError';
+  }
+
+  /** The step that failed; `null` if it was aborted for another reason, such as its time limit. */
+  readonly step: string | null;
+
+  constructor(id: string, cause: unknown, step: string | null = null) {
+    const where = step === null ? '' : `step ${step} failed: `;
+    super('transaction-aborted', `transaction ${id} was aborted: ${where}${reasonOf(cause)}`, { cause });
+    this.step = step;
+  }
+}
+
+/**
+ * Whether an error of a step is final, so that the step is not repeated: what the table of errors calls final; what a
+ * database would refuse again, such as for a CHECK; and a refusal of a service, such as `sold-out`. Reads `cause`.
+ */
+export function isFinal(error: unknown): boolean {
+  if (isPermanent(error)) return true;
+  const own = causesOf(error).find((cause) => isQuorateError(cause));
+  if (own === undefined) return false;
+  if (own.code === 'database-unavailable') return isPermanent(own.cause);
+  const { kind, duration, outcome } = meaningOf(own);
+  if (duration !== 'unsure') return duration === 'final';
+  return own.name === 'RequestError' && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
+}
+
+/** Statuses of HTTP below 500 after which the same request may succeed later. */
+const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
+
+/**
+ * Takes what `fetch` resolves with for what it is: that does not reject for a status such as 409. Other results pass.
+ *
+ * @throws FinalError for a refusal
+ * @throws QuorateError with code `not-received` for a status after which the request is repeated
+ */
+export function checkResponse(result: unknown): void {
+  const { ok, status = 0, headers } = Object(result) as Partial<Response>;
+  if (ok !== false || typeof headers?.get !== 'function') return; // plain data may have such names too
+  const message = `the service answered with status ${status}`;
+  const isRefusal = status >= 400 && status < 500 && !TEMPORARY_STATUSES.includes(status);
+  if (isRefusal) throw new FinalError(message, { outcome: 'unknown' });
+  throw new QuorateError('not-received', message, { outcome: 'unknown' });
+}
+
+/** The steps that errors came from. */
+const origins = new WeakMap<object, string>();
+
+/** Remembers which step an error came from: the function of a transaction may throw it, or another one with it as `cause`. */
+export function noteStep(error: unknown, step: string): void {
+  if (error instanceof Error) origins.set(error, step);
+}
+
+/** An error as it is stored. */
+export interface StoredError {
+  /** The step that it came from. */
+  readonly step?: string;
+  readonly code: string;
+  readonly message: string;
+  readonly outcome: Outcome;
+  readonly details?: unknown;
+}
+
+export function storedError(error: unknown): StoredError {
+  const steps = causesOf(error).map((cause) => origins.get(cause));
+  const step = steps.find((found) => found !== undefined);
+  const from = step === undefined ? {} : { step };
+  if (!isQuorateError(error)) return { ...from, code: 'failed', message: fullReasonOf(error), outcome: 'unknown' };
+  const { code, message, outcome } = error;
+  const { details } = error as { readonly details?: unknown };
+  try {
+    JSON.stringify(details);
+  } catch {
+    return { ...from, code, message, outcome };
+  }
+  return { ...from, code, message, outcome, ...(details !== undefined && { details }) };
+}
+
+/** The error as callers get it after a restart: with code, message, outcome and details, and without its class. */
+export function restoredError({ step, code, message, outcome, details }: StoredError): QuorateError {
+  const error = new QuorateError(code, message, { outcome });
+  if (step !== undefined) noteStep(error, step);
+  return details === undefined ? error : Object.assign(error, { details });
+}

@@ -1,0 +1,69 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Query } from '../../../io/sql/query.js';
+import { jointWorks, type BranchContext, type RecallingBranch } from '../branch.js';
+import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.js';
+import { FinalError } from './errors.js';
+
+/** What a branch does in a database. Each function runs in a transaction of its own. */
+export interface DatabaseWork<Result> {
+  /** Does the work, or reserves what it needs. */
+  readonly run: (query: Query) => Result | Promise<Result>;
+  /** Makes it final. */
+  readonly confirm?: (query: Query) => unknown;
+  /** Undoes it. Not called if `run` did nothing. */
+  readonly cancel?: (query: Query) => unknown;
+  /**
+   * Calls `cancel` also when there is no trace of `run`: for work outside of the database, which stays when the transaction of `run` is rolled back.
+   *
+   * @defaultValue `false`
+   */
+  readonly alwaysCancel?: boolean;
+}
+
+/**
+ * A branch that is done in a database exactly once, in whatever order its calls arrive: its result is stored in the same transaction as its work.
+ *
+ * @param fence - of the database that it changes
+ * @throws InvalidOptionError
+ */
+export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result>): RecallingBranch<Result> {
+  if (!(fence instanceof BranchFence))
+    throw new InvalidOptionError('fence', fence, 'a BranchFence, such as new BranchFence(database)');
+  const { confirm, cancel, alwaysCancel = false } = checkOptions('the work', work, 'an object with run and cancel');
+  checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
+  checkFunction('run', work.run);
+  const run = async (context: BranchContext): Promise<Result> =>
+    resultOf(await fence.run(operation(context, 'run'), (query) => work.run(query)));
+  const branch: RecallingBranch<Result> = {
+    run,
+    recall: async (context) => ((await fence.settle(operation(context, 'run'))) ? [await run(context)] : null),
+    ...(confirm && { confirm: (context) => fence.run(operation(context, 'confirm'), (query) => confirm(query)) }),
+    ...(cancel && {
+      cancel: (context) =>
+        fence.database.transaction(async (query) => {
+          const verdict = await fence.enter(query, { ...operation(context, 'cancel'), undoes: 'run' });
+          if (verdict === 'first' || (alwaysCancel && verdict === 'empty')) await cancel(query);
+        }),
+    }),
+  };
+  jointWorks.set(branch, {
+    database: fence.database,
+    run: (context, end) =>
+      fence.database.transaction(async (query) => {
+        const answer = await fence.runIn(query, operation(context, 'run'), (inside) => work.run(inside));
+        await end(query, resultOf(answer));
+      }),
+  });
+  return branch;
+}
+
+function operation({ transaction, branch }: BranchContext, name: string): FencedOperation {
+  return { transaction, branch, operation: name };
+}
+
+/** @throws FinalError when it was undone before it came */
+function resultOf<Result>({ verdict, result }: FenceAnswer<Result>): Result {
+  if (verdict !== 'late') return result as Result;
+  throw new FinalError('it was undone before it came');
+}

@@ -1,0 +1,91 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import {
+  checkStore,
+  type ListOptions,
+  type TransactionChange,
+  type TransactionCount,
+  type TransactionHistory,
+  type TransactionRecord,
+  type TransactionStore,
+} from '../store/store.js';
+import { storedError } from './errors.js';
+import type { StoredResult } from './ledger.js';
+
+/**
+ * What an operator sees of the transactions in a store, and can do about them. Works from any process that reaches the store; coordinators carry it
+ * out.
+ */
+export class TransactionOperator {
+  readonly #store: TransactionStore;
+
+  /** @throws InvalidOptionError */
+  constructor(store: TransactionStore) {
+    this.#store = checkStore(store);
+  }
+
+  /** How many transactions have not ended, how many of them are stuck, and the age of the oldest, by name. */
+  count(): Promise<readonly TransactionCount[]> {
+    return this.#store.count();
+  }
+
+  /** The transactions that have not ended, the oldest first. `problem` says why one is stuck. */
+  list(options?: ListOptions): Promise<readonly TransactionRecord[]> {
+    return this.#store.list(options);
+  }
+
+  /** A transaction with the results of its steps. */
+  get(id: string): Promise<TransactionHistory | null> {
+    return this.#store.get(id);
+  }
+
+  /** Lets a transaction that waits for its next attempt go on at once. @throws as {@link abort} */
+  async retry(id: string): Promise<void> {
+    const isWaiting = ({ owner, dueInMs }: TransactionRecord): boolean => owner === null && dueInMs !== null;
+    await this.#change(id, (record) => (isWaiting(record) ? { dueInMs: 0, attempts: 0 } : null));
+  }
+
+  /**
+   * Aborts a transaction: its steps are undone.
+   *
+   * @param reason - what those who wait for it are told
+   * @throws QuorateError with code `unknown-transaction`, or `decided` when another end was decided before
+   */
+  async abort(id: string, reason = 'an operator aborted it'): Promise<void> {
+    const error = storedError(new QuorateError('aborted-by-operator', reason));
+    const output = JSON.stringify({ error } satisfies StoredResult);
+    await this.#change(id, ({ state }) => {
+      if (state === 'committing' || state === 'committed')
+        throw new QuorateError('decided', `it was decided to commit transaction ${id}; retry it, or settle it by hand`);
+      return state === 'open' ? { state: 'aborting', output, attempts: 0, problem: null, dueInMs: 0 } : null;
+    });
+  }
+
+  /**
+   * Ends a transaction as it was decided, without further attempts: you have done by hand what it could not.
+   *
+   * @throws QuorateError with code `unknown-transaction`, or `undecided`
+   */
+  async settle(id: string): Promise<void> {
+    await this.#change(id, ({ state }) => {
+      if (state === 'open') throw new QuorateError('undecided', `transaction ${id} is open; abort it, or let it go on`);
+      if (state === 'committed' || state === 'aborted') return null;
+      return { state: state === 'committing' ? 'committed' : 'aborted', problem: null };
+    });
+  }
+
+  /** Makes a change that depends on the transaction, again when it has changed meanwhile. */
+  async #change(id: string, changeOf: (record: TransactionRecord) => TransactionChange | null): Promise<void> {
+    for (let attempt = 0; attempt < 10; attempt++) {
+      const record = await this.#store.get(id);
+      if (record === null) throw unknownTransaction(id);
+      const change = changeOf(record);
+      if (change === null || (await this.#store.update(id, record.token, change))) return;
+    }
+    throw new QuorateError('conflict', `transaction ${id} changes all the time; try again`);
+  }
+}
+
+export function unknownTransaction(id: string): QuorateError {
+  const message = `there is no transaction ${id}; it may have been deleted after its end`;
+  return new QuorateError('unknown-transaction', message);
+}

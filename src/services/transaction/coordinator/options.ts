@@ -1,0 +1,91 @@
+import { tell } from '../../../base/core/call-listener.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { checkStore, type TransactionStore } from '../store/store.js';
+import type { AnySaga } from './saga.js';
+
+/** Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`. */
+export interface CoordinatorOptions extends ReportOptions {
+  /** Where transactions are kept. Coordinators that share it go on with those of one that died. */
+  readonly store: TransactionStore;
+  /** What this process can run. It leaves other transactions to others. */
+  readonly transactions: readonly AnySaga[];
+  /** How many run at once; the others wait in the store. @defaultValue 1000 */
+  readonly maxRunning?: number;
+  /** How many calls wait for the end of transactions at most. @defaultValue 10,000 */
+  readonly maxWaiting?: number;
+  /** After how long others go on with the transactions of a process that died. @defaultValue 10,000 */
+  readonly leaseMs?: number;
+  /** How often it looks for transactions that are due, and for the end of those that others run. @defaultValue 1000 */
+  readonly pollMs?: number;
+  /** How long transactions are kept after their end, and with them their ids and results. @defaultValue 7 days */
+  readonly keepMs?: number;
+  /**
+   * Called in place of `onError` when a transaction needs attention or cannot be stored. `id` is `null` when the store
+   * does not answer, or transactions wait that no process runs.
+   *
+   * @defaultValue `onError` or `log` gets the problem
+   */
+  readonly onProblem?: (problem: { readonly id: string | null; readonly message: string }) => void;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Spreads attempts, and names the coordinator. @defaultValue the platform's */
+  readonly random?: () => number;
+}
+
+/** Reports one kind of problem: its text to `onProblem`, or else its error by the common rule. */
+type ReportProblem = (id: string | null, message: string, error: unknown) => void;
+
+/** {@link CoordinatorOptions}, checked and complete. */
+export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
+  readonly report: Readonly<Record<'store' | 'write' | 'attention' | 'missing', ReportProblem>>;
+}
+
+const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
+
+/**
+ * Checks options, and fills in what is missing.
+ *
+ * @throws InvalidOptionError
+ */
+export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
+  const given = checkOptionKeys('openCoordinator', checkOptions('options', options), KEYS);
+  const { store, transactions, random = systemRandom, clock, ...numbers } = given;
+  const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
+  const definitions = checkList('transactions', transactions, 'transactions');
+  const isSaga = (definition: unknown): boolean => typeof (Object(definition) as Partial<AnySaga>).run === 'function';
+  if (!definitions.every(isSaga))
+    throw new InvalidOptionError('transactions', transactions, 'a list of what saga() returns');
+  const names = definitions.map(({ name }) => name);
+  const twice = names.find((name, at) => names.indexOf(name) !== at);
+  if (twice !== undefined) throw new InvalidOptionError('transactions', twice, 'a list in which each name is once');
+  checkNumber('leaseMs', leaseMs, { min: 100 });
+  return {
+    store: checkStore(store),
+    transactions: definitions,
+    maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
+    maxWaiting: checkNumber('maxWaiting', maxWaiting, { min: 1 }),
+    leaseMs,
+    pollMs: Math.min(checkNumber('pollMs', pollMs, { min: 1 }), leaseMs / 4), // it also keeps its claims
+    keepMs: checkNumber('keepMs', keepMs, { min: 0 }),
+    clock: checkClock(clock),
+    random: checkFunction('random', random),
+    report: {
+      store: problemReporter(options, 'the store of transactions does not answer'),
+      write: problemReporter(options, 'the progress of a transaction was not stored'),
+      attention: problemReporter(options, 'a transaction is stuck'),
+      missing: problemReporter(options, 'a saga is missing'),
+    },
+  };
+}
+
+function problemReporter(options: CoordinatorOptions, event: string): ReportProblem {
+  const { onProblem } = options;
+  const report = reporter<[string | null]>(options, event, (id) => (id === null ? {} : { transaction: id }));
+  if (onProblem === undefined) return (id, _, error) => report(error, id);
+  checkFunction('onProblem', onProblem);
+  return (id, message) => tell(() => onProblem({ id, message }));
+}

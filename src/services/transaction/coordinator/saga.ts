@@ -1,0 +1,101 @@
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkName } from '../../../io/sql/table.js';
+import type { Branch, BranchContext } from '../branch.js';
+
+/** What the function of a step gets. */
+export interface StepContext extends BranchContext {
+  /**
+   * Send it along as idempotency key: it is the same when the step is repeated. An undo has a key of its own; `transaction` and `branch` say what it
+   * undoes.
+   */
+  readonly key: string;
+}
+
+/** Options of a step. */
+export interface StepOptions {
+  /**
+   * From this step on the transaction goes forward: once it is done, nothing is undone, and the steps after it are repeated until they succeed.
+   *
+   * @defaultValue `false`
+   */
+  readonly pivot?: boolean;
+  /** How often it is tried before the transaction aborts. @defaultValue without a limit: until the time limit of the transaction */
+  readonly maxAttempts?: number;
+  /** Recognises further errors after which the step is not repeated, such as a status of HTTP. @defaultValue none */
+  readonly isFinal?: (error: unknown) => boolean;
+}
+
+/** Options of a step that is a function. */
+export interface FunctionStepOptions<Result> extends StepOptions {
+  /**
+   * Undoes the step when the transaction aborts; repeated until it succeeds. Also called when it is unknown whether the step had an effect: then it
+   * must do nothing if there was none.
+   *
+   * @param result - what the step returned; `undefined` if that is not known
+   */
+  readonly undo?: (result: Result | undefined, context: StepContext) => unknown;
+}
+
+/**
+ * Does a step of a transaction, and stores its result: a transaction that is resumed gets the result, and does not run the step again. Results are
+ * plain data, of at most a million characters of JSON.
+ */
+export interface Step {
+  <Result>(
+    name: string,
+    run: (context: StepContext) => Result | Promise<Result>,
+    options?: FunctionStepOptions<Result>,
+  ): Promise<Result>;
+  <Result>(name: string, branch: Branch<Result>, options?: StepOptions): Promise<Result>;
+}
+
+/** Options of {@link saga}. */
+export interface SagaOptions {
+  /** After how many milliseconds it aborts, counted from its beginning. @defaultValue none */
+  readonly timeoutMs?: number;
+  /** The longest pause before the first repetition of a step; it doubles each time. @defaultValue 100 */
+  readonly firstPauseMs?: number;
+  /** The longest pause. @defaultValue 60,000 */
+  readonly maxPauseMs?: number;
+  /** After how many attempts in a row it is shown as needing attention. It is repeated all the same. @defaultValue 10 */
+  readonly attentionAfter?: number;
+}
+
+/** A kind of transaction. Made by {@link saga}. */
+export interface Saga<Input = unknown, Result = unknown> {
+  readonly name: string;
+  /** Does its steps. */
+  readonly run: (step: Step, input: Input) => Result | Promise<Result>;
+  readonly options: Required<SagaOptions>;
+}
+
+/** Any {@link Saga}. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- inputs are inferred, and nothing narrower takes them all
+export type AnySaga = Saga<any, any>;
+
+/**
+ * Defines a transaction as a function of steps. If the function throws, all steps are undone in reverse order. After a crash it runs again with the
+ * stored results of its steps, so it must do the same each time: keep whatever waits, changes something, or differs from run to run inside of steps.
+ *
+ * @param name - under which transactions are stored: it must stay
+ * @throws InvalidOptionError
+ */
+export function saga<Input, Result>(
+  name: string,
+  run: (step: Step, input: Input) => Result | Promise<Result>,
+  options: SagaOptions = {},
+): Saga<Input, Result> {
+  const given = checkOptions('options', options);
+  checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter');
+  const { timeoutMs = Infinity, firstPauseMs = 100, maxPauseMs = 60_000, attentionAfter = 10 } = given;
+  return Object.freeze({
+    name: checkName('name', name),
+    run: checkFunction('run', run),
+    options: {
+      timeoutMs: timeoutMs === Infinity ? Infinity : checkNumber('timeoutMs', timeoutMs, { min: 1 }),
+      firstPauseMs: checkNumber('firstPauseMs', firstPauseMs, { min: 1 }),
+      maxPauseMs: checkNumber('maxPauseMs', maxPauseMs, { min: firstPauseMs }),
+      attentionAfter: checkNumber('attentionAfter', attentionAfter, { min: 1 }),
+    },
+  });
+}

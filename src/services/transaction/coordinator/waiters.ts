@@ -1,0 +1,89 @@
+import { OverloadedError } from '../../../base/core/errors.js';
+import { onAbort } from '../../../base/waiting/index.js';
+import { hasEnded, type TransactionRecord } from '../store/store.js';
+import { restoredError, TransactionAbortedError } from './errors.js';
+import type { StoredResult } from './ledger.js';
+
+interface Waiter {
+  readonly resolve: (value: unknown) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Calls that wait for the end of transactions, wherever these run. */
+export class Waiters {
+  readonly #limit: number;
+  readonly #waiters = new Map<string, Set<Waiter>>();
+  #size = 0;
+  /** What calls reject with after `close`. */
+  #closed: Error | null = null;
+
+  constructor(limit: number) {
+    this.#limit = limit;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** @throws OverloadedError */
+  requireRoom(): void {
+    if (this.#size >= this.#limit) throw new OverloadedError('the calls that wait for transactions', this.#limit);
+  }
+
+  /** @param begun - if it rejects, this call does too */
+  wait(id: string, signal?: AbortSignal, begun?: Promise<void>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const unwatch = signal && onAbort(signal, () => end(() => reject(signal.reason)));
+      const end = (settle: () => void): void => {
+        unwatch?.();
+        const others = this.#waiters.get(id);
+        if (others?.delete(waiter) === true) this.#size--;
+        if (others?.size === 0) this.#waiters.delete(id);
+        settle();
+      };
+      const waiter: Waiter = {
+        resolve: (value) => end(() => resolve(value)),
+        reject: (error) => end(() => reject(error)),
+      };
+      const all = this.#waiters.get(id) ?? new Set();
+      this.#waiters.set(id, all.add(waiter));
+      this.#size++;
+      if (signal?.aborted === true) waiter.reject(signal.reason);
+      if (this.#closed !== null) waiter.reject(this.#closed);
+      begun?.catch(waiter.reject);
+    });
+  }
+
+  /** Some of the transactions that are waited for: others each time. */
+  next(count: number): readonly string[] {
+    const chosen = Array.from(this.#waiters).slice(0, count);
+    for (const [id, waiters] of chosen) {
+      this.#waiters.delete(id); // to the end
+      this.#waiters.set(id, waiters);
+    }
+    return chosen.map(([id]) => id);
+  }
+
+  /** Tells those who wait for a transaction how it ended, if it has. */
+  settle({ id, state, output }: Pick<TransactionRecord, 'id' | 'state' | 'output'>): void {
+    if (!hasEnded(state)) return;
+    const { value, error } = JSON.parse(output ?? '{}') as StoredResult;
+    for (const waiter of [...(this.#waiters.get(id) ?? [])]) {
+      if (state === 'committed') waiter.resolve(value);
+      else
+        waiter.reject(
+          new TransactionAbortedError(id, error === undefined ? 'it was settled' : restoredError(error), error?.step),
+        );
+    }
+  }
+
+  reject(id: string, error: unknown): void {
+    for (const waiter of [...(this.#waiters.get(id) ?? [])]) waiter.reject(error);
+  }
+
+  /** Rejects all calls, also those that still wait for the store. */
+  close(error: Error): void {
+    this.#closed = error;
+    for (const id of [...this.#waiters.keys()]) this.reject(id, error);
+  }
+}

@@ -1,0 +1,233 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import type { Database } from '../../io/sql/database.js';
+import { faultOf } from '../../io/sql/errors.js';
+import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js';
+import { statement, type Statement } from '../../io/sql/statement.js';
+import { checkName, SqlTable, tableOf } from '../../io/sql/table.js';
+
+/** What is done at most once: an operation of a branch of a transaction. Each name has at most 128 characters. */
+export interface FencedOperation {
+  /** The id of the transaction that spans several services. */
+  readonly transaction: string;
+  /** The part of it that this service does, such as `debit`. */
+  readonly branch: string;
+  /** What is done with the branch, such as `try`, `confirm` or `cancel`. */
+  readonly operation: string;
+  /** The operation that this one undoes, if any: `cancel` undoes `try`. */
+  readonly undoes?: string;
+}
+
+/**
+ * What a {@link BranchFence} found. `first`: do the work now. `repeated`: it was done. `empty`: it undoes something that was not done, and now never
+ * will be. `late`: it was undone before it came. Only `first` asks for work; the others are answered as if it were done.
+ */
+export type FenceVerdict = 'first' | 'repeated' | 'empty' | 'late';
+
+/** What {@link BranchFence.run} resolves with. */
+export interface FenceAnswer<Result> {
+  readonly verdict: FenceVerdict;
+  /** What the work returned when it was done, now or earlier; `undefined` if it was not. */
+  readonly result: Result | undefined;
+}
+
+/** Longer results are stored when they are there. */
+const MAX_LIKELY_LENGTH = 100;
+
+/** Options of a {@link BranchFence}. */
+export interface BranchFenceOptions {
+  /** The table of the fence. @defaultValue `'quorate_fence'` */
+  readonly table?: string;
+}
+
+/**
+ * Lets each operation of a distributed transaction happen at most once in a database, in whatever order calls arrive, and however often. It
+ * inserts a row with the names of the operation in the same transaction as the work. The first one wins; others wait for it.
+ */
+export class BranchFence {
+  readonly database: Database;
+  readonly #table: SqlTable;
+  readonly #insert: Statement;
+  /** The same without a row as answer, which takes SQLite twice as long; only for connections of a `Database`: others might refuse it. */
+  readonly #insertQuickly: Statement;
+  readonly #select: Statement;
+  readonly #store: Statement;
+  /** The result that the next work probably has too, as it is stored: then its row needs no second write. */
+  #likely: string | null = null;
+
+  /** @throws InvalidOptionError */
+  constructor(database: Database, options: BranchFenceOptions = {}) {
+    const name = tableOf('BranchFence', options, 'quorate_fence');
+    const { dialect } = database;
+    this.database = database;
+    this.#table = new SqlTable(database, name, (types) => [
+      `transaction_id ${types.name} NOT NULL`,
+      `branch ${types.name} NOT NULL`,
+      `operation ${types.name} NOT NULL`,
+      `inserted_by ${types.name} NOT NULL`,
+      `result ${types.text}`,
+      'PRIMARY KEY (transaction_id, branch, operation)',
+    ]);
+    const isThisOne = 'transaction_id = $1 AND branch = $2 AND operation = $3';
+    // MySQL says only by an error that the row is there, and its transaction lives on.
+    const unlessThere = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING';
+    const returning = dialect === 'mysql' ? '' : ' RETURNING 1 AS inserted';
+    const columns = 'transaction_id, branch, operation, inserted_by, result';
+    const insert = `INSERT INTO ${name} (${columns}) VALUES ($1, $2, $3, $4, $5)${unlessThere}`;
+    this.#insert = statement(dialect, `${insert}${returning}`);
+    this.#insertQuickly = dialect === 'sqlite' ? statement(dialect, insert) : this.#insert;
+    // A plain SELECT of MySQL may not see what was committed since the transaction began.
+    const lock = dialect === 'mysql' ? ' LOCK IN SHARE MODE' : '';
+    this.#select = statement(dialect, `SELECT inserted_by, result FROM ${name} WHERE ${isThisOne}${lock}`);
+    this.#store = statement(dialect, `UPDATE ${name} SET result = $4 WHERE ${isThisOne}`);
+  }
+
+  /** The statements that create the table, for your own migrations. */
+  get schema(): readonly string[] {
+    return this.#table.schema;
+  }
+
+  /** Creates the table unless it is there. */
+  createTable(): Promise<void> {
+    return this.#table.create();
+  }
+
+  /**
+   * Does the work of an operation in a transaction, together with the row that says so; again when the connection ended before the answer to
+   * COMMIT. So the work happens once, or it throws and nothing happened.
+   *
+   * @param work - gets a function that runs statements. What it returns is stored, as JSON, for calls that are repeated
+   * @throws what `work` throws
+   * @throws InvalidOptionError; QuorateError with code `missing-table`; as {@link Database.transaction}
+   */
+  async run<Result>(
+    operation: FencedOperation,
+    work: (query: Query) => Result | Promise<Result>,
+  ): Promise<FenceAnswer<Result>> {
+    let mayHaveCommitted = false;
+    const attempt = (): Promise<FenceAnswer<Result>> =>
+      this.database.transaction((query) =>
+        this.runIn(query, operation, (...given) => {
+          mayHaveCommitted = false; // its row was not there
+          return work(...given);
+        }),
+      );
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!isQuorateError(error, 'commit-unknown')) throw error;
+      mayHaveCommitted = true;
+      return attempt().catch((again: unknown) => {
+        throw mayHaveCommitted ? error : again;
+      });
+    }
+  }
+
+  /** As {@link run}, in a transaction that is under way. @internal */
+  async runIn<Result>(
+    query: Query,
+    operation: FencedOperation,
+    work: (query: Query) => Result | Promise<Result>,
+  ): Promise<FenceAnswer<Result>> {
+    const likely = this.#likely;
+    const verdict = await this.#enter(query, operation, this.#insertQuickly, likely);
+    if (verdict === 'first') {
+      const result = await work(query);
+      const text = (JSON.stringify(result) as string | undefined) ?? null;
+      if (text !== likely) await this.#store(query, ...namesOf(operation), text);
+      this.#likely = text !== null && text.length > MAX_LIKELY_LENGTH ? null : text;
+      return { verdict, result };
+    }
+    const [row] = verdict === 'repeated' ? await this.#select(query, ...namesOf(operation)) : [];
+    const text = row?.['result'];
+    return { verdict, result: typeof text === 'string' ? (JSON.parse(text) as Result) : undefined };
+  }
+
+  /**
+   * Asks in a transaction of your own whether to do the work of an operation. Roll back if the work fails.
+   *
+   * @param query - runs a statement in that transaction
+   * @throws InvalidOptionError for names that are empty or too long
+   * @throws QuorateError with code `missing-table`
+   */
+  enter(query: DriverQuery, operation: FencedOperation): Promise<FenceVerdict> {
+    return this.#enter(query, operation, this.#insert, null);
+  }
+
+  /** @param result - what the row of the operation begins with */
+  async #enter(
+    query: DriverQuery,
+    operation: FencedOperation,
+    insert: Statement,
+    result: string | null,
+  ): Promise<FenceVerdict> {
+    const names = namesOf(operation);
+    const { undoes } = operation;
+    const isEmpty =
+      undoes !== undefined && !(await this.#wasDone(query, { ...operation, operation: undoes }, names[2]));
+    if (await this.#insertRow(query, names, names[2], insert, result)) return isEmpty ? 'empty' : 'first';
+    return (await this.#insertedBy(query, names)) === names[2] ? 'repeated' : 'late';
+  }
+
+  /** Whether an operation was done. If not, it never will be, since its row is there. */
+  async #wasDone(query: DriverQuery, operation: FencedOperation, by: string): Promise<boolean> {
+    const names = namesOf(operation);
+    return !(await this.#insertRow(query, names, by)) && (await this.#insertedBy(query, names)) === names[2];
+  }
+
+  /** @returns whether there was no such row */
+  async #insertRow(
+    query: DriverQuery,
+    names: Names,
+    by: string,
+    insert: Statement = this.#insert,
+    result: string | null = null,
+  ): Promise<boolean> {
+    const { dialect } = this.database;
+    try {
+      const rows = await insert(query, ...names, by, result);
+      if (dialect === 'sqlite' && insert === this.#insertQuickly) return (await changedRows(dialect, query, rows)) > 0;
+      return dialect === 'mysql' || rows.length > 0;
+    } catch (error) {
+      if (faultOf(error) === 'duplicate') return false;
+      throw error;
+    }
+  }
+
+  async #insertedBy(query: DriverQuery, names: Names): Promise<unknown> {
+    const [row] = await this.#select(query, ...names);
+    return row?.['inserted_by'];
+  }
+
+  /**
+   * Finds out whether an operation was done, and prevents it if it was not: it will be `late`. For recovery, when the answer was lost.
+   *
+   * @throws as {@link Database.transaction}
+   */
+  async settle(operation: FencedOperation): Promise<boolean> {
+    return this.database.transaction((query) =>
+      this.#wasDone(query, operation, `settle ${operation.operation}`.slice(0, 128)),
+    );
+  }
+
+  /**
+   * Deletes rows that are older than `olderThanMs`, at most `limit` of them. Keep them longer than any call can be repeated.
+   *
+   * @returns how many were deleted: call it again while it is `limit`
+   */
+  clean(olderThanMs: number, limit = 1000): Promise<number> {
+    return this.#table.clean(olderThanMs, limit);
+  }
+}
+
+/** @deprecated use {@link BranchFence}, which is the same class: `quorate/coordination` has another `Fence` */
+export const Fence = BranchFence;
+/** @deprecated use {@link BranchFence} */
+export type Fence = BranchFence;
+/** @deprecated use {@link BranchFenceOptions} */
+export type FenceOptions = BranchFenceOptions;
+
+type Names = readonly [transaction: string, branch: string, operation: string];
+
+function namesOf({ transaction, branch, operation }: FencedOperation): Names {
+  return [checkName('transaction', transaction), checkName('branch', branch), checkName('operation', operation)];
+}

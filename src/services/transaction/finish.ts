@@ -1,0 +1,138 @@
+import { QuorateError } from '../../base/core/errors.js';
+import { backOffMs, pause } from '../../base/waiting/index.js';
+import { faultOf, isLockTimeout } from '../../io/sql/errors.js';
+import type { Query } from '../../io/sql/query.js';
+import type { BranchContext } from './branch.js';
+import type { BranchFence, FencedOperation, FenceVerdict } from './fence.js';
+
+/** The names of a branch. */
+export type BranchNames = Pick<BranchContext, 'transaction' | 'branch'>;
+
+/** How long a call waits for a branch whose work still runs, in milliseconds. */
+const BUSY_MS = 5000;
+
+/** The pauses between two looks at such a branch. */
+const BACK_OFF = { backoffMs: 5, maxBackoffMs: 500 };
+
+const runOf = ({ transaction, branch }: BranchNames): FencedOperation => ({ transaction, branch, operation: 'run' });
+
+/** For messages. */
+export const nameOf = ({ transaction, branch }: BranchNames): string =>
+  `branch ${branch} of transaction ${transaction}`;
+
+/**
+ * Does the work of a branch whose transaction stays open, after it has put the row of the fence into it: others who ask for the branch wait.
+ *
+ * @throws what `work` throws
+ * @throws QuorateError with code `branch-ended`: it was cancelled before its work began, or committed
+ * @throws QuorateError with code `lock-timeout`. Two transactions that wait for each other in two databases are a deadlock that neither sees, and it
+ *   does not help to do the work again while the other branches keep their locks
+ */
+export async function workOn<Result>(
+  fence: BranchFence,
+  query: Query,
+  names: BranchNames,
+  work: () => Result | Promise<Result>,
+): Promise<Result> {
+  try {
+    const verdict = await fence.enter(query, runOf(names));
+    if (verdict === 'first') return await work();
+    const how = verdict === 'late' ? 'cancelled before its work began' : 'committed earlier';
+    throw new QuorateError('branch-ended', `${nameOf(names)} was ${how}; begin another transaction`);
+  } catch (error) {
+    throw isLockTimeout(error) ? lockTimeout(names, error) : error;
+  }
+}
+
+/** Says that a branch gives up a row, since it may itself have what the other transaction waits for. */
+export function lockTimeout(names: BranchNames, cause: unknown): QuorateError {
+  const message = `${nameOf(names)} waited too long for a row that another transaction has changed; cancel this one, and begin another`;
+  return new QuorateError('lock-timeout', message, { cause });
+}
+
+/** Limits how long the statements of a transaction wait for locks. */
+export const limitWaits = {
+  postgres: {
+    begin: (query: Query, ms: number) => query(`SET LOCAL lock_timeout = ${ms}`),
+    end: () => Promise.resolve(), // it ends with the transaction
+  },
+  mysql: {
+    begin: (query: Query, ms: number) =>
+      query(`SET @quorate_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = ${Math.ceil(ms / 1000)}`),
+    end: (query: Query) => query('SET innodb_lock_wait_timeout = @quorate_wait').catch(() => {}), // the connection may be gone
+  },
+} as const;
+
+/**
+ * Ends a branch, and finds out by the fence how it ended when it is not there.
+ *
+ * @param end - ends it; resolves with whether it was there
+ * @throws QuorateError with code `branch-lost`: it was to be committed, but was rolled back
+ * @throws QuorateError with code `branch-committed`: it was to be rolled back, but was committed
+ * @throws QuorateError with code `branch-busy`: its work still runs
+ */
+export async function endBranch(
+  fence: BranchFence,
+  context: BranchContext,
+  decision: 'commit' | 'abort',
+  end: () => Promise<boolean>,
+): Promise<void> {
+  const { clock } = fence.database;
+  const deadline = clock.now() + BUSY_MS;
+  for (let failures = 1; ; failures++) {
+    if ((await end()) && decision === 'commit') return; // one that was rolled back could be run again
+    const isOver = await (decision === 'commit' ? wasCommitted(fence, context) : staysAway(fence, context));
+    if (isOver) return;
+    context.signal.throwIfAborted();
+    if (clock.now() >= deadline) {
+      throw new QuorateError('branch-busy', `the work of ${nameOf(context)} still runs; try again later`);
+    }
+    await pause(clock, backOffMs(BACK_OFF, failures), context.signal);
+  }
+}
+
+/** @returns `false` while it is open */
+async function wasCommitted(fence: BranchFence, names: BranchNames): Promise<boolean> {
+  const verdict = await enterAtOnce(fence, runOf(names), []);
+  if (verdict === null || verdict === 'repeated') return verdict !== null;
+  const message = `${nameOf(names)} cannot be committed: it was rolled back, though the decision is to commit; do its work by hand`;
+  throw new QuorateError('branch-lost', message);
+}
+
+/** @returns `false` while it is open */
+async function staysAway(fence: BranchFence, names: BranchNames): Promise<boolean> {
+  const cancel = { ...runOf(names), operation: 'cancel', undoes: 'run' };
+  const verdict = await enterAtOnce(fence, cancel, ['empty']);
+  if (verdict !== 'first') return verdict !== null;
+  const message = `${nameOf(names)} cannot be rolled back: it was committed, though the decision is to abort; undo its work by hand`;
+  throw new QuorateError('branch-committed', message);
+}
+
+/**
+ * Enters the fence in a transaction of its own.
+ *
+ * @param keeps - after which answers the row stays
+ * @returns `null` while another transaction holds the row
+ */
+async function enterAtOnce(
+  fence: BranchFence,
+  operation: FencedOperation,
+  keeps: readonly FenceVerdict[],
+): Promise<FenceVerdict | null> {
+  const isPostgres = fence.database.dialect === 'postgres';
+  return fence.database.connection(async (query) => {
+    await query('BEGIN');
+    try {
+      await limitWaits[isPostgres ? 'postgres' : 'mysql'].begin(query, 100);
+      const verdict = await fence.enter(query, operation);
+      await query(keeps.includes(verdict) ? 'COMMIT' : 'ROLLBACK');
+      return verdict;
+    } catch (error) {
+      await query('ROLLBACK').catch(() => {});
+      if (faultOf(error) === 'conflict') return null;
+      throw error;
+    } finally {
+      await limitWaits[isPostgres ? 'postgres' : 'mysql'].end(query);
+    }
+  });
+}

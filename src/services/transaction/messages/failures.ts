@@ -1,0 +1,80 @@
+import { tell } from '../../../base/core/call-listener.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkList, checkNumber } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { backOffMs } from '../../../base/waiting/index.js';
+import type { MessageTable, StoredMessage } from './message-table.js';
+import type { FailingMessage } from './message.js';
+
+/** What happens when messages fail. */
+export interface FailureOptions {
+  /**
+   * How long a message waits after each failure, in milliseconds; after further ones, the last pause again.
+   *
+   * @defaultValue half to all of a time that doubles from 1 s to 10 minutes
+   */
+  readonly pausesMs?: Pauses;
+  /** From which failure of a message on `onAlarm` is called. @defaultValue 10: after about 6 minutes */
+  readonly alarmAfter?: number;
+  /**
+   * Called for a message that fails too often. It is tried again all the same, until you decide otherwise.
+   *
+   * @defaultValue `onError` or `log` gets each failure
+   */
+  readonly onAlarm?: (message: FailingMessage) => void;
+}
+
+/** The keys of {@link FailureOptions}. */
+export const FAILURE_KEYS = 'pausesMs alarmAfter onAlarm';
+
+const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 600_000 };
+
+/** Lets messages that fail wait for longer and longer, without an end. @throws InvalidOptionError */
+export function postponing(
+  table: MessageTable,
+  options: FailureOptions & ReportOptions,
+): (message: StoredMessage, error: unknown) => Promise<void> {
+  const { pausesMs, alarmAfter = 10, onAlarm } = options;
+  if (pausesMs !== undefined) checkPauses('pausesMs', pausesMs);
+  checkNumber('alarmAfter', alarmAfter, { min: 1 });
+  if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
+  const report = failureReporter(table, options, 'is sent again later');
+  return async (message, error) => {
+    const { attempts } = message;
+    const pauseMs = pausesMs?.[Math.min(attempts, pausesMs.length - 1)] ?? backOffMs(BACK_OFF, attempts + 1);
+    const failed = await table.postpone(message, pauseMs, error);
+    if (onAlarm === undefined) report(error, failed);
+    else if (failed.attempts >= alarmAfter) tell(() => onAlarm(failed));
+  };
+}
+
+/** Reports failed messages where there is no `onAlarm`. @param fate - what becomes of them */
+export function failureReporter(table: MessageTable, options: ReportOptions, fate: string): Report<[FailingMessage]> {
+  const event = `a message of ${table.name} failed, and ${fate}`;
+  const fieldsOf = ({ id, attempts }: FailingMessage) => ({ id, attempts });
+  return reporter<[FailingMessage]>({ ...options, clock: table.database.clock }, event, fieldsOf);
+}
+
+export const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];
+
+/** How long to wait after the first failure, after the second one and so on, in milliseconds. */
+export type Pauses = readonly number[];
+
+/** Pauses that others publish for notifications, to begin with. */
+export const publishedPauses = {
+  /** 15 pauses in a day, those of WeChat Pay. */
+  weChatPay: [
+    ...[15 * SECOND, 15 * SECOND, 30 * SECOND, 3 * MINUTE, 10 * MINUTE, 20 * MINUTE, 30 * MINUTE, 30 * MINUTE],
+    ...[30 * MINUTE, HOUR, 3 * HOUR, 3 * HOUR, 3 * HOUR, 6 * HOUR, 6 * HOUR],
+  ],
+  /** 7 pauses in 28 hours, those of Svix. */
+  svix: [5 * SECOND, 5 * MINUTE, 30 * MINUTE, 2 * HOUR, 5 * HOUR, 10 * HOUR, 10 * HOUR],
+} as const satisfies Readonly<Record<string, Pauses>>;
+
+/** Checks pauses. @throws InvalidOptionError */
+export function checkPauses(option: string, pauses: Pauses): Pauses {
+  const isPause = (ms: unknown): boolean => typeof ms === 'number' && ms >= 0 && ms <= 1e10;
+  const list = checkList(option, pauses, 'pauses');
+  if (list.length > 0 && list.every(isPause)) return list;
+  throw new InvalidOptionError(option, pauses, 'a list of pauses in milliseconds, with one at least');
+}

@@ -1,0 +1,155 @@
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import type { Query } from '../../../io/sql/query.js';
+import { BranchFence, type FencedOperation } from '../fence.js';
+import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
+import { MessageTable, toText, type MessageCount } from './message-table.js';
+import { randomId, type FailingMessage } from './message.js';
+import { Outbox, type OutboxMessage } from './outbox.js';
+import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
+
+/** Options of {@link HalfMessages}. `onError` gets why `send` left a message to the check; `check` uses it too. */
+export interface HalfMessagesOptions extends ReportOptions {
+  /**
+   * Names the database in which the local transactions run: 1 to 20 letters, digits and _. Each such database needs a name of its own, since
+   * checks look for the transactions of a name in one place alone.
+   */
+  readonly producer: string;
+  /** Sends the messages. Its database may be another one than that of the local transactions. */
+  readonly outbox: Outbox;
+  /** In the database of the local transactions. */
+  readonly fence: BranchFence;
+  /** How long a local transaction may take to begin, in milliseconds: after that time, a check ends it. @defaultValue 6000 */
+  readonly checkAfterMs?: number;
+}
+
+/** Options of {@link HalfMessages.check}. */
+export type CheckOptions = RelayOptions & FailureOptions;
+
+/**
+ * Messages that are sent if, and only if, a local transaction commits in another database than that of the outbox. A message is stored before the
+ * transaction, and released after it. If the process dies between them, a check asks the database of the transaction. Where both are in one database,
+ * an {@link Outbox} alone does this with fewer writes.
+ */
+export class HalfMessages {
+  readonly #outbox: Outbox;
+  readonly #fence: BranchFence;
+  readonly #table: MessageTable;
+  readonly #checkAfterMs: number;
+  readonly #reporting: ReportOptions;
+  readonly #report: Report<[id: string]>;
+
+  /** @throws InvalidOptionError */
+  constructor(options: HalfMessagesOptions) {
+    const { producer, outbox, fence, checkAfterMs = 6000, onError, log } = checkOptions('options', options);
+    checkOptionKeys('HalfMessages', options, 'producer outbox fence checkAfterMs onError log');
+    if (typeof producer !== 'string' || !/^\w{1,20}$/.test(producer))
+      throw new InvalidOptionError('producer', producer, '1 to 20 letters, digits and _');
+    if (!(outbox instanceof Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');
+    if (!(fence instanceof BranchFence)) throw new InvalidOptionError('fence', fence, 'a BranchFence');
+    this.#checkAfterMs = checkNumber('checkAfterMs', checkAfterMs, { min: 0, max: 1e9 });
+    this.#outbox = outbox;
+    this.#fence = fence;
+    this.#table = new MessageTable(outbox.database, `quorate_half_${producer}`, 'due');
+    this.#reporting = { onError, log };
+    const event = `a half message of ${producer} waits for its check`;
+    this.#report = reporter<[string]>({ onError, log, clock: outbox.database.clock }, event, (id) => ({ id }));
+  }
+
+  /** The statements that create the tables, for your own migrations, in the database of the outbox. */
+  get schema(): readonly string[] {
+    return this.#table.schema;
+  }
+
+  /** Creates the tables unless they are there. */
+  createTable(): Promise<void> {
+    return this.#table.create();
+  }
+
+  /**
+   * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing twice.
+   *
+   * @returns what `work` returns
+   * @throws what `work` throws, and as {@link BranchFence.run}; the message is sent if the transaction did commit
+   * @throws QuorateError with code `checked-too-early`: the transaction began so late that a check had ended it; nothing happened
+   */
+  async send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
+    const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
+    const { clock } = this.#outbox.database;
+    const half = { id, key, text: toText(body), due: clock.wall() + this.#checkAfterMs };
+    const isNew = await this.#table.add(half);
+    const leaveToCheck = (error: unknown): void => this.#report(error, id);
+    let hasFailed = false;
+    const attempt = async (query: Query): Promise<Result> => {
+      try {
+        return await work(query);
+      } catch (error) {
+        hasFailed = true;
+        throw error;
+      }
+    };
+    const answer = await this.#fence.run(operationOf(id), attempt).catch(async (error: unknown) => {
+      // An error of COMMIT does not say that nothing happened.
+      await (hasFailed ? this.discard(id) : this.#settle(id)).catch(leaveToCheck);
+      throw error;
+    });
+    if (answer.verdict === 'late') {
+      const remedy = 'run it again with another id; if this happens often, raise checkAfterMs';
+      throw new QuorateError('checked-too-early', `a check had ended the transaction of message ${id}: ${remedy}`);
+    }
+    const wasSubmitted = answer.verdict === 'repeated' && isNew;
+    await (wasSubmitted ? this.discard(id) : this.submit(id)).catch(leaveToCheck);
+    return answer.result as Result;
+  }
+
+  /** Releases a message by hand, whatever became of its transaction. @returns false if it was released or discarded before */
+  submit(id: string): Promise<boolean> {
+    return this.#outbox.database.transaction(async (query) => {
+      const half = await this.#table.takeOut(query, id);
+      if (half !== null) await this.#outbox.add(query, { id, key: half.key, body: JSON.parse(half.text) });
+      return half !== null;
+    });
+  }
+
+  /** Removes a message by hand: it is not sent. @returns false if it was released or discarded before */
+  discard(id: string): Promise<boolean> {
+    return this.#outbox.database.transaction(async (query) => (await this.#table.takeOut(query, id)) !== null);
+  }
+
+  /**
+   * Settles, from now on, messages whose processes died: asks the database of their transactions, and makes sure that those that have not committed
+   * never do. Some process with this `producer` must do this.
+   *
+   * @throws InvalidOptionError
+   */
+  check(options: CheckOptions = {}): Relay {
+    checkOptionKeys('check', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`);
+    const settings = (options.onError ?? options.log) ? options : { ...options, ...this.#reporting };
+    const work = {
+      send: ({ id }: { readonly id: string }) => this.#settle(id),
+      finish: async () => {},
+      fail: postponing(this.#table, settings),
+    };
+    return new Relay(this.#table, work, settings);
+  }
+
+  /** Releases or removes a message, as its transaction ended; one that has not committed never will. */
+  async #settle(id: string): Promise<void> {
+    await ((await this.#fence.settle(operationOf(id))) ? this.submit(id) : this.discard(id));
+  }
+
+  /** How many messages are neither released nor removed. If the oldest is older than `checkAfterMs` for long, no process runs `check`. */
+  status(): Promise<MessageCount> {
+    return this.#table.count();
+  }
+
+  /** Messages whose checks failed and are repeated, the next first: look why, or call `submit` or `discard`. */
+  failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return this.#table.failing(options);
+  }
+}
+
+function operationOf(id: string): FencedOperation {
+  return { transaction: id, branch: 'half message', operation: 'commit' };
+}

@@ -1,0 +1,96 @@
+import { checkOptions } from '../../../base/core/options.js';
+import { trace } from '../../../io/requests/traced.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { DriverQuery, Query } from '../../../io/sql/query.js';
+import { checkName, tableOf } from '../../../io/sql/table.js';
+import { BranchFence, type FencedOperation } from '../fence.js';
+import { traced } from './message.js';
+
+/** What an {@link Inbox} knows messages by. Each name has at most 128 characters. */
+export interface ReceivedMessage {
+  /** Who handles the message: each consumer handles it once. */
+  readonly consumer: string;
+  /** The id that the sender gave it, the same each time. */
+  readonly id: string;
+  /**
+   * The `traceparent` that came with it, for subscribers of the tracing channel `quorate:inbox`.
+   *
+   * @defaultValue none
+   */
+  readonly traceparent?: string | undefined;
+}
+
+/** What {@link Inbox.run} resolves with. */
+export interface InboxAnswer<Result> {
+  /** Whether the message was handled before. */
+  readonly isRepeated: boolean;
+  /** What the work returned when the message was handled, now or earlier. */
+  readonly result: Result;
+}
+
+/** Options of an {@link Inbox}. */
+export interface InboxOptions {
+  /** The table of the messages that were handled. @defaultValue `'quorate_inbox'` */
+  readonly table?: string;
+}
+
+/** Handles each message once, however often it arrives: a {@link BranchFence} for messages. */
+export class Inbox {
+  readonly #fence: BranchFence;
+
+  /** @throws InvalidOptionError */
+  constructor(database: Database, options: InboxOptions = {}) {
+    const table = tableOf('Inbox', options, 'quorate_inbox');
+    this.#fence = new BranchFence(database, { table });
+  }
+
+  /** The statements that create the table, for your own migrations. */
+  get schema(): readonly string[] {
+    return this.#fence.schema;
+  }
+
+  /** Creates the table unless it is there. */
+  createTable(): Promise<void> {
+    return this.#fence.createTable();
+  }
+
+  /**
+   * Handles a message in a transaction, unless it was handled. If the work throws, nothing happened, and the message can come again.
+   *
+   * @param work - gets a function that runs statements. What it returns is stored, as JSON, for messages that are repeated
+   * @throws as {@link BranchFence.run}
+   */
+  async run<Result>(
+    message: ReceivedMessage,
+    work: (query: Query) => Result | Promise<Result>,
+  ): Promise<InboxAnswer<Result>> {
+    const operation = operationOf(message);
+    const about = { id: message.id, name: message.consumer, traceparent: message.traceparent };
+    const { verdict, result } = await trace(traced.inbox, about, () => this.#fence.run(operation, work));
+    return { isRepeated: verdict !== 'first', result: result as Result };
+  }
+
+  /**
+   * Notes in a transaction of your own that a message is handled. Roll back if the work fails.
+   *
+   * @returns whether it is the first time; otherwise do nothing
+   * @throws as {@link BranchFence.enter}
+   */
+  async enter(query: DriverQuery, message: ReceivedMessage): Promise<boolean> {
+    return (await this.#fence.enter(query, operationOf(message))) === 'first';
+  }
+
+  /**
+   * Forgets messages that were handled `olderThanMs` ago or earlier, at most `limit` of them. Keep them longer than senders repeat a message.
+   *
+   * @returns how many were deleted: call it again while it is `limit`
+   */
+  clean(olderThanMs: number, limit?: number): Promise<number> {
+    return this.#fence.clean(olderThanMs, limit);
+  }
+}
+
+function operationOf(message: ReceivedMessage): FencedOperation {
+  const { consumer, id } = checkOptions('message', message, 'an object with consumer and id');
+  return { transaction: checkName('id', id), branch: checkName('consumer', consumer), operation: 'handle' };
+}

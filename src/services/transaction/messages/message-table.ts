@@ -1,0 +1,306 @@
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { Database } from '../../../io/sql/database.js';
+import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
+import type { DriverQuery, Query, Row } from '../../../io/sql/query.js';
+import { afterCommit } from '../../../io/sql/statements.js';
+import { statement } from '../../../io/sql/statement.js';
+import { checkName, limitOf, SqlTable, storableReason, type ColumnTypes } from '../../../io/sql/table.js';
+import type { FailingMessage } from './message.js';
+import { leaseTable, rangeOf } from './range-leases.js';
+
+/** A message as it is stored. */
+export interface StoredMessage {
+  /** Its place in the order of the table. */
+  readonly place: number;
+  readonly id: string;
+  readonly key: string;
+  /** The body, as JSON. */
+  readonly text: string;
+  /** How often it failed. */
+  readonly attempts: number;
+  /** Why it failed last; `null` if it did not. */
+  readonly reason: string | null;
+  /** When it is due, in milliseconds since 1970; 0 for messages that wait for their turn alone, or were sent. */
+  readonly due: number;
+  /** The trace in which it was added, where the table keeps that. */
+  readonly traceparent?: string | undefined;
+}
+
+/** What makes a message. */
+export type NewMessage = Pick<StoredMessage, 'id' | 'key' | 'text' | 'traceparent'> & { readonly due?: number };
+
+/** The longest body, in characters of JSON: a relay has hundreds in memory. */
+const MAX_TEXT_LENGTH = 1_000_000;
+
+/** When messages are due that are not sent again, though they failed: the last moment that a `Date` can have. */
+export const NEVER = 8.64e15;
+
+const COLUMNS = 'id, message_id, message_key, body, attempts, reason, due';
+
+const TRACE_COLUMN = 'traceparent text';
+
+/** How many messages a table has. */
+export interface MessageCount {
+  /** Those that were not sent yet, with those that failed. */
+  readonly waiting: number;
+  /** Those that failed, and wait to be sent again. */
+  readonly failing: number;
+  /** For how long the oldest has waited, in milliseconds. */
+  readonly oldestMs: number;
+}
+
+/** How messages are taken: all that are due (`due`), or in the order of each key, where one that must wait holds back the later ones (`keys`). */
+export type MessageOrder = 'due' | 'keys';
+
+/** What only some tables have. */
+interface TableOptions {
+  /** Where PostgreSQL tells other processes of new messages. */
+  readonly channel?: string | undefined;
+  /** Whether it has the column `traceparent`. */
+  readonly traces?: boolean;
+}
+
+/** A table of messages that wait. */
+export class MessageTable {
+  readonly database: Database;
+  readonly name: string;
+  /** The table that says which relay has which messages. */
+  readonly leases: string;
+  readonly schema: readonly string[];
+  readonly order: MessageOrder;
+  /** Called when a transaction of this process has committed messages. */
+  readonly listeners = new Set<() => void>();
+  readonly #insert: string;
+  readonly #traces: boolean;
+  readonly #table: SqlTable;
+
+  constructor(database: Database, name: string, order: MessageOrder, { channel, traces = false }: TableOptions = {}) {
+    const { dialect } = database;
+    this.database = database;
+    this.order = order;
+    this.#traces = traces;
+    const index = (column: string): string => `${name.slice(name.indexOf('.') + 1)}_${column}`;
+    const indexes = [['due', ' WHERE due > 0']];
+    if (order === 'due') indexes.push(['message_key', '']);
+    const columns = (types: ColumnTypes): readonly string[] => [
+      `id ${types.serial}`,
+      `message_id ${types.name} NOT NULL`,
+      `message_key ${types.name} NOT NULL`,
+      'key_range smallint NOT NULL',
+      `body ${types.text} NOT NULL`,
+      'added bigint NOT NULL',
+      'attempts integer NOT NULL DEFAULT 0',
+      'due bigint NOT NULL',
+      `reason ${types.text}`,
+      ...(traces ? [TRACE_COLUMN] : []),
+      ...(order === 'due' ? ['UNIQUE (message_id)'] : []),
+      ...(dialect === 'mysql' ? indexes.map(([column]) => `INDEX ${index(column!)} (${column})`) : []),
+    ];
+    this.#table = new SqlTable(database, name, columns, order === 'due' ? 'created' : null);
+    this.name = this.#table.name;
+    const leases = leaseTable(database, `${name}_owners`);
+    this.leases = leases.name;
+    const apart = indexes.map(([key, rows]) => `CREATE INDEX IF NOT EXISTS ${index(key!)} ON ${name} (${key})${rows}`);
+    this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : apart), ...leases.schema];
+    const unlessThere = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
+    const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? `, pg_notify('${channel}', '')` : ''}`;
+    this.#insert = `INSERT INTO ${name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
+      VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${unlessThere}${returned}`;
+  }
+
+  /** Creates it unless it is there. */
+  async create(): Promise<void> {
+    await this.database.connection(async (query) => {
+      for (const text of this.schema) await query(text);
+      if (this.#traces) await this.#addTraceColumn(query);
+    });
+  }
+
+  /** To a table that was made without it. Another process may do the same at the same time. */
+  async #addTraceColumn(query: Query): Promise<void> {
+    const isThere = (): Promise<boolean> =>
+      query(`SELECT traceparent FROM ${this.name} WHERE 1 = 0`).then(
+        () => true,
+        () => false,
+      );
+    if (await isThere()) return;
+    await query(`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`).catch(async (error: unknown) => {
+      if (!(await isThere())) throw error;
+    });
+  }
+
+  /** What decides which messages wait for each other, and which relay has them. */
+  groupOf({ id, key }: Pick<StoredMessage, 'id' | 'key'>): string {
+    return this.order === 'keys' ? key : id;
+  }
+
+  /** @returns false if there is a message with this id, which is found only in tables without order */
+  async insert(query: DriverQuery, message: NewMessage): Promise<boolean> {
+    const { id, key, text, due = 0, traceparent = null } = message;
+    const names = [checkName('id', id), checkName('key', key), rangeOf(this.groupOf(message))];
+    const now = Math.floor(this.database.clock.wall());
+    try {
+      const trace = this.#traces ? [traceparent] : [];
+      const rows = await this.#run(query, this.#insert, ...names, text, now, Math.ceil(due), ...trace);
+      if (rows.length === 0 && this.database.dialect !== 'mysql') return false;
+    } catch (error) {
+      if (faultOf(error) !== 'duplicate') throw error;
+      return false;
+    }
+    afterCommit(query, this.#tell);
+    return true;
+  }
+
+  /** As {@link insert}, in no transaction of others. */
+  add(message: NewMessage): Promise<boolean> {
+    return this.#alone((query) => this.insert(query, message));
+  }
+
+  readonly #tell = (): void => {
+    for (const listener of this.listeners) listener();
+  };
+
+  /** The next messages of some ranges, without those of the groups that are `busy`. */
+  async take(ranges: readonly number[], busy: readonly string[], limit: number): Promise<readonly StoredMessage[]> {
+    if (ranges.length === 0) return [];
+    const now = Math.floor(this.database.clock.wall());
+    const isFree = (column: string): string =>
+      busy.length === 0 ? '' : ` AND ${column} NOT IN (${busy.map((_, i) => `$${i + 2}`).join(', ')})`;
+    const mine = `key_range IN (${ranges.join(', ')})`;
+    const isHeldBack = `SELECT message_key FROM ${this.name} WHERE due > 0 AND due > $1`;
+    const which =
+      this.order === 'due'
+        ? `due > 0 AND due <= $1 AND ${mine}${isFree('message_id')} ORDER BY due`
+        : `${mine}${isFree('message_key')} AND message_key NOT IN (${isHeldBack}) ORDER BY id`;
+    const text = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${which} LIMIT ${limit}`;
+    return this.#select(text, now, ...busy);
+  }
+
+  /** Messages that failed, or wait for a time, the earliest first. */
+  async failing(options: { readonly limit?: number }): Promise<readonly FailingMessage[]> {
+    const which = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${limitOf('failing', options)}`;
+    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${which}`)).map(toFailing);
+  }
+
+  /** How many messages there are, how many of them have failed, and for how long the oldest has been there. */
+  async count(): Promise<MessageCount> {
+    const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
+    const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name}`;
+    const [row] = await this.database.connection((query) => this.#run(query, text));
+    const waiting = Number(row!['waiting']);
+    const oldestMs = waiting === 0 ? 0 : this.database.clock.wall() - Number(row!['oldest']);
+    return { waiting, failing: Number(row!['failing']), oldestMs };
+  }
+
+  /** All messages of a key, in the order in which they were added. */
+  ofKey(key: string, limit: number): Promise<readonly StoredMessage[]> {
+    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_key = $1 ORDER BY id LIMIT ${limit}`;
+    return this.#select(text, checkName('key', key));
+  }
+
+  /** Keeps messages that were sent, without sending them again. */
+  async keep(messages: readonly StoredMessage[]): Promise<void> {
+    await this.#write(`UPDATE ${this.name} SET due = 0, reason = NULL WHERE id IN (${placesOf(messages)})`);
+  }
+
+  /** Deletes messages that were sent or are never due, `olderThanMs` after they were added. @returns how many */
+  clean(olderThanMs: number, limit: number): Promise<number> {
+    return this.#table.clean(olderThanMs, limit, `(due = 0 OR due = ${NEVER})`);
+  }
+
+  /** Takes a message out in a transaction. @returns `null` if it is not there */
+  async takeOut(query: DriverQuery, id: string): Promise<StoredMessage | null> {
+    const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
+    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_id = $1${lock}`;
+    const [row] = await this.#run(query, text, checkName('id', id));
+    if (row === undefined) return null;
+    await this.#run(query, `DELETE FROM ${this.name} WHERE id = $1`, row['id']);
+    return toMessage(row);
+  }
+
+  async remove(messages: readonly StoredMessage[]): Promise<void> {
+    await this.#write(`DELETE FROM ${this.name} WHERE id IN (${placesOf(messages)})`);
+  }
+
+  /** Writes why a message failed, and after how long it is due again: `null` for never. @returns what it is now */
+  async postpone(message: StoredMessage, pauseMs: number | null, error: unknown): Promise<FailingMessage> {
+    const due = pauseMs === null ? NEVER : Math.ceil(this.database.clock.wall() + pauseMs);
+    const reason = storableReason(fullReasonOf(error));
+    const failed = { ...message, attempts: message.attempts + 1, due, reason };
+    const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;
+    await this.#write(text, message.place, failed.attempts, due, reason);
+    return toFailing(failed);
+  }
+
+  /** Makes a message that failed due now, as if it was new. @returns whether it is there */
+  retry(id: string): Promise<boolean> {
+    return this.#change(id, `UPDATE ${this.name} SET due = 1, attempts = 0`);
+  }
+
+  /** Deletes a message that failed. @returns whether it was there */
+  drop(id: string): Promise<boolean> {
+    return this.#change(id, `DELETE FROM ${this.name}`);
+  }
+
+  async #change(id: string, change: string): Promise<boolean> {
+    const which = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
+    const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
+    const isThere = await this.database.transaction(async (query) => {
+      const rows = await this.#run(query, `SELECT id FROM ${this.name} ${which}${lock}`, checkName('id', id));
+      if (rows.length > 0) await this.#run(query, `${change} ${which}`, id);
+      return rows.length > 0;
+    });
+    this.#tell();
+    return isThere;
+  }
+
+  async #write(text: string, ...values: readonly unknown[]): Promise<void> {
+    await this.#alone((query) => this.#run(query, text, ...values));
+  }
+
+  /** Runs one statement that writes. For SQLite in a transaction, which waits while other processes write. */
+  #alone<Result>(write: (query: Query) => Promise<Result>): Promise<Result> {
+    const { database } = this;
+    return database.dialect === 'sqlite' ? database.transaction(write) : database.connection(write);
+  }
+
+  async #select(text: string, ...values: readonly unknown[]): Promise<readonly StoredMessage[]> {
+    return (await this.database.connection((query) => this.#run(query, text, ...values))).map(toMessage);
+  }
+
+  #run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
+    return statement(this.database.dialect, text)(query, ...values);
+  }
+}
+
+/** What is shown to operators. */
+function toFailing({ id, key, attempts, reason, due }: StoredMessage): FailingMessage {
+  return { id, key, attempts, reason: reason ?? '', nextAt: due === NEVER ? null : due };
+}
+
+function placesOf(messages: readonly StoredMessage[]): string {
+  return messages.map(({ place }) => place).join(', ');
+}
+
+function toMessage(row: Row): StoredMessage {
+  const { id, message_id, message_key, body, attempts, reason, due, traceparent } = row;
+  return {
+    place: Number(id),
+    id: String(message_id),
+    key: String(message_key),
+    text: String(body),
+    attempts: Number(attempts),
+    reason: reason as string | null,
+    due: Number(due),
+    ...(typeof traceparent === 'string' && { traceparent }),
+  };
+}
+
+/** The JSON of a body. @throws InvalidOptionError; QuorateError with code `too-large` */
+export function toText(body: unknown): string {
+  const text = JSON.stringify(body) as string | undefined;
+  if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
+  if (text.length <= MAX_TEXT_LENGTH) return text;
+  const found = `the body has ${text.length} characters of JSON; at most ${MAX_TEXT_LENGTH}`;
+  throw new QuorateError('too-large', `${found}: store the data elsewhere and send where it is`);
+}

@@ -1,0 +1,71 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { systemRandom } from '../../../base/core/system.js';
+import { tracingChannel, type TracedWork } from '../../../io/requests/traced.js';
+
+/** A message as it is sent. */
+export interface Message<Body = unknown> {
+  /** Names this message alone, and stays the same when it is sent again: receivers use it to handle each message once. */
+  readonly id: string;
+  /** Messages with the same key are sent in order. */
+  readonly key: string;
+  readonly body: Body;
+  /** 1 when it is sent for the first time. */
+  readonly attempt: number;
+  /**
+   * Its place in a trace (W3C Trace Context): pass it on to the receiver.
+   *
+   * @defaultValue none: the message is not traced
+   */
+  readonly traceparent?: string;
+}
+
+/** A message that fails. */
+export interface FailingMessage {
+  readonly id: string;
+  readonly key: string;
+  /** How often it failed. */
+  readonly attempts: number;
+  /** Why it failed last. */
+  readonly reason: string;
+  /** When it is sent again, in milliseconds since 1970; `null` for never. */
+  readonly nextAt: number | null;
+}
+
+/** 128 random bits. */
+export function randomId(): string {
+  const words = Array.from({ length: 4 }, () => Math.floor(systemRandom() * 2 ** 32));
+  return words.map((word) => word.toString(16).padStart(8, '0')).join('');
+}
+
+/**
+ * Takes an answer of `fetch` for what it is: that does not reject for a status such as 500.
+ *
+ * @throws QuorateError with code `not-received`
+ */
+export function checkAnswer(answer: unknown): void {
+  const { ok, status } = Object(answer) as { readonly ok?: unknown; readonly status?: unknown };
+  if (ok === false) throw new QuorateError('not-received', `the receiver answered with status ${String(status)}`);
+}
+
+/**
+ * What subscribers of three tracing channels get. `quorate:outbox`: a message is added to an outbox. `quorate:relay`: one attempt to send it.
+ * `quorate:inbox`: `run` of an inbox handles it.
+ */
+export interface TracedMessage extends TracedWork {
+  readonly id: string;
+  /** The table of the outbox, or the consumer of the inbox. */
+  readonly name: string;
+  /**
+   * The place of the message in a trace (W3C Trace Context), as the step before left it. What the subscriber of `start` sets goes on to the next step.
+   *
+   * @defaultValue none
+   */
+  traceparent?: string | undefined;
+}
+
+/** The tracing channels of messages. */
+export const traced = {
+  outbox: /* @__PURE__ */ tracingChannel<TracedMessage>('outbox'),
+  relay: /* @__PURE__ */ tracingChannel<TracedMessage>('relay'),
+  inbox: /* @__PURE__ */ tracingChannel<TracedMessage>('inbox'),
+};

@@ -1,0 +1,186 @@
+import { tell } from '../../../base/core/call-listener.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { DriverQuery } from '../../../io/sql/query.js';
+import { limitOf, tableOf } from '../../../io/sql/table.js';
+import { checkPauses, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.js';
+import { MessageTable, NEVER, toText, type StoredMessage } from './message-table.js';
+import { checkAnswer, randomId, type FailingMessage } from './message.js';
+import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
+
+/** Options of {@link Notifications}. */
+export interface NotificationsOptions {
+  /** The table of the notices. @defaultValue `'quorate_notifications'` */
+  readonly table?: string;
+}
+
+/** A notice to add to {@link Notifications}. */
+export interface NewNotice<Body = unknown> {
+  /** Where it goes, such as a URL. */
+  readonly to: string;
+  /** What it is about, such as the id of an order. At most 128 characters. */
+  readonly about: string;
+  /** Data for JSON. */
+  readonly body: Body;
+  /** Adding a notice again with the same id does nothing. @defaultValue a random id */
+  readonly id?: string;
+}
+
+/** A notice as it is sent. */
+export interface Notice<Body = unknown> extends Required<NewNotice<Body>> {
+  /** Grows with each notice: receivers can ignore one that is older than the last they had about the same thing. */
+  readonly sequence: number;
+  /** 1 when it is sent for the first time. */
+  readonly attempt: number;
+  /** The body as JSON: what is signed. */
+  readonly text: string;
+  /** Headers for HTTP: the type of the text, and id, time and signature as the specification Standard Webhooks has them. */
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** How a notice fares. `failed`: its last attempt was in vain; `retry` begins from the first. */
+export interface NoticeStatus {
+  readonly id: string;
+  readonly about: string;
+  readonly to: string;
+  readonly body: unknown;
+  readonly sequence: number;
+  readonly state: 'waiting' | 'received' | 'failed';
+  /** How often it failed. */
+  readonly attempts: number;
+  /** Why it failed last; `null` if it did not, or was received since. */
+  readonly reason: string | null;
+}
+
+/** Options of {@link Notifications.relay}. */
+export interface NotificationRelayOptions extends RelayOptions {
+  /** How long to wait after each failure, in milliseconds. After the last pause and one more failure, the notice has failed. @defaultValue 16 pauses in three days */
+  readonly pausesMs?: Pauses;
+  /** Signs `id.seconds.text`, for the header `webhook-signature`. @defaultValue none: no signature */
+  readonly sign?: (content: string) => string | Promise<string>;
+  /** Called for a notice whose last attempt failed. @defaultValue `onError` or `log` gets each failure */
+  readonly onAlarm?: (notice: FailingMessage) => void;
+}
+
+/** Sends a notice. It was received unless this throws, or resolves with a `Response` that is not `ok`. */
+export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
+
+const THREE_DAYS: Pauses = [
+  ...[10 * SECOND, 30 * SECOND, 2 * MINUTE, 10 * MINUTE, 30 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR],
+  ...Array.from({ length: 8 }, () => 8 * HOUR),
+];
+
+/**
+ * Tells others, such as the servers of customers, what happened: again and again until they have received it, with growing pauses, for days. Notices do
+ * not wait for each other, so a later one may arrive first.
+ */
+export class Notifications {
+  readonly #table: MessageTable;
+
+  /** @throws InvalidOptionError */
+  constructor(database: Database, options: NotificationsOptions = {}) {
+    const table = tableOf('Notifications', options, 'quorate_notifications');
+    this.#table = new MessageTable(database, table, 'due');
+  }
+
+  /** The statements that create the tables, for your own migrations. */
+  get schema(): readonly string[] {
+    return this.#table.schema;
+  }
+
+  /** Creates the tables unless they are there. */
+  createTable(): Promise<void> {
+    return this.#table.create();
+  }
+
+  /**
+   * Adds a notice in the transaction that changes what it is about.
+   *
+   * @param query - runs a statement in that transaction
+   * @returns the id of the notice
+   * @throws InvalidOptionError; QuorateError with code `too-large` or `missing-table`
+   */
+  async add(query: DriverQuery, notice: NewNotice): Promise<string> {
+    const { to, about, body, id = randomId() } = checkOptions('notice', notice, 'an object with to, about and body');
+    if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a text, such as a URL');
+    toText(body);
+    const due = this.#table.database.clock.wall();
+    await this.#table.insert(query, { id, key: about, text: toText({ to, body }), due });
+    return id;
+  }
+
+  /**
+   * Sends notices from now on, also those of other processes.
+   *
+   * @throws InvalidOptionError
+   */
+  relay<Body = unknown>(send: SendNotice<Body>, options: NotificationRelayOptions = {}): Relay {
+    checkFunction('send', send, 'a function that sends a notice');
+    const { pausesMs = THREE_DAYS, onAlarm, sign } = checkOptions('options', options);
+    checkOptionKeys('relay', options, `${RELAY_KEYS} pausesMs sign onAlarm`);
+    checkPauses('pausesMs', pausesMs);
+    if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
+    if (sign !== undefined) checkFunction('sign', sign);
+    const { clock } = this.#table.database;
+    const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
+    const reportGivenUp = failureReporter(this.#table, options, 'is given up');
+    const work: RelayWork = {
+      send: async (message, signal) => {
+        const { id, about, to, body, sequence } = toStatus(message);
+        const text = JSON.stringify(body);
+        const headers = await headersOf(id, Math.floor(clock.wall() / 1000), text, sign);
+        const attempt = message.attempts + 1;
+        checkAnswer(await send({ id, about, to, body: body as Body, sequence, attempt, text, headers }, { signal }));
+      },
+      finish: (messages) => this.#table.keep(messages),
+      fail: async (message, error) => {
+        const pauseMs = pausesMs[message.attempts] ?? null;
+        const failed = await this.#table.postpone(message, pauseMs, error);
+        if (onAlarm === undefined) (pauseMs === null ? reportGivenUp : reportPostponed)(error, failed);
+        else if (pauseMs === null) tell(() => onAlarm(failed));
+      },
+    };
+    return new Relay(this.#table, work, options);
+  }
+
+  /** All notices about something, the first one first: what a receiver can ask for that was away, or is in doubt. */
+  async about(about: string, options: { readonly limit?: number } = {}): Promise<readonly NoticeStatus[]> {
+    return (await this.#table.ofKey(about, limitOf('about', options))).map(toStatus);
+  }
+
+  /** Notices that failed: first those that are sent again, the next first; then those whose last attempt was in vain. */
+  failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return this.#table.failing(options);
+  }
+
+  /** Sends a notice that failed now, and again with all pauses. @returns whether there is one with this id */
+  retry(id: string): Promise<boolean> {
+    return this.#table.retry(id);
+  }
+
+  /**
+   * Deletes notices that were received or have failed, `olderThanMs` after they were added, at most `limit` of them.
+   *
+   * @returns how many were deleted: call it again while it is `limit`
+   */
+  clean(olderThanMs: number, limit = 1000): Promise<number> {
+    return this.#table.clean(olderThanMs, limit);
+  }
+}
+
+function toStatus({ place, id, key, text, attempts, reason, due }: StoredMessage): NoticeStatus {
+  const { to, body } = JSON.parse(text) as { readonly to: string; readonly body: unknown };
+  const state = due === 0 ? 'received' : due === NEVER ? 'failed' : 'waiting';
+  return { id, about: key, to, body, sequence: place, state, attempts, reason };
+}
+
+async function headersOf(
+  id: string,
+  seconds: number,
+  text: string,
+  sign: NotificationRelayOptions['sign'],
+): Promise<Readonly<Record<string, string>>> {
+  const headers = { 'content-type': 'application/json', 'webhook-id': id, 'webhook-timestamp': String(seconds) };
+  return sign === undefined ? headers : { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`) };
+}

@@ -1,0 +1,140 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkBoolean, checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { trace } from '../../../io/requests/traced.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { DriverQuery } from '../../../io/sql/query.js';
+import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
+import { MessageTable, toText, type MessageCount } from './message-table.js';
+import { checkAnswer, randomId, traced, type FailingMessage, type Message, type TracedMessage } from './message.js';
+import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.js';
+
+/** Options of an {@link Outbox}. */
+export interface OutboxOptions {
+  /** The table of the messages. @defaultValue `'quorate_outbox'` */
+  readonly table?: string;
+  /**
+   * Whether each transaction with a message sends NOTIFY to the channel `quorate_outbox`, so that other processes learn of it at once. For
+   * PostgreSQL, where such transactions commit one after another.
+   *
+   * @defaultValue `false`: other processes look every `pollMs`
+   */
+  readonly notify?: boolean;
+  /**
+   * Whether messages keep the trace in which they were added, in the column `traceparent`. `createTable` adds it to a table that lacks it.
+   * Processes without this option, and older versions, can use the same table.
+   *
+   * @defaultValue `false`: the table needs no such column
+   */
+  readonly traces?: boolean;
+}
+
+/** A message to add to an {@link Outbox}. */
+export interface OutboxMessage<Body = unknown> {
+  /** What the message is about, such as the id of an order: messages with the same key are sent in order. At most 128 characters. */
+  readonly key: string;
+  /** Data for JSON, of at most a million characters. */
+  readonly body: Body;
+  /** @defaultValue a random id */
+  readonly id?: string;
+}
+
+/** Sends a message. If it throws, or resolves with a `Response` that is not `ok`, the message is sent again later. */
+export type SendMessage<Body = unknown> = (
+  message: Message<Body>,
+  options: { readonly signal: AbortSignal },
+) => unknown;
+
+/** Options of {@link Outbox.relay}. While a message waits after a failure, the later ones of its key wait with it. */
+export type OutboxRelayOptions = RelayOptions & FailureOptions;
+
+/**
+ * Messages that are sent if, and only if, a transaction of a database commits. They are stored in the transaction, and a relay sends them: those of
+ * one key in order, each at least once, so receivers should use an `Inbox` or be idempotent.
+ */
+export class Outbox {
+  readonly database: Database;
+  readonly #table: MessageTable;
+
+  /** @throws InvalidOptionError */
+  constructor(database: Database, options: OutboxOptions = {}) {
+    const { table = 'quorate_outbox', notify = false, traces = false } = checkOptions('options', options);
+    checkOptionKeys('Outbox', options, 'table notify traces');
+    if (checkBoolean('notify', notify) && database.dialect !== 'postgres')
+      throw new InvalidOptionError('notify', notify, `false for ${database.dialect}: only PostgreSQL has NOTIFY`);
+    this.database = database;
+    this.#table = new MessageTable(database, table, 'keys', {
+      channel: notify ? 'quorate_outbox' : undefined,
+      traces: checkBoolean('traces', traces),
+    });
+  }
+
+  /** The statements that create the tables, for your own migrations. */
+  get schema(): readonly string[] {
+    return this.#table.schema;
+  }
+
+  /** Creates the tables unless they are there. */
+  createTable(): Promise<void> {
+    return this.#table.create();
+  }
+
+  /**
+   * Adds a message in a transaction. Change what the message is about first: then messages of a key have the order of the changes.
+   *
+   * @param query - runs a statement in that transaction
+   * @returns the id of the message
+   * @throws InvalidOptionError; QuorateError with code `too-large` or `missing-table`
+   */
+  async add(query: DriverQuery, message: OutboxMessage): Promise<string> {
+    const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
+    const text = toText(body);
+    const about: TracedMessage = { id, name: this.#table.name };
+    await trace(traced.outbox, about, () =>
+      this.#table.insert(query, { id, key, text, traceparent: about.traceparent }),
+    );
+    return id;
+  }
+
+  /**
+   * Sends messages from now on, also those of other processes.
+   *
+   * @throws InvalidOptionError
+   */
+  relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
+    checkFunction('send', send, 'a function that sends a message');
+    checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`);
+    const work: RelayWork = {
+      send: ({ id, key, text, attempts, traceparent }, signal) => {
+        const about: TracedMessage = { id, name: this.#table.name, traceparent };
+        return trace(traced.relay, about, async () => {
+          const message = { id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 };
+          const { traceparent } = about;
+          checkAnswer(await send(traceparent === undefined ? message : { ...message, traceparent }, { signal }));
+        });
+      },
+      finish: (messages) => this.#table.remove(messages),
+      fail: postponing(this.#table, options),
+    };
+    return new Relay(this.#table, work, options);
+  }
+
+  /** How many messages there are. Counts all rows. */
+  status(): Promise<MessageCount> {
+    return this.#table.count();
+  }
+
+  /** Messages that failed and wait to be sent again, the next first. */
+  failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
+    return this.#table.failing(options);
+  }
+
+  /** Sends a message again now that failed. @returns whether there is one with this id */
+  retry(id: string): Promise<boolean> {
+    return this.#table.retry(id);
+  }
+
+  /** Removes a message that failed: it is never sent, and the later ones of its key go on. @returns whether there was one with this id */
+  drop(id: string): Promise<boolean> {
+    return this.#table.drop(id);
+  }
+}

@@ -1,0 +1,146 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { majoritySize } from '../../../base/quorum/majority.js';
+import { ballotAbove, compareBallots } from '../../../replication/paxos/ballot.js';
+import type { Vote } from '../commit/participant.js';
+import { promise } from './acceptor.js';
+import {
+  awaitAnswer,
+  awaitLeader,
+  openTransaction,
+  output,
+  sendAtOnce,
+  sendDurably,
+  type PaxosCommit,
+} from './context.js';
+import { announce, learn } from './ending.js';
+import type { Accepted, AcceptedReply, PromiseReply, Refused } from './messages.js';
+import { remembers, type Attempt, type Transaction } from './state.js';
+
+/** A program on this node wants a transaction committed: this node leads it, unless another one does. */
+export function commit(pc: PaxosCommit, transaction: string, participants: readonly NodeId[]): void {
+  if (remembers(pc.state, transaction)) return output(pc, { type: 'decided', transaction, decision: 'committed' });
+  const known = pc.state.transactions[transaction];
+  if (known !== undefined) {
+    if (known.decision !== null) output(pc, { type: 'decided', transaction, decision: known.decision });
+    else known.asked = true;
+    return;
+  }
+  const begun = openTransaction(pc, transaction, { leader: pc.id, participants });
+  if (begun === undefined) return output(pc, { type: 'refused', transaction, limit: pc.options.maxTransactions });
+  begun.asked = true;
+  begun.attempt = { ballot: null, promises: {}, votes: null, acceptors: [] };
+  ask(pc, begun);
+}
+
+/** No answer came in time. */
+export function askAgain(pc: PaxosCommit, known: Transaction): void {
+  const { retryMs, prepareTimeoutMs } = pc.options;
+  known.attempts++;
+  if (known.attempt?.ballot === null && known.attempts * retryMs >= prepareTimeoutMs) begin(pc, known);
+  else ask(pc, known);
+}
+
+/**
+ * Begins a ballot: the leader of the transaction is silent, or a participant is. No other node hears of the ballot before it is durable,
+ * so no later run of this node uses it again.
+ */
+export function begin(pc: PaxosCommit, known: Transaction): void {
+  const ballot = ballotAbove(pc.id, known.promised, known.outbid);
+  if (ballot === null) return awaitLeader(pc, known);
+  known.attempt = { ballot, promises: {}, votes: null, acceptors: [] };
+  known.attempts = 0;
+  promise(pc, known, ballot);
+  ask(pc, known);
+}
+
+/** Asks for what the attempt lacks. */
+function ask(pc: PaxosCommit, known: Transaction): void {
+  const { name: transaction, roles, attempts } = known;
+  const { ballot, votes } = known.attempt!;
+  const { acceptors } = pc.options;
+  awaitAnswer(pc, known);
+  if (ballot === null) {
+    const voteTo = attempts === 0 ? nearestMajority(pc, known) : acceptors;
+    for (const to of roles.participants) sendAtOnce(pc, to, { type: 'prepare', transaction, roles, acceptors: voteTo });
+  } else if (votes === null) {
+    for (const to of acceptors) sendDurably(pc, to, { type: 'begin', transaction, roles, ballot });
+  } else {
+    for (const to of acceptors) sendAtOnce(pc, to, { type: 'propose', transaction, roles, ballot, votes });
+  }
+}
+
+/** As few acceptors as will do: those that can be reached, and of them this node and participants, who need fewer messages. */
+function nearestMajority({ id, options, state }: PaxosCommit, { roles }: Transaction): readonly NodeId[] {
+  const distance = (acceptor: NodeId): number => {
+    if (state.away.includes(acceptor)) return 3;
+    if (acceptor === id) return 0;
+    return roles.participants.includes(acceptor) ? 1 : 2;
+  };
+  const { acceptors } = options;
+  return [...acceptors].sort((a, b) => distance(a) - distance(b)).slice(0, majoritySize(acceptors.length));
+}
+
+/** Phase 2a: when a majority has promised this very ballot, proposes what may have been chosen. */
+export function countPromise(pc: PaxosCommit, from: NodeId, { transaction, ballot, accepted }: PromiseReply): void {
+  const known = pc.state.transactions[transaction];
+  const attempt = attemptOf(pc, known, from, ballot);
+  if (known === undefined || attempt === null || attempt.votes !== null) return;
+  if (accepted.votes.length !== known.roles.participants.length) return;
+  attempt.promises[from] = accepted;
+  const promises = Object.values(attempt.promises);
+  if (promises.length < majoritySize(pc.options.acceptors.length)) return;
+  attempt.votes = votesToPropose(promises);
+  ask(pc, known);
+}
+
+/**
+ * The votes of the highest ballot that an acceptor reports: they may be chosen. In ballot 0 each participant has proposed its own
+ * vote, and no other; a vote that no acceptor of a majority has is not chosen there, so that "no" may be proposed.
+ */
+export function votesToPropose(promises: readonly Accepted[]): readonly Vote[] {
+  const highest = promises.reduce((a, b) => (compareBallots(b.ballot, a.ballot) > 0 ? b : a));
+  const voted = promises.filter(({ ballot }) => compareBallots(ballot, highest.ballot) === 0);
+  return highest.votes.map((_, i) => voted.find(({ votes }) => votes[i] !== null)?.votes[i] ?? 'no');
+}
+
+/** A majority has accepted in one ballot: the votes are chosen. */
+export function countAccepted(pc: PaxosCommit, from: NodeId, { transaction, ballot, votes }: AcceptedReply): void {
+  const known = pc.state.transactions[transaction];
+  const attempt = attemptOf(pc, known, from, ballot);
+  if (known === undefined || attempt === null || attempt.acceptors.includes(from)) return;
+  if (votes.length !== known.roles.participants.length) return;
+  attempt.acceptors.push(from);
+  if (attempt.acceptors.length < majoritySize(pc.options.acceptors.length)) return;
+  learn(pc, known, votes.includes('no') ? 'aborted' : 'committed');
+  const done = known.roles.participants.filter((_, i) => votes[i] === 'read-only');
+  announce(pc, known, done);
+}
+
+/** A participant has voted no: the transaction is aborted, whatever acceptors say. */
+export function countNo(pc: PaxosCommit, from: NodeId, transaction: string): void {
+  const known = pc.state.transactions[transaction];
+  if (known === undefined || known.owing !== null) return;
+  learn(pc, known, 'aborted');
+  announce(pc, known, [from]);
+}
+
+/** Another leader has outbid this one, and goes on. */
+export function yieldTo(pc: PaxosCommit, from: NodeId, { transaction, ballot, promised }: Refused): void {
+  const known = pc.state.transactions[transaction];
+  if (known === undefined || attemptOf(pc, known, from, ballot) === null) return;
+  if (compareBallots(promised, known.outbid) > 0) known.outbid = promised;
+  known.attempt = null;
+  awaitLeader(pc, known);
+}
+
+/** The present attempt, if this is the answer of an acceptor to it. */
+function attemptOf(
+  { options }: PaxosCommit,
+  known: Transaction | undefined,
+  from: NodeId,
+  ballot: Attempt['ballot'],
+): Attempt | null {
+  const attempt = known?.attempt ?? null;
+  if (attempt === null || compareBallots(attempt.ballot, ballot) !== 0) return null;
+  return options.acceptors.includes(from) ? attempt : null;
+}

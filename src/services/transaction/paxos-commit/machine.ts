@@ -1,0 +1,147 @@
+import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { takeEffects } from '../../../replication/consensus/turn.js';
+import type { CommitCommand, CommitOutput } from '../commit/protocol.js';
+import { answerBegin, answerPropose, answerVote } from './acceptor.js';
+import { awaitLeader, type PaxosCommit } from './context.js';
+import { announce, answerEnd, answerForget, countEnded, end, remind } from './ending.js';
+import { askAgain, begin, commit, countAccepted, countNo, countPromise, yieldTo } from './leader.js';
+import type { PaxosCommitMessage, PaxosCommitRecord } from './messages.js';
+import type { ResolvedPaxosCommitOptions } from './options.js';
+import { answerPrepare, recover, vote } from './participant.js';
+import type { PaxosCommitState, Transaction } from './state.js';
+
+/**
+ * One node of Paxos Commit as a {@link Machine}, after "Consensus on Transaction Commit" (Gray and Lamport 2006): participant,
+ * acceptor and leader, whose rules are in the files of these names. Each participant has an instance of Paxos that chooses its vote;
+ * one message serves those of all participants of a transaction.
+ *
+ * It does no I/O. Give `paxosCommit` to a `CommitNode` to run one, and use this to simulate or check it.
+ */
+export class PaxosCommitMachine implements Machine<
+  PaxosCommitMessage,
+  CommitCommand,
+  CommitOutput,
+  PaxosCommitRecord,
+  PaxosCommitState
+> {
+  readonly #pc: PaxosCommit;
+
+  /** Made by the `create` of `paxosCommit`. @internal */
+  constructor(id: NodeId, options: ResolvedPaxosCommitOptions, state: PaxosCommitState) {
+    this.#pc = { id, options, state, inbox: [], now: 0, ...NOTHING };
+  }
+
+  /** No deadline is earlier. */
+  get wakeAt(): number {
+    return this.#pc.state.wakeAt;
+  }
+
+  /** Takes one input in. */
+  step(input: Input<PaxosCommitMessage, CommitCommand>, now: number): void {
+    const pc = this.#pc;
+    pc.now = now;
+    if (input.type === 'message') receive(pc, input.from, input.message);
+    else if (input.type === 'command') runCommand(pc, input.command);
+    else if (input.type === 'wake') wake(pc);
+    else if (input.type === 'stored') pc.state.storedCount = input.upTo;
+    else if (pc.options.acceptors.includes(input.id)) notePeer(pc.state, input.id, input.up);
+    hearOneself(pc);
+  }
+
+  /** What to do since the last take. */
+  take(): Effects<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {
+    return takeEffects(this.#pc);
+  }
+
+  /** The live state: copy it before the next step, and do not change it. */
+  state(): PaxosCommitState {
+    return this.#pc.state;
+  }
+}
+
+function notePeer(state: PaxosCommitState, id: NodeId, up: boolean): void {
+  const others = state.away.filter((other) => other !== id);
+  state.away = up ? others : [...others, id].sort();
+}
+
+function receive(pc: PaxosCommit, from: NodeId, message: PaxosCommitMessage): void {
+  switch (message.type) {
+    case 'prepare':
+      return answerPrepare(pc, from, message);
+    case 'vote':
+      return message.vote === 'no' ? countNo(pc, from, message.transaction) : answerVote(pc, from, message);
+    case 'begin':
+      return answerBegin(pc, from, message);
+    case 'promise':
+      return countPromise(pc, from, message);
+    case 'propose':
+      return answerPropose(pc, from, message);
+    case 'accepted':
+      return countAccepted(pc, from, message);
+    case 'refused':
+      return yieldTo(pc, from, message);
+    case 'end':
+      return answerEnd(pc, from, message);
+    case 'ended':
+      return countEnded(pc, from, message);
+    case 'forget':
+      return answerForget(pc, message);
+  }
+}
+
+/** The host asks for something, or answers. */
+function runCommand(pc: PaxosCommit, command: CommitCommand): void {
+  switch (command.type) {
+    case 'commit':
+      return commit(pc, command.transaction, command.participants);
+    case 'voted':
+      return vote(pc, command.transaction, command.vote);
+    case 'ended':
+      return end(pc, command.transaction, command.heuristic);
+    case 'found':
+      return recover(pc, command.transaction);
+    case 'recorded': // answers `record`, which this machine never puts out
+  }
+}
+
+/** Looks at the transactions for which something is due. */
+function wake(pc: PaxosCommit): void {
+  const { state } = pc;
+  const { timers, transactions } = state;
+  state.wakeAt = Infinity;
+  for (const name of Object.keys(timers)) {
+    const at = timers[name]!;
+    if (at > pc.now) {
+      state.wakeAt = Math.min(state.wakeAt, at);
+      continue;
+    }
+    timers[name] = Infinity;
+    if (at === -Infinity)
+      awaitLeader(pc, transactions[name]!); // this node has just started
+    else proceed(pc, transactions[name]!);
+  }
+}
+
+/** No answer came, or no word of the leader. */
+function proceed(pc: PaxosCommit, known: Transaction): void {
+  const { attempt, decision, owing, work } = known;
+  if (owing !== null) {
+    known.attempts++;
+    remind(pc, known);
+  } else if (attempt !== null) askAgain(pc, known);
+  else if (decision === null) begin(pc, known);
+  else if (work !== 'ending') announce(pc, known, []);
+}
+
+/** This node hears what it has told itself, as far as that is durable. */
+function hearOneself(pc: PaxosCommit): void {
+  const { inbox, id, state } = pc;
+  const { toSelf } = state;
+  for (;;) {
+    const next =
+      inbox.shift() ?? (toSelf.length > 0 && toSelf[0]!.after <= state.storedCount ? toSelf.shift()!.message : null);
+    if (next === null) return;
+    receive(pc, id, next);
+  }
+}

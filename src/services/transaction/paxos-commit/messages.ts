@@ -1,0 +1,120 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Ballot } from '../../../replication/paxos/ballot.js';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
+
+/** Who does what in a transaction, besides the acceptors. */
+export interface Roles {
+  /** The node that was asked to commit. It learns what is chosen in ballot 0. */
+  readonly leader: NodeId;
+  readonly participants: readonly NodeId[];
+}
+
+/**
+ * The votes that an acceptor has accepted, in the order of the participants, all of them in one ballot. `null` is ballot 0, in
+ * which each participant proposes its own vote; there, a vote may be missing.
+ */
+export interface Accepted {
+  readonly ballot: Ballot | null;
+  readonly votes: readonly (Vote | null)[];
+}
+
+interface OfTransaction {
+  readonly transaction: string;
+}
+
+/** What may reach a node that does not know the transaction yet. */
+interface WithRoles extends OfTransaction {
+  readonly roles: Roles;
+}
+
+/** The leader asks a participant to prepare and vote. */
+export interface Prepare extends WithRoles {
+  readonly type: 'prepare';
+  /** Who is to have the vote: a majority, and all acceptors when the leader asks again. */
+  readonly acceptors: readonly NodeId[];
+}
+
+/** Phase 2a of ballot 0, from a participant to an acceptor. A `no` goes to the leader: it needs no acceptor to abort. */
+export interface Voted extends WithRoles {
+  readonly type: 'vote';
+  readonly vote: Vote;
+}
+
+/** Phase 1a, for the votes of all participants at once. */
+export interface Begin extends WithRoles {
+  readonly type: 'begin';
+  readonly ballot: Ballot;
+}
+
+/** Phase 1b: the acceptor takes part in no lower ballot, and this is what it had accepted. */
+export interface PromiseReply extends OfTransaction {
+  readonly type: 'promise';
+  readonly ballot: Ballot;
+  readonly accepted: Accepted;
+}
+
+/** Phase 2a of a higher ballot. */
+export interface Propose extends WithRoles {
+  readonly type: 'propose';
+  readonly ballot: Ballot;
+  readonly votes: readonly Vote[];
+}
+
+/** Phase 2b, for the votes of all participants at once. */
+export interface AcceptedReply extends OfTransaction {
+  readonly type: 'accepted';
+  readonly ballot: Ballot | null;
+  readonly votes: readonly Vote[];
+}
+
+/** An acceptor takes part in no ballot below the one that it has promised. */
+export interface Refused extends OfTransaction {
+  readonly type: 'refused';
+  readonly ballot: Ballot;
+  readonly promised: Ballot;
+}
+
+/** The decision. */
+export interface End extends WithRoles {
+  readonly type: 'end';
+  readonly decision: CommitDecision;
+}
+
+/** The answer to {@link End}: nothing is left to do here. */
+export interface Ended extends OfTransaction {
+  readonly type: 'ended';
+  readonly heuristic: HeuristicOutcome | null;
+}
+
+/** All have ended: the transaction can be forgotten. */
+export interface Forget extends OfTransaction {
+  readonly type: 'forget';
+  readonly decision: CommitDecision;
+}
+
+/** What the nodes of a `PaxosCommitMachine` send each other. */
+export type PaxosCommitMessage =
+  Prepare | Voted | Begin | PromiseReply | Propose | AcceptedReply | Refused | End | Ended | Forget;
+
+/** What must be durable. */
+export type PaxosCommitRecord =
+  /** The participant here is prepared. */
+  | { readonly type: 'voted'; readonly transaction: string; readonly roles: Roles; readonly vote: Vote }
+  /** What the acceptor here must never forget; or, on a node that is none, the highest ballot that it has begun. */
+  | {
+      readonly type: 'accepted';
+      readonly transaction: string;
+      readonly roles: Roles;
+      readonly promised: Ballot | null;
+      readonly accepted: Accepted;
+    }
+  /** The participant here has committed or aborted; or the node that was asked to commit knows that the transaction is committed. */
+  | {
+      readonly type: 'ended';
+      readonly transaction: string;
+      readonly roles: Roles;
+      readonly decision: CommitDecision;
+      readonly heuristic: HeuristicOutcome | null;
+    }
+  /** All have ended. `isCommitted`: this node was asked to commit it, and remembers that it is committed. */
+  | { readonly type: 'forgotten'; readonly transaction: string; readonly isCommitted: boolean };

@@ -1,0 +1,64 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkNumber } from '../../../base/core/options.js';
+import { checkNodeIds } from '../commit/names.js';
+
+/** Options of `paxosCommit`. */
+export interface PaxosCommitOptions {
+  /**
+   * The nodes that keep the votes: 2F+1 of them, so that F may fail and nothing blocks. They may be participants too. The same list
+   * on all nodes; change it only when no transaction is open.
+   */
+  readonly acceptors: readonly NodeId[];
+  /**
+   * After how long without an answer a message is repeated, or a leader tries a higher ballot. Each time may be twice as long as
+   * the one before, up to 16 times this.
+   * @defaultValue 250: far more than two round trips and two writes take in one place
+   */
+  readonly retryMs?: number;
+  /**
+   * How long a participant may take to vote. Then the leader aborts the transaction, unless an acceptor has the vote.
+   * @defaultValue 5000: time for a busy database to prepare
+   */
+  readonly prepareTimeoutMs?: number;
+  /**
+   * After how long without word of the leader another node takes over. Each waits up to twice as long, at random, so that one is
+   * the first.
+   * @defaultValue 2000: eight times `retryMs`, in which a leader that is alive is heard
+   */
+  readonly leaderTimeoutMs?: number;
+  /**
+   * How many transactions a node may have open, as leader, participant or acceptor. Beyond that it refuses to begin further ones, and
+   * does not answer for those of others, which are then aborted unless enough other acceptors answer.
+   * @defaultValue 10000: each takes about a kilobyte
+   */
+  readonly maxTransactions?: number;
+}
+
+/** {@link PaxosCommitOptions}, checked and complete. */
+export type ResolvedPaxosCommitOptions = Required<PaxosCommitOptions>;
+
+/** The most acceptors that a transaction may have. */
+export const MAX_ACCEPTORS = 15;
+
+/**
+ * Checks options and fills in the defaults.
+ *
+ * @throws InvalidOptionError naming the option, the value and what is allowed
+ */
+export function resolveOptions(options: PaxosCommitOptions): ResolvedPaxosCommitOptions {
+  const { retryMs = 250, prepareTimeoutMs = 5000, leaderTimeoutMs = 2000, maxTransactions = 10_000 } = options;
+  const acceptors = [...new Set(checkNodeIds('acceptors', options.acceptors))];
+  if (acceptors.length % 2 === 0 || acceptors.length > MAX_ACCEPTORS) {
+    const allowed = `1, 3, 5 or another odd number of nodes, at most ${MAX_ACCEPTORS}: an even number survives no more failures`;
+    throw new InvalidOptionError('acceptors', acceptors.join(), allowed);
+  }
+  const time = { min: 1, max: 86_400_000, integer: false };
+  return {
+    acceptors,
+    retryMs: checkNumber('retryMs', retryMs, time),
+    prepareTimeoutMs: checkNumber('prepareTimeoutMs', prepareTimeoutMs, time),
+    leaderTimeoutMs: checkNumber('leaderTimeoutMs', leaderTimeoutMs, time),
+    maxTransactions: checkNumber('maxTransactions', maxTransactions, { min: 1 }),
+  };
+}

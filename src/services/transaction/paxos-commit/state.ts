@@ -1,0 +1,182 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.js';
+import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
+import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
+import type { WaitingTransaction } from '../commit/protocol.js';
+import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
+
+/** An attempt of a leader to learn what is chosen, or to have it chosen: one ballot. */
+export interface Attempt {
+  /** `null`: ballot 0, in which the participants propose. */
+  readonly ballot: Ballot | null;
+  /** What acceptors had accepted when they promised the ballot. */
+  readonly promises: Record<NodeId, Accepted>;
+  /** What is proposed; `null` while that is open. */
+  votes: readonly Vote[] | null;
+  /** The acceptors that have accepted. */
+  readonly acceptors: NodeId[];
+}
+
+/** Where the work of the participant here is; `idle` also where this node is none. */
+export type Work = 'idle' | 'preparing' | 'prepared' | 'ending' | 'ended';
+
+/** What a node knows of a transaction. */
+export interface Transaction {
+  readonly name: string;
+  readonly roles: Roles;
+  /** Whether the journal knows it, so that it must be told when it can be forgotten. */
+  recorded: boolean;
+
+  work: Work;
+  /** What the participant here has voted; `null` as long as it has not, and after a `no`, which needs no memory. */
+  vote: Vote | null;
+  /** Who is to have the vote. */
+  voteTo: readonly NodeId[];
+  heuristic: HeuristicOutcome | null;
+  /** The node that is told when the participant here has ended. */
+  informant: NodeId | null;
+
+  /** The highest ballot that the acceptor here takes part in, or that the leader here has begun. */
+  promised: Ballot | null;
+  accepted: Accepted;
+
+  /** Whether a program on this node waits for the decision. */
+  asked: boolean;
+  /** What this node attempts as a leader, while there is no decision. */
+  attempt: Attempt | null;
+  /** How often it has tried, or repeated what it said. */
+  attempts: number;
+  /** The highest ballot for which an acceptor has refused one of this node. */
+  outbid: Ballot | null;
+  decision: CommitDecision | null;
+  /** The nodes that this one has told the decision as a leader, and that have not ended yet. */
+  owing: NodeId[] | null;
+}
+
+/** How many committed transactions a node remembers that it was asked to commit: once to twice this. */
+const REMEMBERED = 10_000;
+
+/** The state of a `PaxosCommitMachine`: plain data. */
+export interface PaxosCommitState {
+  /** By name. */
+  readonly transactions: Record<string, Transaction>;
+  /** How many those are: counting them takes time. */
+  openCount: number;
+  /** Transactions that this node was asked to commit, and that are committed and over: the latest, and some before. */
+  remembered: { readonly recent: Record<string, true>; readonly older: Readonly<Record<string, true>>; count: number };
+  /** When something is due for a transaction. */
+  readonly timers: Record<string, number>;
+  /** Nothing is due before. */
+  wakeAt: number;
+  /** Nodes that are out of reach, as far as the transport knows. */
+  away: readonly NodeId[];
+  /** How many writes there were in this run, and how many of them are durable. */
+  writeCount: number;
+  storedCount: number;
+  /** Messages of this node to itself that wait for the disk. */
+  readonly toSelf: { readonly message: PaxosCommitMessage; readonly after: number }[];
+  /** Draws who takes over first. */
+  readonly random: RandomState;
+}
+
+/** The state of a node whose journal is blank. */
+export function initialState(id: NodeId): PaxosCommitState {
+  return {
+    transactions: {},
+    openCount: 0,
+    remembered: { recent: {}, older: {}, count: 0 },
+    timers: {},
+    wakeAt: -Infinity,
+    away: [],
+    writeCount: 0,
+    storedCount: 0,
+    toSelf: [],
+    random: seedRandom(0, streamOf(id)),
+  };
+}
+
+/** A transaction of which nothing is known but who takes part. */
+export function newTransaction(name: string, roles: Roles): Transaction {
+  return {
+    name,
+    roles,
+    recorded: false,
+    work: 'idle',
+    vote: null,
+    voteTo: [],
+    heuristic: null,
+    informant: null,
+    promised: null,
+    accepted: { ballot: null, votes: roles.participants.map(() => null) },
+    asked: false,
+    attempt: null,
+    attempts: 0,
+    outbid: null,
+    decision: null,
+    owing: null,
+  };
+}
+
+/** Folds one record of the journal in, in place. */
+export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void {
+  const { transactions, timers } = state;
+  const name = record.transaction;
+  if (record.type === 'forgotten') return forget(state, name, record.isCommitted);
+  if (transactions[name] === undefined) state.openCount++;
+  const known = (transactions[name] ??= newTransaction(name, record.roles));
+  known.recorded = true;
+  timers[name] = -Infinity;
+  if (record.type === 'voted') {
+    known.vote = record.vote;
+    if (known.work !== 'ended') known.work = record.vote === 'yes' ? 'prepared' : 'ended';
+  } else if (record.type === 'accepted') {
+    if (compareBallots(record.promised, known.promised) < 0) return; // a checkpoint may be newer than records behind it
+    known.promised = record.promised;
+    known.accepted = record.accepted;
+  } else {
+    known.work = 'ended';
+    known.decision = record.decision;
+    known.heuristic = record.heuristic;
+  }
+}
+
+/** Drops a transaction that has ended everywhere. */
+export function forget(state: PaxosCommitState, name: string, isCommitted: boolean): void {
+  if (state.transactions[name] !== undefined) state.openCount--;
+  delete state.transactions[name];
+  delete state.timers[name];
+  if (!isCommitted || remembers(state, name)) return;
+  const { recent, count } = state.remembered;
+  if (count === REMEMBERED) state.remembered = { recent: { [name]: true }, older: recent, count: 1 };
+  else {
+    recent[name] = true;
+    state.remembered.count++;
+  }
+}
+
+/** Whether this node was asked to commit a transaction, and that is committed and over. */
+export function remembers({ remembered }: PaxosCommitState, name: string): boolean {
+  return (remembered.recent[name] ?? remembered.older[name]) === true;
+}
+
+/** Records that lead to what of the state must be durable. */
+export function* recordsOf({ transactions, remembered }: PaxosCommitState): Generator<PaxosCommitRecord> {
+  for (const transaction of [...Object.keys(remembered.older), ...Object.keys(remembered.recent)]) {
+    yield { type: 'forgotten', transaction, isCommitted: true };
+  }
+  for (const known of Object.values(transactions)) {
+    const { name: transaction, roles, recorded, work, vote, promised, accepted, decision, heuristic } = known;
+    if (!recorded) continue;
+    yield { type: 'accepted', transaction, roles, promised, accepted };
+    if (vote !== null) yield { type: 'voted', transaction, roles, vote };
+    if (work === 'ended' && decision !== null) yield { type: 'ended', transaction, roles, decision, heuristic };
+  }
+}
+
+/** For whom a node waits. A majority of the acceptors is enough to go on. */
+export function* waitingIn(state: PaxosCommitState, acceptors: readonly NodeId[]): Generator<WaitingTransaction> {
+  for (const { name: transaction, work, decision, attempt, owing } of Object.values(state.transactions)) {
+    if (attempt !== null || owing !== null) yield { transaction, role: 'coordinator', waitsFor: owing ?? acceptors };
+    if (work === 'prepared' && decision === null) yield { transaction, role: 'participant', waitsFor: acceptors };
+  }
+}

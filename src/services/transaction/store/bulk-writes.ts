@@ -1,0 +1,171 @@
+import type { SqlDialect } from '../../../io/sql/database.js';
+import { faultOf } from '../../../io/sql/errors.js';
+import type { Query, Row } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, type TransactionState } from './store.js';
+
+/** Milliseconds since the Unix epoch, by the clock of the database. Local time would come twice when clocks are set back. */
+export const NOW: Readonly<Record<SqlDialect, string>> = {
+  postgres: 'CAST(extract(epoch FROM statement_timestamp()) * 1000 AS bigint)',
+  mysql: "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000",
+  sqlite: "CAST((julianday('now') - 2440587.5) * 86400000 AS integer)",
+};
+
+/** What a call of `update` asks for. */
+export interface Update {
+  readonly id: string;
+  readonly token: number;
+  readonly change: TransactionChange;
+}
+
+/** A change of the row of a transaction. */
+export type RowChange = Omit<TransactionChange, 'steps'>;
+
+/** The most characters and results of steps in a write that shares its statements: databases limit their size and their parameters. */
+export const [MAX_BULK_LENGTH, MAX_BULK_STEPS] = [4000, 8];
+
+/** Whether a change can share its statements with others. */
+export function isSmall({ output = '', problem, steps = [] }: TransactionChange): boolean {
+  const length = steps.reduce((sum, { value }) => sum + value.length, output.length + (problem?.length ?? 0));
+  return length <= MAX_BULK_LENGTH && steps.length <= MAX_BULK_STEPS;
+}
+
+/** Collects the values of a statement. */
+export class Parameters {
+  readonly values: unknown[] = [];
+
+  /** @returns what stands for the value in the statement */
+  readonly add = (value: unknown): string => `$${this.values.push(value)}`;
+
+  list(values: readonly unknown[]): string {
+    return values.map(this.add).join(', ');
+  }
+}
+
+/** What follows `INSERT` for new transactions. */
+export function intoTransactions(
+  dialect: SqlDialect,
+  table: string,
+  transactions: readonly NewTransaction[],
+  parameters: Parameters,
+): string {
+  const now = NOW[dialect];
+  const rows = transactions.map(
+    ({ id, name, input, state = 'open', owner = null, dueInMs }) =>
+      `(${parameters.list([id, name, state, owner, input])}, 1, 0, ${now}, ${now} + ${parameters.add(Math.ceil(dueInMs))})`,
+  );
+  return `INTO ${table} (id, name, state, owner, input, token, attempts, began, due) VALUES ${rows.join(', ')}`;
+}
+
+/**
+ * What follows `SET` for a change.
+ *
+ * @param valueOf - gives the SQL for the value of a column, which `read` finds in a change
+ */
+export function assignments(
+  dialect: SqlDialect,
+  change: RowChange,
+  valueOf: (column: string, read: (change: RowChange) => unknown) => string,
+): string[] {
+  const { dueInMs, state } = change;
+  const columns = (['output', 'attempts', 'problem', 'state'] as const).filter((name) => change[name] !== undefined);
+  const set = columns.map((column) => `${column} = ${valueOf(column, (one) => one[column])}`);
+  if (state !== undefined && hasEnded(state)) set.push('owner = NULL', `due = -${NOW[dialect]}`);
+  else if (dueInMs !== undefined)
+    set.push('owner = NULL', `due = ${NOW[dialect]} + ${valueOf('due', (one) => Math.ceil(one.dueInMs!))}`);
+  return set;
+}
+
+/** Writes for many transactions by a few statements, in a transaction of the database that is under way. */
+export class BulkWrites {
+  readonly #dialect: SqlDialect;
+  readonly #table: string;
+  readonly #steps: string;
+
+  constructor(dialect: SqlDialect, table: string, steps: string) {
+    this.#dialect = dialect;
+    this.#table = table;
+    this.#steps = steps;
+  }
+
+  /** @returns the ids that were added. The others may be there already */
+  async create(query: Query, transactions: readonly NewTransaction[]): Promise<Set<unknown>> {
+    const parameters = new Parameters();
+    const insert = `INSERT ${intoTransactions(this.#dialect, this.#table, transactions, parameters)}`;
+    if (this.#dialect !== 'mysql') {
+      const rows = await this.#run(query, `${insert} ON CONFLICT DO NOTHING RETURNING id`, parameters);
+      return new Set(rows.map(({ id }) => id));
+    }
+    try {
+      await this.#run(query, insert, parameters);
+      return new Set(transactions.map(({ id }) => id));
+    } catch (error) {
+      if (faultOf(error) === 'duplicate') return new Set();
+      throw error;
+    }
+  }
+
+  /** Does what the updates would do one after the other. @returns whether each was allowed */
+  async update(query: Query, updates: readonly Update[]): Promise<boolean[]> {
+    const found = await this.#lock(query, updates);
+    const changes = new Map<string, RowChange>();
+    const results: string[][] = [];
+    const allowed = updates.map(({ id, token, change: { steps = [], ...change } }) => {
+      const row = found.get(id);
+      if (row === undefined || Number(row['token']) !== token) return false;
+      const changed = changes.get(id)?.state;
+      const isOpen = Number(row['due']) > 0 && (changed === undefined || !hasEnded(changed));
+      const before = changed ?? (row['state'] as TransactionState);
+      if (!(change.state === undefined ? isOpen : statesBefore[change.state].includes(before))) return false;
+      changes.set(id, { ...changes.get(id), ...change });
+      for (const { name, value } of steps) results.push([id, name, value]);
+      return true;
+    });
+    if (results.length > 0) await this.#addResults(query, results);
+    for (const alike of this.#groupsOf(changes)) await this.#change(query, alike);
+    return allowed;
+  }
+
+  /** A claim waits for the lock or skips the row, so tokens and states stay as they are read. */
+  async #lock(query: Query, updates: readonly Update[]): Promise<Map<unknown, Row>> {
+    const parameters = new Parameters();
+    const ids = parameters.list(updates.map(({ id }) => id));
+    const lock = this.#dialect === 'sqlite' ? '' : 'ORDER BY id FOR UPDATE';
+    const select = `SELECT id, token, state, due FROM ${this.#table} WHERE id IN (${ids}) ${lock}`;
+    return new Map((await this.#run(query, select, parameters)).map((row) => [row['id'], row]));
+  }
+
+  async #addResults(query: Query, results: readonly (readonly string[])[]): Promise<void> {
+    const parameters = new Parameters();
+    const rows = results.map((result) => `(${parameters.list(result)})`).join(', ');
+    const unlessThere = this.#dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE step = step' : 'ON CONFLICT DO NOTHING';
+    const insert = `INSERT INTO ${this.#steps} (transaction_id, step, value) VALUES ${rows} ${unlessThere}`;
+    await this.#run(query, insert, parameters);
+  }
+
+  /** Changes that set the same columns. */
+  #groupsOf(changes: ReadonlyMap<string, RowChange>): Iterable<Map<string, RowChange>> {
+    const groups = new Map<string, Map<string, RowChange>>();
+    for (const [id, change] of changes) {
+      const form = assignments(this.#dialect, change, () => '?').join();
+      if (form !== '') groups.set(form, (groups.get(form) ?? new Map<string, RowChange>()).set(id, change));
+    }
+    return groups.values();
+  }
+
+  async #change(query: Query, changes: ReadonlyMap<string, RowChange>): Promise<void> {
+    const parameters = new Parameters();
+    const [first] = changes.values();
+    const set = assignments(this.#dialect, first!, (column, read) => {
+      if ([...changes.values()].every((change) => read(change) === read(first!))) return parameters.add(read(first!));
+      const cases = [...changes].map(([id, one]) => `WHEN ${parameters.add(id)} THEN ${parameters.add(read(one))}`);
+      return `CASE id ${cases.join(' ')} ELSE ${column} END`; // ELSE tells PostgreSQL the type
+    });
+    const update = `UPDATE ${this.#table} SET ${set.join(', ')} WHERE id IN (${parameters.list([...changes.keys()])})`;
+    await this.#run(query, update, parameters);
+  }
+
+  #run(query: Query, text: string, { values }: Parameters): Promise<readonly Row[]> {
+    return statement(this.#dialect, text)(query, ...values);
+  }
+}

@@ -1,0 +1,184 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { Query } from '../../../io/sql/query.js';
+
+/**
+ * How far a transaction is. `open`: nothing is decided. `committing`, `aborting`: it was decided, and now only this end is possible. `committed`,
+ * `aborted`: all is done.
+ */
+export type TransactionState = 'open' | 'committing' | 'aborting' | 'committed' | 'aborted';
+
+/** A transaction as a store keeps it. Texts are up to those who write them, such as JSON. */
+export interface TransactionRecord {
+  readonly id: string;
+  /** What the transaction is an instance of: who claims transactions asks for names. */
+  readonly name: string;
+  readonly state: TransactionState;
+  /** Grows with each claim. Changes that name an older one are refused. */
+  readonly token: number;
+  /** Who works at it, or was the last when `dueInMs` is past; `null` when it waits for its time. */
+  readonly owner: string | null;
+  readonly input: string;
+  /** What it ended with. */
+  readonly output: string | null;
+  /** How often in a row it was tried in vain. */
+  readonly attempts: number;
+  /** Why it needs attention; `null` if it does not. */
+  readonly problem: string | null;
+  /** How long ago it was created, by the clock of the store. */
+  readonly ageMs: number;
+  /** When it can be claimed, from now, by the clock of the store; 0 or less: now. `null` when it has ended. */
+  readonly dueInMs: number | null;
+}
+
+/** The result of a step of a transaction. */
+export interface StepRecord {
+  readonly name: string;
+  readonly value: string;
+}
+
+/** A transaction with the results of its steps. */
+export interface TransactionHistory extends TransactionRecord {
+  readonly steps: readonly StepRecord[];
+}
+
+/** What a transaction begins as. */
+export interface NewTransaction {
+  /** At most 128 characters, as `name`, `owner` and the names of steps. */
+  readonly id: string;
+  readonly name: string;
+  readonly input: string;
+  /** @defaultValue `'open'` */
+  readonly state?: TransactionState;
+  /** Who works at it from the beginning. @defaultValue `null`: it waits to be claimed */
+  readonly owner?: string | null;
+  /** After how long others may claim it. */
+  readonly dueInMs: number;
+}
+
+/** What changes in a transaction, in one write; what is left out stays as it is. */
+export interface TransactionChange {
+  /** A decision, or the end. */
+  readonly state?: TransactionState;
+  readonly output?: string;
+  readonly attempts?: number;
+  readonly problem?: string | null;
+  /** Ends the claim: after so long it can be claimed again. */
+  readonly dueInMs?: number;
+  /** Adds results of steps. Those that are there stay as they are. */
+  readonly steps?: readonly StepRecord[];
+}
+
+/** What {@link TransactionStore.claim} looks for. */
+export interface ClaimOptions {
+  /** Who claims: unique for each process and each of its starts. */
+  readonly owner: string;
+  readonly names: readonly string[];
+  /** How long the claim holds unless it is renewed. */
+  readonly leaseMs: number;
+  /** How many at most. */
+  readonly limit: number;
+}
+
+/** The transactions with one name that have not ended. */
+export interface TransactionCount {
+  readonly name: string;
+  readonly open: number;
+  /** How many of them have a `problem`. */
+  readonly stuck: number;
+  /** The age of the oldest. */
+  readonly oldestMs: number;
+  /** For how long the one that waits longest could have been claimed; 0 if none can. */
+  readonly overdueMs: number;
+}
+
+/** Which transactions {@link TransactionStore.list} gives. */
+export interface ListOptions {
+  /** Only those that have a `problem`. @defaultValue `false` */
+  readonly stuck?: boolean;
+  /** @defaultValue 100 */
+  readonly limit?: number;
+}
+
+/**
+ * Where transactions are kept that go on after a crash. A process claims those that are due, for a time that it renews. When it dies, others claim
+ * them. All times are durations by the clock of the store, so clocks of processes may differ.
+ *
+ * A call that rejects may have taken effect: each can be repeated.
+ */
+export interface TransactionStore {
+  /** Adds a transaction. Resolves with `null`, or with the one that has this id already: then nothing was added. */
+  create(transaction: NewTransaction): Promise<TransactionRecord | null>;
+  /** Resolves with `null` if there is none with this id. */
+  get(id: string): Promise<TransactionHistory | null>;
+  /** Claims transactions that are due, the longest due first. */
+  claim(options: ClaimOptions): Promise<readonly TransactionHistory[]>;
+  /** Lets claims of this owner hold for so long from now. Those that others have by now stay theirs. */
+  renew(owner: string, ids: readonly string[], leaseMs: number): Promise<void>;
+  /**
+   * Changes a transaction. Resolves with `false`, and changes nothing, when the token is old or another end was decided: the first decision wins.
+   */
+  update(id: string, token: number, change: TransactionChange): Promise<boolean>;
+  /** The transactions that have not ended, by name. */
+  count(): Promise<readonly TransactionCount[]>;
+  /** The transactions that have not ended, the oldest first. */
+  list(options?: ListOptions): Promise<readonly TransactionRecord[]>;
+  /** Deletes transactions that ended `olderThanMs` ago or earlier, at most `limit`. Resolves with how many. */
+  clean(olderThanMs: number, limit?: number): Promise<number>;
+}
+
+/** The states that may come before each one: a decision does not change. */
+export const statesBefore: Readonly<Record<TransactionState, readonly TransactionState[]>> = {
+  open: ['open'],
+  committing: ['open', 'committing'],
+  aborting: ['open', 'aborting'],
+  committed: ['open', 'committing', 'committed'],
+  aborted: ['open', 'aborting', 'aborted'],
+};
+
+/** Whether nothing is left to do. */
+export function hasEnded(state: TransactionState): boolean {
+  return state === 'committed' || state === 'aborted';
+}
+
+/** @throws InvalidOptionError for what is not a store */
+export function checkStore(store: TransactionStore): TransactionStore {
+  const { claim } = Object(store) as { readonly claim?: unknown };
+  if (typeof claim === 'function') return store;
+  throw new InvalidOptionError('store', store, 'a store of transactions, such as new TransactionTable(database)');
+}
+
+/** Counts transactions that have not ended, by their names. */
+export function countByName(records: readonly TransactionRecord[]): TransactionCount[] {
+  const counts = new Map<string, TransactionCount>();
+  for (const { name, problem, ageMs, dueInMs } of records) {
+    const { open, stuck, oldestMs, overdueMs } = counts.get(name) ?? { open: 0, stuck: 0, oldestMs: 0, overdueMs: 0 };
+    counts.set(name, {
+      name,
+      open: open + 1,
+      stuck: stuck + Number(problem !== null),
+      oldestMs: Math.max(oldestMs, ageMs),
+      overdueMs: Math.max(overdueMs, -dueInMs!),
+    });
+  }
+  return [...counts.values()];
+}
+
+/** A store in a database, which can write in a transaction that is under way there. */
+export interface LocalStore extends TransactionStore {
+  readonly database: Database;
+  /** As `create`. */
+  createIn(query: Query, transaction: NewTransaction): Promise<TransactionRecord | null>;
+  /** As `update`. */
+  updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean>;
+  /** As `update`, for a change that a crash of the database may take back. */
+  updateUnforced?(id: string, token: number, change: TransactionChange): Promise<boolean>;
+}
+
+export function isLocal(store: TransactionStore): store is LocalStore {
+  const { createIn, updateIn, database } = store as Partial<LocalStore>;
+  return typeof createIn === 'function' && typeof updateIn === 'function' && database !== undefined;
+}
+
+/** The keys of {@link ListOptions}. */
+export const LIST_OPTIONS = 'stuck limit';

@@ -1,0 +1,366 @@
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
+import type { Database } from '../../../io/sql/database.js';
+import { faultOf } from '../../../io/sql/errors.js';
+import { changedRows, type Query, type Row } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { checkName, SqlTable, tableOf } from '../../../io/sql/table.js';
+import {
+  assignments,
+  BulkWrites,
+  intoTransactions,
+  isSmall,
+  MAX_BULK_LENGTH,
+  MAX_BULK_STEPS,
+  NOW,
+  Parameters,
+  type Update,
+} from './bulk-writes.js';
+import { SharedWrites, type WriteKind } from './shared-writes.js';
+import {
+  LIST_OPTIONS,
+  statesBefore,
+  type ClaimOptions,
+  type ListOptions,
+  type NewTransaction,
+  type StepRecord,
+  type TransactionChange,
+  type TransactionCount,
+  type TransactionHistory,
+  type TransactionRecord,
+  type TransactionState,
+  type TransactionStore,
+} from './store.js';
+
+/** Options of {@link TransactionTable}. */
+export interface TransactionTableOptions {
+  /** The table of transactions; that of their steps has `_steps` behind it. @defaultValue `'quorate_transactions'` */
+  readonly table?: string;
+}
+
+/** Makes PostgreSQL not wait for its disk, in the transaction of this statement alone. */
+const UNFORCED = "set_config('synchronous_commit', 'off', true)";
+
+/**
+ * Keeps transactions in two tables of a database, which any number of processes share. Needs PostgreSQL, MariaDB 10.6, MySQL 8 or SQLite 3.35, or
+ * a later version.
+ */
+export class TransactionTable implements TransactionStore {
+  readonly database: Database;
+  readonly #table: SqlTable;
+  readonly #steps: SqlTable;
+  readonly #columns: string;
+  readonly #writes: SharedWrites;
+  /** In a queue of their own: PostgreSQL forces all of a transaction, or none of it. */
+  readonly #unforcedWrites: SharedWrites;
+  readonly #bulk: BulkWrites;
+
+  /** @throws InvalidOptionError */
+  constructor(database: Database, options: TransactionTableOptions = {}) {
+    const table = tableOf('TransactionTable', options, 'quorate_transactions');
+    this.database = database;
+    this.#writes = new SharedWrites(database);
+    this.#unforcedWrites = new SharedWrites(database);
+    this.#table = new SqlTable(
+      database,
+      table,
+      ({ name, text }) => [
+        `id ${name} NOT NULL PRIMARY KEY`,
+        `name ${name} NOT NULL`,
+        'state varchar(10) NOT NULL',
+        'token bigint NOT NULL',
+        `owner ${name}`,
+        `input ${text} NOT NULL`,
+        `output ${text}`,
+        'attempts integer NOT NULL',
+        `problem ${text}`,
+        'began bigint NOT NULL',
+        // One index finds what is due and what is old: when it can be claimed; once it has ended, when it did, below 0.
+        'due bigint NOT NULL',
+      ],
+      'due',
+    );
+    this.#steps = new SqlTable(
+      database,
+      `${table}_steps`,
+      ({ name, text }) => [
+        `transaction_id ${name} NOT NULL`,
+        `step ${name} NOT NULL`,
+        `value ${text} NOT NULL`,
+        'PRIMARY KEY (transaction_id, step)',
+      ],
+      null,
+    );
+    this.#bulk = new BulkWrites(database.dialect, this.#table.name, this.#steps.name);
+    this.#columns = `id, name, state, token, owner, input, output, attempts, problem, began, due, ${NOW[database.dialect]} AS now_ms`;
+  }
+
+  /** The statements that create the tables, for your own migrations. */
+  get schema(): readonly string[] {
+    return [...this.#table.schema, ...this.#steps.schema];
+  }
+
+  /** Creates the tables unless they are there. */
+  async createTables(): Promise<void> {
+    await this.#table.create();
+    await this.#steps.create();
+  }
+
+  async create(transaction: NewTransaction): Promise<TransactionRecord | null> {
+    checkName('id', transaction.id);
+    checkName('name', transaction.name);
+    const kind = transaction.input.length <= MAX_BULK_LENGTH ? this.#creations : this.#creation;
+    return this.#writes.add(kind, transaction);
+  }
+
+  readonly #creation: WriteKind<NewTransaction, TransactionRecord | null> = {
+    one: (query, transaction) => this.createIn(query, transaction),
+  };
+
+  readonly #creations: WriteKind<NewTransaction, TransactionRecord | null> = {
+    ...this.#creation,
+    many: async (query, transactions) => {
+      const added = await this.#bulk.create(query, transactions);
+      const existing: (TransactionRecord | null)[] = [];
+      for (const one of transactions) existing.push(added.delete(one.id) ? null : await this.createIn(query, one));
+      return existing;
+    },
+  };
+
+  /** As {@link create}, in a transaction of the database that is under way. @internal */
+  async createIn(query: Query, transaction: NewTransaction): Promise<TransactionRecord | null> {
+    const id = checkName('id', transaction.id);
+    checkName('name', transaction.name);
+    const parameters = new Parameters();
+    const into = intoTransactions(this.database.dialect, this.#table.name, [transaction], parameters);
+    if (await this.#insert(query, into, parameters.values)) return null;
+    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1 ${this.#latest}`;
+    const [row] = await this.#run(query, select, [id]);
+    return recordOf(row!);
+  }
+
+  /** Resolves with `null` if there is none with this id. */
+  async get(id: string): Promise<TransactionHistory | null> {
+    return this.database.connection(async (query) => {
+      const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1`;
+      const [row] = await this.#run(query, select, [id]);
+      if (row === undefined) return null;
+      return (await this.#withSteps(query, [recordOf(row)]))[0]!;
+    });
+  }
+
+  async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
+    if (names.length === 0 || limit < 1) return [];
+    const { dialect } = this.database;
+    const now = NOW[dialect];
+    return this.database.transaction(async (query) => {
+      const found = await this.#run(
+        query,
+        `SELECT ${this.#columns} FROM ${this.#table.name} WHERE due > 0 AND due <= ${now} AND name IN (${list(names, 1)})
+         ORDER BY due LIMIT ${Math.floor(limit)} ${dialect === 'sqlite' ? '' : 'FOR UPDATE SKIP LOCKED'}`,
+        names,
+      );
+      if (found.length === 0) return [];
+      const claimed = found.map(recordOf).map((old) => ({ ...old, owner, token: old.token + 1, dueInMs: leaseMs }));
+      await this.#run(
+        query,
+        `UPDATE ${this.#table.name} SET owner = $1, token = token + 1, due = ${now} + $2 WHERE id IN (${list(claimed, 3)})`,
+        [owner, Math.ceil(leaseMs), ...claimed.map(({ id }) => id)],
+      );
+      return this.#withSteps(query, claimed);
+    });
+  }
+
+  async renew(owner: string, ids: readonly string[], leaseMs: number): Promise<void> {
+    if (ids.length === 0) return;
+    const due = `${NOW[this.database.dialect]} + $2`;
+    const update = `UPDATE ${this.#table.name} SET due = ${due} WHERE owner = $1 AND due > 0 AND id IN (${list(ids, 3)})`;
+    const renewal = { one: (query: Query, values: readonly unknown[]) => this.#run(query, update, values) };
+    await this.#writes.add(renewal, [owner, Math.ceil(leaseMs), ...ids]);
+  }
+
+  async update(id: string, token: number, change: TransactionChange): Promise<boolean> {
+    for (const { name } of change.steps ?? []) checkName('step', name); // not in the transaction that others share
+    if ((change.steps?.length ?? 0) > MAX_BULK_STEPS)
+      return this.database.transaction((query) => this.updateIn(query, id, token, change));
+    return this.#writes.add(isSmall(change) ? this.#updates : this.#update, { id, token, change });
+  }
+
+  readonly #update: WriteKind<Update, boolean> = {
+    one: (query, { id, token, change }) =>
+      isOneResult(change)
+        ? this.#addStep(query, id, token, change.steps![0]!)
+        : this.updateIn(query, id, token, change),
+    isSingle: ({ change }) => this.database.dialect === 'postgres' || isOneResult(change) || !change.steps?.length,
+  };
+
+  readonly #updates: WriteKind<Update, boolean> = {
+    ...this.#update,
+    many: (query, updates) => this.#bulk.update(query, updates),
+  };
+
+  /** As {@link update}, for a change that a crash of the database may take back: PostgreSQL then does not wait for its disk. @internal */
+  updateUnforced(id: string, token: number, change: TransactionChange): Promise<boolean> {
+    const isShared = isSmall(change) && !change.steps?.length;
+    if (!isShared) return this.update(id, token, change);
+    return this.#unforcedWrites.add(this.#unforcedUpdates, { id, token, change });
+  }
+
+  readonly #unforcedUpdates: WriteKind<Update, boolean> = {
+    one: (query, update) => this.#change(query, update, UNFORCED),
+    many: async (query, updates) => {
+      if (this.database.dialect === 'postgres') await query(`SELECT ${UNFORCED}`);
+      return this.#bulk.update(query, updates);
+    },
+  };
+
+  /** As {@link update}, in a transaction of the database that is under way. @internal */
+  updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean> {
+    return this.#change(query, { id, token, change });
+  }
+
+  /** Adds a result in one statement. */
+  async #addStep(query: Query, id: string, token: number, { name, value }: StepRecord): Promise<boolean> {
+    // The lock lets a claim wait: what it reads is all that there will be of the former owner.
+    const lock = { postgres: 'FOR SHARE', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[this.database.dialect];
+    const source = `SELECT id, $2, $3 FROM ${this.#table.name} WHERE id = $1 AND token = $4 AND due > 0 ${lock}`;
+    const values = [id, checkName('step', name), value, token];
+    const isAdded = await this.#insert(query, `${this.#intoSteps} ${source}`, values);
+    return isAdded || this.#allows(query, id, token, undefined);
+  }
+
+  get #intoSteps(): string {
+    return `INTO ${this.#steps.name} (transaction_id, step, value)`;
+  }
+
+  /** @param returning - what PostgreSQL computes if the row is changed */
+  async #change(query: Query, { id, token, change }: Update, returning = '1'): Promise<boolean> {
+    const { dialect } = this.database;
+    const { state, steps = [] } = change;
+    const { add, values } = new Parameters();
+    const set = assignments(dialect, change, (_, read) => add(read(change))).join(', ') || 'token = token'; // locks the row
+    const update = `UPDATE ${this.#table.name} SET ${set} WHERE id = ${add(id)} AND token = ${add(token)} AND ${allowing(state)}`;
+    if (dialect === 'postgres' && steps.length > 0 && steps.length <= MAX_BULK_STEPS) {
+      const rows = steps.map(({ name, value }) => `(${add(checkName('step', name))}, ${add(value)})`).join(', ');
+      const insert = `INSERT ${this.#intoSteps} SELECT * FROM changed, (VALUES ${rows}) AS results ON CONFLICT DO NOTHING`;
+      const both = `WITH changed AS (${update} RETURNING id), added AS (${insert}) SELECT ${returning} AS done FROM changed`;
+      return (await this.#run(query, both, values)).length > 0;
+    }
+    const text = dialect === 'postgres' ? `${update} RETURNING ${returning} AS done` : update;
+    const rows = await this.#run(query, text, values);
+    const isChanged =
+      dialect === 'postgres'
+        ? rows.length > 0
+        : (await changedRows(dialect, query, rows)) > 0 || (await this.#allows(query, id, token, state)); // a row that was as wished does not count
+    if (!isChanged) return false;
+    for (const { name, value } of steps)
+      await this.#insert(query, `${this.#intoSteps} VALUES ($1, $2, $3)`, [id, checkName('step', name), value]);
+    return true;
+  }
+
+  /** Whether a change is allowed, or was made. */
+  async #allows(query: Query, id: string, token: number, state: TransactionState | undefined): Promise<boolean> {
+    const select = `SELECT 1 AS found FROM ${this.#table.name} WHERE id = $1 AND token = $2 AND ${allowing(state)} ${this.#latest}`;
+    return (await this.#run(query, select, [id, token])).length > 0;
+  }
+
+  /** A plain SELECT of MySQL may not see what was committed since the transaction began. */
+  get #latest(): string {
+    return this.database.dialect === 'mysql' ? 'LOCK IN SHARE MODE' : '';
+  }
+
+  async count(): Promise<readonly TransactionCount[]> {
+    const select = `SELECT name, COUNT(*) AS number, COUNT(problem) AS stuck, MIN(began) AS began, MIN(due) AS due, ${NOW[this.database.dialect]} AS now_ms
+      FROM ${this.#table.name} WHERE due > 0 GROUP BY name`;
+    const rows = await this.database.connection((query) => this.#run(query, select, []));
+    return rows.map((row) => ({
+      name: row['name'] as string,
+      open: Number(row['number']),
+      stuck: Number(row['stuck']),
+      oldestMs: Number(row['now_ms']) - Number(row['began']),
+      overdueMs: Math.max(Number(row['now_ms']) - Number(row['due']), 0),
+    }));
+  }
+
+  async list(options: ListOptions = {}): Promise<readonly TransactionRecord[]> {
+    const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
+    const which = `due > 0 ${stuck ? 'AND problem IS NOT NULL' : ''}`;
+    const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE ${which} ORDER BY began, id LIMIT ${checkNumber('limit', limit, { min: 1 })}`;
+    return (await this.database.connection((query) => this.#run(query, select, []))).map(recordOf);
+  }
+
+  async clean(olderThanMs: number, limit = 1000): Promise<number> {
+    checkNumber('olderThanMs', olderThanMs, { min: 0 });
+    checkNumber('limit', limit, { min: 1 });
+    const { dialect } = this.database;
+    return this.database.transaction(async (query) => {
+      const select = `SELECT id FROM ${this.#table.name} WHERE due < 0 AND due >= $1 - ${NOW[dialect]}
+        ORDER BY due DESC LIMIT ${limit} ${dialect === 'sqlite' ? '' : 'FOR UPDATE SKIP LOCKED'}`;
+      const ids = (await this.#run(query, select, [Math.ceil(olderThanMs)])).map((row) => row['id']);
+      if (ids.length === 0) return 0;
+      await this.#run(query, `DELETE FROM ${this.#steps.name} WHERE transaction_id IN (${list(ids, 1)})`, ids);
+      await this.#run(query, `DELETE FROM ${this.#table.name} WHERE id IN (${list(ids, 1)})`, ids);
+      return ids.length;
+    });
+  }
+
+  async #withSteps(query: Query, records: readonly TransactionRecord[]): Promise<TransactionHistory[]> {
+    const select = `SELECT transaction_id, step, value FROM ${this.#steps.name} WHERE transaction_id IN (${list(records, 1)})`;
+    const steps = new Map(records.map(({ id }): [string, StepRecord[]] => [id, []]));
+    const rows = await this.#run(query, select, [...steps.keys()]);
+    for (const row of rows)
+      steps.get(row['transaction_id'] as string)?.push({ name: row['step'] as string, value: row['value'] as string });
+    return records.map((record) => ({ ...record, steps: steps.get(record.id)! }));
+  }
+
+  #run(query: Query, text: string, values: readonly unknown[]): Promise<readonly Row[]> {
+    return statement(this.database.dialect, text)(query, ...values);
+  }
+
+  /** Inserts a row unless there is one with this key. @returns whether there was none */
+  async #insert(query: Query, text: string, values: readonly unknown[]): Promise<boolean> {
+    const { dialect } = this.database;
+    if (dialect === 'postgres')
+      return (await this.#run(query, `INSERT ${text} ON CONFLICT DO NOTHING RETURNING 1 AS added`, values)).length > 0;
+    try {
+      const insert = `INSERT ${text}${dialect === 'sqlite' ? ' ON CONFLICT DO NOTHING' : ''}`;
+      return (await changedRows(dialect, query, await this.#run(query, insert, values))) > 0;
+    } catch (error) {
+      if (faultOf(error) === 'duplicate') return false;
+      throw error;
+    }
+  }
+}
+
+/** Whether a change adds one result, and nothing else. */
+function isOneResult({ steps = [], ...others }: TransactionChange): boolean {
+  return steps.length === 1 && Object.keys(others).length === 0;
+}
+
+/** Parameters for each item, beginning with this number. */
+function list(items: readonly unknown[], first: number): string {
+  return items.map((_, at) => `$${first + at}`).join(', ');
+}
+
+/** Which transactions may change to this state. */
+function allowing(state: TransactionState | undefined): string {
+  if (state === undefined) return 'due > 0';
+  return `state IN (${statesBefore[state].map((before) => `'${before}'`).join(', ')})`;
+}
+
+function recordOf(row: Row): TransactionRecord {
+  const now = Number(row['now_ms']);
+  const due = Number(row['due']);
+  return {
+    id: row['id'] as string,
+    name: row['name'] as string,
+    state: row['state'] as TransactionState,
+    token: Number(row['token']),
+    owner: row['owner'] as string | null,
+    input: row['input'] as string,
+    output: row['output'] as string | null,
+    attempts: Number(row['attempts']),
+    problem: row['problem'] as string | null,
+    ageMs: now - Number(row['began']),
+    dueInMs: due > 0 ? due - now : null,
+  };
+}

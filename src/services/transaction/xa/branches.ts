@@ -1,0 +1,248 @@
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Database } from '../../../io/sql/database.js';
+import type { Query } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { limitOf, storableReason } from '../../../io/sql/table.js';
+import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.js';
+import { checkStore, decisionOf, type DecisionStore } from '../decision.js';
+import { BranchFence } from '../fence.js';
+import { endBranch, nameOf, workOn } from '../finish.js';
+import type { BranchId, PreparedBranch, XaEngine } from './engine.js';
+import { KeptConnections } from './kept-connections.js';
+import { mysqlXa } from './mysql.js';
+import { postgresXa } from './postgres.js';
+
+/** Options of {@link XaBranches}. */
+export interface XaOptions {
+  /**
+   * What no other coordinator is called: a UUID that you make once, and store beside its decisions. Recovery rolls back the branches of a
+   * coordinator that does not know them, so two with one name would undo each other's.
+   */
+  readonly coordinator: string;
+  /** How long the work waits for rows that other transactions have changed. MariaDB and MySQL count whole seconds. @defaultValue 3000 */
+  readonly lockTimeoutMs?: number;
+  /**
+   * In MariaDB and MySQL: how many connections of the pool may wait with their prepared branches for the decision, each for at most 100 ms. Those of
+   * other branches are closed, which is slower. Keep it below the size of the pool.
+   *
+   * @defaultValue 4
+   */
+  readonly maxKept?: number;
+  /** The table of the fence. @defaultValue `'quorate_fence'` */
+  readonly table?: string;
+}
+
+/** Options of {@link XaBranches.recover}. */
+export interface XaRecoveryOptions {
+  /** Where the coordinator keeps its decisions. */
+  readonly store: DecisionStore;
+  /** Younger branches are left to the coordinator, which may just be slow. @defaultValue 60,000 */
+  readonly olderThanMs?: number;
+  /** Branches of other coordinators are reported when they are as old as this. @defaultValue 600,000 */
+  readonly orphanAfterMs?: number;
+}
+
+/** What {@link XaBranches.recover} found. */
+export interface RecoveredBranch extends PreparedBranch {
+  /**
+   * `open`: the coordinator has not decided. `orphan`: it belongs to another coordinator, which should have ended it by now. End it by
+   * `settle` if that coordinator is gone for good. `failed`: see `error`; the next recovery tries again.
+   */
+  readonly state: 'committed' | 'rolled-back' | 'open' | 'orphan' | 'failed';
+  readonly error?: unknown;
+}
+
+/** How an operator ended a prepared branch: a record for audits. */
+export interface SettledBranch {
+  readonly transaction: string;
+  readonly branch: string;
+  readonly decision: 'commit' | 'abort';
+  /** Who did it and why, as the operator wrote it. */
+  readonly reason: string;
+  /** When, in milliseconds since 1970. */
+  readonly at: number;
+}
+
+/** What marks such a record in the table of the fence. */
+const BY_HAND = 'by hand';
+
+/**
+ * Branches by two-phase commit in a database (XA). Their work ends prepared: after that the database can commit it whatever happens, and keeps
+ * its locks until then. For PostgreSQL, MariaDB and MySQL.
+ *
+ * Others may see one branch committed and the other one not yet. If they must not, they lock the rows that they read.
+ */
+export class XaBranches {
+  readonly #fence: BranchFence;
+  readonly #engine: XaEngine;
+  readonly #coordinator: string;
+  readonly #lockTimeoutMs: number;
+  readonly #maxKept: number;
+  /** `null` in PostgreSQL, where a prepared branch leaves its connection. */
+  readonly #kept: KeptConnections | null;
+  readonly #table: string;
+
+  /** @throws InvalidOptionError */
+  constructor(database: Database, options: XaOptions) {
+    const given = checkOptions('options', options, 'an object with coordinator');
+    checkOptionKeys('XaBranches', given, 'coordinator lockTimeoutMs maxKept table');
+    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = given;
+    if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
+      const allowed = 'a UUID, or another random text of 16 to 36 letters, digits, _ and -';
+      throw new InvalidOptionError('coordinator', coordinator, allowed);
+    }
+    this.#coordinator = coordinator;
+    this.#table = table;
+    this.#lockTimeoutMs = checkNumber('lockTimeoutMs', lockTimeoutMs, { min: 1 });
+    this.#maxKept = checkNumber('maxKept', maxKept, { min: 0, integer: true });
+    this.#fence = new BranchFence(database, { table });
+    this.#engine = engineOf(database, table);
+    this.#kept = database.dialect === 'mysql' ? KeptConnections.of(database) : null;
+  }
+
+  /** The statements that create the table, for your own migrations. */
+  get schema(): readonly string[] {
+    return this.#fence.schema;
+  }
+
+  /** Creates the table of the fence unless it is there. */
+  createTable(): Promise<void> {
+    return this.#fence.createTable();
+  }
+
+  /**
+   * Makes a branch whose work is done by statements in this database.
+   *
+   * Its `run` throws `prepare-disabled` when PostgreSQL has no room for prepared transactions, `branch-prepared` when an earlier call did the
+   * work, `branch-ended` when it comes after `cancel`, and `lock-timeout`.
+   */
+  branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
+    checkFunction('work', work);
+    const { database } = this.#fence;
+    const branch: Required<Branch<Result>> = {
+      run: async (context) => {
+        const id = this.#idOf(context);
+        const bounds = this.#engine.bounds(id, this.#lockTimeoutMs);
+        const run = (query: Query) => workOn(this.#fence, query, context, () => work(query, context));
+        return this.#kept?.prepare(keyOf(id), bounds, this.#maxKept, run) ?? database.transaction(run, bounds);
+      },
+      confirm: (context) => this.#end(this.#idOf(context), 'commit', context.signal),
+      cancel: (context) => this.#end(this.#idOf(context), 'abort', context.signal),
+    };
+    preparedBranches.add(branch);
+    return branch;
+  }
+
+  #idOf({ transaction, branch }: BranchContext): BranchId {
+    return { coordinator: this.#coordinator, transaction, branch };
+  }
+
+  /** Resolves when it has ended in this way, by this call or by another one. */
+  #end(id: BranchId, decision: 'commit' | 'abort', signal = new AbortController().signal): Promise<void> {
+    return endBranch(this.#fence, { ...id, signal }, decision, () => this.#endPrepared(id, decision));
+  }
+
+  /** @returns whether it was there */
+  async #endPrepared(id: BranchId, decision: 'commit' | 'abort'): Promise<boolean> {
+    if (await this.#kept?.end(keyOf(id), (query) => this.#engine.end(query, id, decision, true))) return true;
+    try {
+      return await this.#fence.database.connection((query) => this.#engine.end(query, id, decision, false));
+    } catch (error) {
+      if (isQuorateError(error, 'invalid-option')) return false; // it was refused for its name
+      throw error;
+    }
+  }
+
+  /** Lists the prepared branches of all coordinators in this database, the oldest first. */
+  async prepared(): Promise<readonly PreparedBranch[]> {
+    const found = await this.#fence.database.connection((query) => this.#engine.list(query));
+    return found.sort((a, b) => b.ageMs - a.ageMs);
+  }
+
+  /**
+   * Ends a prepared branch by hand, also one of another coordinator: when that will not come back, and the locks cannot wait. **It breaks the transaction
+   * if its other branches end in the other way**: look at the store of the coordinator and at the other databases first. If the coordinator comes back
+   * and has decided otherwise, it shows the transaction as needing attention.
+   *
+   * @param branch - one of {@link prepared}
+   * @param reason - who does it and why: kept in the table of the fence, see {@link settled}
+   * @throws InvalidOptionError; QuorateError with code `not-prepared`, or `settled` when it was to be ended by hand in the other way
+   * @throws QuorateError with code `branch-busy`: in MariaDB and MySQL, the connection that prepared it is still open
+   */
+  async settle(branch: BranchId, decision: 'commit' | 'abort', reason: string): Promise<void> {
+    const { transaction, coordinator } = checkOptions('branch', branch, 'one of those that prepared() lists');
+    if (decision !== 'commit' && decision !== 'abort')
+      throw new InvalidOptionError('decision', decision, 'commit or abort');
+    if (typeof reason !== 'string' || reason.trim() === '')
+      throw new InvalidOptionError('reason', reason, 'a text: who does it and why');
+    const isIt = (found: BranchId): boolean =>
+      found.transaction === transaction && found.branch === branch.branch && found.coordinator === coordinator;
+    const name = nameOf(branch);
+    const absent = `${name} is not prepared in this database; prepared() lists those that are`;
+    if (!(await this.prepared()).some(isIt)) throw new QuorateError('not-prepared', absent);
+    const { clock } = this.#fence.database;
+    const record = { decision, reason: storableReason(reason), at: clock.wall() };
+    const operation = { transaction, branch: branch.branch, operation: BY_HAND };
+    const { result } = await this.#fence.run(operation, () => record);
+    if (result!.decision !== decision)
+      throw new QuorateError('settled', `it was decided by hand to ${result!.decision} ${name}: ${result!.reason}`);
+    await this.#end(branch, decision);
+  }
+
+  /** The branches that operators ended by hand in this database, the last one first, until `clean` of the fence deletes them. */
+  async settled(options: { readonly limit?: number } = {}): Promise<readonly SettledBranch[]> {
+    const limit = limitOf('settled', options);
+    const { dialect } = this.#fence.database;
+    const select = `SELECT transaction_id, branch, result FROM ${this.#table} WHERE operation = '${BY_HAND}' ORDER BY created DESC LIMIT ${limit}`;
+    const rows = await this.#fence.database.connection((query) => statement(dialect, select)(query));
+    return rows.map(({ transaction_id: transaction, branch, result }) => ({
+      ...{ transaction: String(transaction), branch: String(branch) },
+      ...(JSON.parse(String(result)) as Pick<SettledBranch, 'decision' | 'reason' | 'at'>),
+    }));
+  }
+
+  /**
+   * Ends prepared branches that a crash left behind, as the coordinator decided. Call it when a coordinator starts, and then every minute or two,
+   * for each database: branches are seen and ended only where they were prepared.
+   *
+   * @throws what the store throws; InvalidOptionError; QuorateError with code `database-unavailable`
+   */
+  async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {
+    checkOptions('options', options, 'an object with store');
+    const { store, olderThanMs = 60_000, orphanAfterMs = 600_000 } = options;
+    checkOptionKeys('recover', options, 'store olderThanMs orphanAfterMs');
+    checkStore(store);
+    checkNumber('olderThanMs', olderThanMs, { min: 0 });
+    checkNumber('orphanAfterMs', orphanAfterMs, { min: 0 });
+    const recovered: RecoveredBranch[] = [];
+    for (const found of await this.prepared()) {
+      const isOurs = found.coordinator === this.#coordinator;
+      if (found.ageMs < (isOurs ? olderThanMs : orphanAfterMs)) continue;
+      recovered.push(isOurs ? await this.#recover(found, store) : { ...found, state: 'orphan' });
+    }
+    return recovered;
+  }
+
+  async #recover(found: PreparedBranch, store: DecisionStore): Promise<RecoveredBranch> {
+    const decision = await decisionOf(store, found.transaction);
+    if (decision === 'open') return { ...found, state: 'open' };
+    try {
+      await this.#end(found, decision);
+    } catch (error) {
+      return { ...found, state: 'failed', error };
+    }
+    return { ...found, state: decision === 'commit' ? 'committed' : 'rolled-back' };
+  }
+}
+
+const keyOf = ({ coordinator, transaction, branch }: BranchId): string =>
+  JSON.stringify([coordinator, transaction, branch]);
+
+function engineOf(database: Database, table: string): XaEngine {
+  const { dialect } = database;
+  if (dialect === 'postgres') return postgresXa;
+  if (dialect === 'mysql') return mysqlXa(table);
+  const allowed = 'PostgreSQL, MariaDB or MySQL: SQLite has no prepared transactions; use AtBranches';
+  throw new InvalidOptionError('the database', dialect, allowed);
+}

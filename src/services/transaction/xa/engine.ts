@@ -1,0 +1,59 @@
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { Query } from '../../../io/sql/query.js';
+import type { BranchBounds } from './kept-connections.js';
+
+/** What a prepared branch is found by. */
+export interface BranchId {
+  readonly coordinator: string;
+  readonly transaction: string;
+  readonly branch: string;
+}
+
+/** A branch that waits in a database for the decision. It keeps its locks. */
+export interface PreparedBranch extends BranchId {
+  /** What the database calls it, as its statements take it. */
+  readonly name: string;
+  /** How long ago it was prepared or began, by the clock of the database. */
+  readonly ageMs: number;
+  /** The tables in which it holds locks. MariaDB and MySQL do not tell: `null`. */
+  readonly tables: readonly string[] | null;
+}
+
+/** Prepared transactions in the words of a database. */
+export interface XaEngine {
+  /**
+   * @param lockTimeoutMs - how long its statements wait for locks
+   * @throws InvalidOptionError when the names are too long for the database
+   */
+  bounds(id: BranchId, lockTimeoutMs: number): BranchBounds;
+  /**
+   * Commits it or rolls it back.
+   *
+   * @param isOwn - whether this is the connection that prepared it
+   * @returns whether it was there
+   */
+  end(query: Query, id: BranchId, decision: 'commit' | 'abort', isOwn: boolean): Promise<boolean>;
+  /** Lists those of this package. */
+  list(query: Query): Promise<PreparedBranch[]>;
+}
+
+/** Readable for operators, without quotes and colons. @throws InvalidOptionError */
+export function encode(option: string, name: string): string {
+  if (/\p{Surrogate}/u.test(name)) throw new InvalidOptionError(option, name, 'a text without half characters');
+  return name.replace(/[^ -~]|[%':\\]/gu, (character) => (character === "'" ? '%27' : encodeURIComponent(character)));
+}
+
+/** The name in what {@link encode} made; other text as it is. */
+export function decode(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+/** The work of a branch was to begin a second time, before the end of the first time. */
+export function alreadyPrepared({ transaction, branch }: BranchId): QuorateError {
+  const message = `branch ${branch} of transaction ${transaction} is at work or prepared by an earlier call; cancel the transaction`;
+  return new QuorateError('branch-prepared', message, { outcome: 'unknown' }); // it must be cancelled
+}

@@ -1,0 +1,126 @@
+import { onDeadline, pauseInBackground, whileHeld } from '../../../base/waiting/index.js';
+import type { Database, TransactionBounds } from '../../../io/sql/database.js';
+import type { Query } from '../../../io/sql/query.js';
+
+/** How long a connection stays with its prepared branch. Until then no other one can end the branch, and others may wait for the pool. */
+export const KEEP_MS = 100;
+
+/** How long none is kept after one has waited in vain: steps are slow, or the pool is short of connections. */
+export const REST_MS = 1000;
+
+/** How long a branch is left alone after its connection was closed: MariaDB loses track of one that is ended while it clears that connection away. */
+export const CLOSING_MS = 20;
+
+interface Kept {
+  readonly query: Query;
+  /** @param isEnded - whether the branch is gone, so that the connection can be used again */
+  readonly release: (isEnded: boolean) => void;
+  readonly cancelTimer: () => void;
+}
+
+/** Bounds whose connection can be used again once the branch has ended on it. */
+export interface BranchBounds extends TransactionBounds {
+  /** Gives the connection back the settings that it had before `begin`. */
+  readonly restore?: (query: Query) => Promise<unknown>;
+}
+
+const ofDatabases = new WeakMap<Database, KeptConnections>();
+
+/**
+ * In MariaDB and MySQL a prepared branch belongs to its connection until that is closed. Most decisions come soon, so a few connections wait for
+ * them, and are then used again.
+ */
+export class KeptConnections {
+  readonly #database: Database;
+  readonly #kept = new Map<string, Kept>();
+  readonly #closing = new Map<string, Promise<void>>();
+  #restsUntil = -Infinity;
+
+  private constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** All branches of a database share them, as they share its pool. */
+  static of(database: Database): KeptConnections {
+    if (!ofDatabases.has(database)) ofDatabases.set(database, new KeptConnections(database));
+    return ofDatabases.get(database)!;
+  }
+
+  /**
+   * Does the work of a branch, and prepares it.
+   *
+   * @param limit - its connection is closed at once if so many are kept
+   */
+  prepare<Result>(
+    key: string,
+    bounds: BranchBounds,
+    limit: number,
+    work: (query: Query) => Promise<Result>,
+  ): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      let result: Result;
+      let isReusable = false;
+      const end = async (query: Query): Promise<void> => {
+        await bounds.end(query);
+        if (this.#kept.size >= limit || this.#database.clock.now() < this.#restsUntil) return this.#noteClosing(key);
+        const released = this.#keep(key, query);
+        resolve(result);
+        if (!(await released)) return;
+        await bounds.restore?.(query);
+        isReusable = true;
+      };
+      const keeping = {
+        ...bounds,
+        end,
+        get closes() {
+          return !isReusable;
+        },
+      };
+      const done = this.#database.transaction(async (query) => void (result = await work(query)), keeping);
+      done.then(() => resolve(result), reject);
+    });
+  }
+
+  /** @returns whether the branch has ended on this connection */
+  #keep(key: string, query: Query): Promise<boolean> {
+    return new Promise((resolve) => {
+      const release = (isEnded: boolean): void => {
+        if (!isEnded) this.#noteClosing(key);
+        resolve(isEnded);
+      };
+      const { clock } = this.#database;
+      const cancelTimer = onDeadline(clock, KEEP_MS, () => {
+        this.#restsUntil = clock.now() + REST_MS;
+        this.#take(key)?.release(false);
+      });
+      this.#take(key)?.release(false); // an earlier attempt whose branch was ended from outside
+      this.#kept.set(key, { query, release, cancelTimer });
+    });
+  }
+
+  #take(key: string): Kept | undefined {
+    const kept = this.#kept.get(key);
+    this.#kept.delete(key);
+    kept?.cancelTimer();
+    return kept;
+  }
+
+  #noteClosing(key: string): void {
+    const closed = pauseInBackground(this.#database.clock, CLOSING_MS).then(() => void this.#closing.delete(key));
+    this.#closing.set(key, closed);
+  }
+
+  /**
+   * Ends a branch on its own connection, if that is kept.
+   *
+   * @returns whether it has ended. If not, another connection may try it now
+   */
+  async end(key: string, end: (query: Query) => Promise<boolean>): Promise<boolean> {
+    const kept = this.#take(key);
+    const isEnded = kept !== undefined && (await end(kept.query).catch(() => false));
+    kept?.release(isEnded);
+    const closing = this.#closing.get(key);
+    if (closing !== undefined) await whileHeld(this.#database.clock, closing);
+    return isEnded;
+  }
+}

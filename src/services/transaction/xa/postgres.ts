@@ -1,0 +1,92 @@
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
+import type { TransactionBounds } from '../../../io/sql/database.js';
+import { preparedFaultOf } from '../../../io/sql/errors.js';
+import { commandOf, type Row } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
+
+const MAX_BYTES = 199;
+
+const FORM = /^quorate:([\w-]+):([^:]+):([^:]+)$/;
+
+function nameOf({ coordinator, transaction, branch }: BranchId): string {
+  const name = `quorate:${coordinator}:${encode('the id of the transaction', transaction)}:${encode('the name of the branch', branch)}`;
+  if (name.length <= MAX_BYTES) return name;
+  const room = MAX_BYTES - `quorate:${coordinator}::`.length;
+  throw new InvalidOptionError(
+    'the id of the transaction with the name of the branch',
+    `${transaction} ${branch}`,
+    `at most ${room} bytes in PostgreSQL, where characters beyond ASCII take 6 or more`,
+  );
+}
+
+/** `PREPARE TRANSACTION` of PostgreSQL. */
+export const postgresXa: XaEngine = {
+  bounds(id, lockTimeoutMs): TransactionBounds {
+    const name = nameOf(id);
+    return {
+      async begin(query) {
+        await query('BEGIN');
+        // A prepared transaction keeps this lock, too.
+        const isFree = `pg_try_advisory_xact_lock(hashtextextended('${name}', 0))`;
+        const lock = `SELECT ${isFree} AS is_free, set_config('lock_timeout', '${lockTimeoutMs}', true)`;
+        const [row] = await statement('postgres', lock)(query);
+        if (row!['is_free'] === true) return;
+        await query('ROLLBACK');
+        throw alreadyPrepared(id);
+      },
+      async end(query) {
+        const answer = await query(`PREPARE TRANSACTION '${name}'`).catch((error: unknown) => {
+          throw explain(error);
+        });
+        if (commandOf(answer).startsWith('PREPARE')) return;
+        // In a transaction that has ended or failed, PostgreSQL answers ROLLBACK, and no error.
+        const found = await query(`SELECT 1 FROM pg_prepared_xacts WHERE gid = '${name}'`);
+        if (found.length > 0) return;
+        throw new QuorateError('transaction-over', 'the work ended its transaction; leave out COMMIT and ROLLBACK');
+      },
+      undo: (query) => query('ROLLBACK'),
+    };
+  },
+  async end(query, id, decision) {
+    try {
+      await query(`${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} PREPARED '${nameOf(id)}'`);
+      return true;
+    } catch (error) {
+      const fault = preparedFaultOf(error);
+      if (fault === 'absent' || fault === 'not-now') return false;
+      throw error;
+    }
+  },
+  async list(query) {
+    const list = `
+      SELECT gid, (EXTRACT(EPOCH FROM clock_timestamp() - prepared) * 1000)::float8 AS age, ARRAY(
+        SELECT DISTINCT held.relation::regclass::text FROM pg_locks own
+        JOIN pg_locks held ON held.virtualtransaction = own.virtualtransaction AND held.pid IS NULL
+        JOIN pg_class ON pg_class.oid = held.relation AND relkind IN ('r', 'p')
+        WHERE own.transactionid = transaction AND own.pid IS NULL ORDER BY 1
+      ) AS tables
+      FROM pg_prepared_xacts WHERE database = current_database() AND gid LIKE 'quorate:%' ORDER BY prepared`;
+    return (await statement('postgres', list)(query)).flatMap(parse);
+  },
+};
+
+function explain(error: unknown): unknown {
+  const remedy = 'set max_prepared_transactions in postgresql.conf to at least max_connections, and restart PostgreSQL';
+  const options = { cause: error };
+  switch (preparedFaultOf(error)) {
+    case 'not-now':
+      return new QuorateError('prepare-disabled', `PostgreSQL refuses prepared transactions; ${remedy}`, options);
+    case 'full':
+      return new OverloadedError('PostgreSQL', 'max_prepared_transactions', options);
+    default:
+      return error;
+  }
+}
+
+function parse({ gid, age, tables }: Row): PreparedBranch[] {
+  const [name, coordinator, transaction, branch] = FORM.exec(String(gid)) ?? [];
+  if (name === undefined) return [];
+  const names = { transaction: decode(transaction!), branch: decode(branch!) };
+  return [{ coordinator: coordinator!, ...names, name, ageMs: Number(age), tables: tables as readonly string[] }];
+}

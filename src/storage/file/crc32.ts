@@ -1,5 +1,0 @@
-import zlib from 'node:zlib';
-import { crc32 as portable } from '../../core/index.js';
-
-/** CRC-32. That of Node is several times as fast as ours; Node 21, 22.0 and 22.1 lack it. */
-export const crc32: (bytes: Uint8Array, previous?: number) => number = (zlib as Partial<typeof zlib>).crc32 ?? portable;

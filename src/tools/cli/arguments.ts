@@ -1,0 +1,134 @@
+import { isIP } from 'node:net';
+import { journalKeysOf, KEY_OPTIONS, type JournalKeys } from './journal-keys.js';
+import { numberOf, parseOptions, shown, wrong } from './shell.js';
+
+/** What was asked for. */
+export type Command =
+  | { readonly type: 'help'; readonly topic: string | undefined; readonly json: boolean }
+  | { readonly type: 'version'; readonly json: boolean }
+  | { readonly type: 'check'; readonly directory: string; readonly json: boolean }
+  | BackupCommand
+  | RestoreCommand;
+
+/** What `backup` was asked for. */
+interface BackupCommand {
+  readonly type: 'backup';
+  readonly directory: string;
+  readonly target: string;
+  readonly json: boolean;
+  /** With `--every`: how often, how many to keep, and the keys to try them out with. */
+  readonly regularly: { readonly everyMs: number; readonly keep: number; readonly keys: JournalKeys | null } | null;
+}
+
+/** What `restore` was asked for. */
+export interface RestoreCommand {
+  readonly type: 'restore';
+  readonly backup: string;
+  readonly target: string;
+  readonly cluster: string;
+  /** With the keys of the backup, if it is encrypted; the new journals get the first one. */
+  readonly keys: JournalKeys | null;
+  readonly members: Readonly<Record<string, string | null>>;
+  readonly json: boolean;
+}
+
+const OPTIONS = {
+  'as-new-cluster': { type: 'string' },
+  member: { type: 'string', multiple: true },
+  ...KEY_OPTIONS,
+  every: { type: 'string' },
+  keep: { type: 'string' },
+  json: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+  version: { type: 'boolean' },
+} as const;
+
+type Values = ReturnType<typeof parseOptions<typeof OPTIONS>>['values'];
+
+/** Understands a command line. @throws UsageError */
+export function parseCommand(args: readonly string[]): Command {
+  const { values, positionals } = parseOptions(args, OPTIONS);
+  const json = values.json ?? false;
+  const [noun, verb, ...paths] = positionals;
+  if (values.help === true) return { type: 'help', topic: noun, json };
+  if (values.version === true) return { type: 'version', json };
+  if (noun !== 'journal')
+    throw wrong(noun === undefined ? 'no command is given' : `there is no command ${shown(noun)}`);
+  if (verb !== 'restore' && (values['as-new-cluster'] ?? values.member) !== undefined) {
+    throw wrong('--as-new-cluster and --member belong to restore');
+  }
+  if (verb !== 'restore' && verb !== 'backup' && journalKeysOf(values) !== null) {
+    throw wrong('--key-file belongs to restore and backup');
+  }
+  if (verb !== 'backup' && (values.every ?? values.keep) !== undefined) {
+    throw wrong('--every and --keep belong to backup');
+  }
+  switch (verb) {
+    case 'check': {
+      const [directory] = expectPaths(paths, 'DIRECTORY');
+      return { type: 'check', directory, json };
+    }
+    case 'backup': {
+      const [directory, target] = expectPaths(paths, 'DIRECTORY', 'TARGET');
+      return { type: 'backup', directory, target, json, regularly: regularityOf(values) };
+    }
+    case 'restore': {
+      const [backup, target] = expectPaths(paths, 'BACKUP', 'TARGET');
+      return { type: 'restore', backup, target, json, ...newClusterOf(values) };
+    }
+    default:
+      throw wrong(verb === undefined ? 'journal needs a command' : `there is no command journal ${shown(verb)}`);
+  }
+}
+
+function regularityOf(values: Values): BackupCommand['regularly'] {
+  const { every, keep } = values;
+  const keys = journalKeysOf(values);
+  if (every !== undefined) {
+    const everyMs = 1000 * numberOf('--every', every, 1e8, 1);
+    return { everyMs, keep: numberOf('--keep', keep ?? '7', 1e6, 1), keys };
+  }
+  if (keep === undefined && keys === null) return null;
+  throw wrong('--keep and --key-file of backup need --every');
+}
+
+function expectPaths<N extends string[]>(paths: readonly string[], ...names: N): { [K in keyof N]: string } {
+  if (paths.length === names.length && !paths.includes('')) return paths as unknown as { [K in keyof N]: string };
+  throw wrong(`${names.join(' and ')} must be given, found ${paths.map(shown).join(' ') || 'nothing'}`);
+}
+
+function newClusterOf(values: Values): Pick<RestoreCommand, 'cluster' | 'members' | 'keys'> {
+  const { 'as-new-cluster': cluster, member = [] } = values;
+  if (cluster === undefined) {
+    const why = 'a backup never goes back to the member that it came from, which would have forgotten what it promised';
+    throw wrong(`--as-new-cluster must name a new cluster: ${why}`);
+  }
+  if (member.length === 0) throw wrong('--member must name at least one member of the new cluster');
+  const members = member.map((text): [string, string | null] => {
+    const at = text.indexOf('=');
+    return at < 0 ? [text, null] : [text.slice(0, at), text.slice(at + 1)];
+  });
+  if (new Set(members.map(([id]) => id)).size < members.length) throw wrong('--member names one member twice');
+  for (const [id, address] of members) {
+    if (address === null || canBeReached(address)) continue;
+    throw wrong(`--member ${id}=${address} needs an address with a port, such as ${id}=10.0.0.1:4101`);
+  }
+  return { cluster, keys: journalKeysOf(values), members: Object.fromEntries(members) };
+}
+
+/** `false` for what no transport can dial: a host without a port, or with an impossible one. */
+function canBeReached(address: string): boolean {
+  if (address === '' || address === 'localhost' || isIP(address.replace(/^\[|\]$/g, '')) !== 0) return false;
+  const port = /^(?:\[.*\]|[\w.-]+):(\d*)$/.exec(address)?.[1];
+  return port === undefined || (Number(port) >= 1 && Number(port) <= 65_535);
+}
+
+/** What is odd about a command, though it may be meant: a transport of one's own may have any addresses. */
+export function doubtsAbout({ members }: RestoreCommand): string[] {
+  const names = Object.entries(members).filter(([, address]) => address !== null && /^[\w.-]+$/.test(address));
+  return names.map(
+    ([id, address]) =>
+      `--member ${id}=${address} names no port, which TCP, UDP and WebSocket need: if ${id} is reached by one of them, ` +
+      `restore again with ${id}=${address}:PORT`,
+  );
+}

@@ -1,0 +1,113 @@
+import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNodeId } from '../../base/core/node-id.js';
+import { decryptReplay } from '../../io/storage/encrypted/decrypt.js';
+import { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.js';
+import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.js';
+import { backupFileJournal, openJournalBackup, type JournalBackup } from '../../io/storage/file/backup.js';
+import { inspectFileJournal, type JournalReport } from '../../io/storage/file/inspect.js';
+import { openFileJournal } from '../../io/storage/file/open.js';
+import { backUpRegularly } from '../../io/storage/file/regular-backups.js';
+import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/raft/new-cluster.js';
+import { doubtsAbout, type Command, type RestoreCommand } from './arguments.js';
+import { readJournalKeys } from './journal-keys.js';
+import { untilSignal, type Streams } from './shell.js';
+import { reportText, restoreText } from './text.js';
+
+/** Prints what a command did: as data, or for people. */
+type Tell = (data: object, text: string) => void;
+
+/** Runs a command of `quorate journal`. Each prints what it did, and throws when it could not. */
+export async function runJournalCommand(
+  command: Exclude<Command, { readonly type: 'help' | 'version' }>,
+  { out, error }: Streams,
+): Promise<void> {
+  const tell: Tell = (data, text) => out(command.json ? `${JSON.stringify({ ok: true, ...data })}\n` : text);
+  const tellReport = (report: JournalReport): void => tell(report, reportText(report));
+  if (command.type === 'restore') {
+    for (const doubt of doubtsAbout(command)) error(`quorate: WARNING: ${doubt}\n`);
+    return restore(command, tell);
+  }
+  if (command.type === 'check') return tellReport(await inspectFileJournal(command.directory));
+  const { directory, target, regularly } = command;
+  if (regularly === null) return tellReport(await backupFileJournal(directory, target));
+  const { everyMs, keep, keys } = regularly;
+  if (keys !== null) await readJournalKeys(keys); // a wrong file is told at once
+  await backUpRegularly({
+    ...{ directory, target, everyMs, keep, signal: untilSignal() },
+    // Read each time, since the journal may get a new key meanwhile.
+    check: async (backup) => checkSeed(keys === null ? backup : decryptReplay(backup, await readJournalKeys(keys))),
+    onBackup: (report) => tell(report, `${report.directory}: ${report.bytes} bytes, can be restored\n`),
+    onFailure: (why) => error(`quorate: ${why instanceof Error ? why.message : String(why)}; trying again soon\n`),
+  });
+}
+
+/** Makes the journals of a new cluster from a backup. */
+async function restore(command: RestoreCommand, tell: Tell): Promise<void> {
+  await using backup = await openJournalBackup(command.backup);
+  checkRestore(command, backup);
+  const encryption = command.keys === null ? null : await readJournalKeys(command.keys);
+  const target = resolve(command.target);
+  await makeEmpty(target);
+  let groups: readonly SeededGroup[] = [];
+  const directories: string[] = [];
+  try {
+    for (const node of Object.keys(command.members)) {
+      const directory = join(target, directoryOf(node));
+      groups = await seed(backup, `${directory}.unfinished`, node, command, encryption);
+      directories.push(directory);
+    }
+    // All or none: members from two runs must not be mixed.
+    for (const directory of directories) await rename(`${directory}.unfinished`, directory);
+    for (const directory of [target, dirname(target)]) await syncDirectory(directory);
+  } catch (error) {
+    for (const name of await readdir(target)) await rm(join(target, name), { recursive: true, force: true });
+    throw error;
+  }
+  const { cluster, node, takenAt } = backup;
+  const from = { cluster, node, takenAt };
+  tell({ cluster: command.cluster, directories, groups, from }, restoreText(command, directories, groups, from));
+}
+
+function checkRestore({ cluster, members }: RestoreCommand, backup: JournalBackup): void {
+  checkNodeId('--as-new-cluster', cluster);
+  for (const id of Object.keys(members)) checkNodeId('--member', id);
+  if (cluster !== backup.cluster) return;
+  const allowed = 'another name than that of the old cluster, whose members must not take it for one of theirs';
+  throw new InvalidOptionError('--as-new-cluster', cluster, allowed);
+}
+
+async function seed(
+  backup: JournalBackup,
+  directory: string,
+  node: string,
+  { cluster, members }: RestoreCommand,
+  encryption: EncryptionOptions | null,
+): Promise<SeededGroup[]> {
+  await using journal = await openFileJournal({ directory, cluster, node });
+  if (encryption === null) return await seedNewCluster(backup, journal, { node, members });
+  return await seedNewCluster(decryptReplay(backup, encryption), new EncryptedJournal(journal, encryption), {
+    node,
+    members,
+  });
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  await using directory = await open(path, 'r');
+  await directory.sync();
+}
+
+/** A node id as one name of a path. */
+function directoryOf(node: string): string {
+  return encodeURIComponent(node).replace(/^\.+$/, (dots) => '%2E'.repeat(dots.length));
+}
+
+async function makeEmpty(directory: string): Promise<void> {
+  await mkdir(directory).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EEXIST')
+      throw new InvalidOptionError('TARGET', directory, `one that can be made (${error.message})`);
+  });
+  const names = await readdir(directory).catch(() => ['']);
+  if (names.length > 0) throw new InvalidOptionError('TARGET', directory, 'a new or empty directory');
+}

@@ -1,0 +1,107 @@
+import { createRequire } from 'node:module';
+import { parseArgs } from 'node:util';
+import { readTextFile } from '../../base/config/node/text-file.js';
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { isQuorateError } from '../../base/core/errors.js';
+import { storeStatus } from '../../services/coordination/embedded/access.js';
+import { parseCommand } from './arguments.js';
+import { helpOf } from './help.js';
+import { runJournalCommand } from './journal.js';
+import { UsageError, type Streams } from './shell.js';
+import {
+  isStoreCommand,
+  LOCK_OPTIONS,
+  parseStoreCommand,
+  START_OPTIONS,
+  type StoreCommand,
+} from './store/arguments.js';
+import { runMember, statusText } from './store/cluster.js';
+import { connectTo } from './store/connect.js';
+import { runKeyCommand } from './store/keys.js';
+import { runLocked } from './store/locked-command.js';
+import { isSuperviseCommand, parseSuperviseCommand, SUPERVISE_OPTIONS } from './supervise/arguments.js';
+import { runSuperviseCommand } from './supervise/run.js';
+import { parseTransactionCommand, TRANSACTION_OPTIONS } from './transactions/arguments.js';
+import { runTransactionCommand } from './transactions/run.js';
+
+/**
+ * Runs one command and resolves to its exit code: 0 as wished, 1 what was checked does not hold or could not be done,
+ * 2 the call or its input is wrong.
+ */
+export async function runCommand(args: readonly string[], streams: Streams): Promise<number> {
+  try {
+    const call = commandFirst(args);
+    if (isStoreCommand(call)) return await runStoreCommand(parseStoreCommand(call, process.env), streams);
+    if (call[0] === 'transactions')
+      return await runTransactionCommand(parseTransactionCommand(call, process.env), streams);
+    if (isSuperviseCommand(call)) return await runSuperviseCommand(parseSuperviseCommand(call), streams);
+    const command = parseCommand(args);
+    if (command.type === 'help') streams.out(helpOf(command.topic));
+    else if (command.type === 'version') streams.out(`${await version()}\n`);
+    else await runJournalCommand(command, streams);
+    return 0;
+  } catch (error) {
+    return fail(error, args.includes('--json'), streams);
+  }
+}
+
+/** The same call with its command first: options may stand before it. */
+function commandFirst(args: readonly string[]): readonly string[] {
+  const options = {
+    ...START_OPTIONS,
+    ...LOCK_OPTIONS,
+    ...TRANSACTION_OPTIONS,
+    ...SUPERVISE_OPTIONS,
+    'as-new-cluster': { type: 'string' },
+  } as const;
+  const { tokens } = parseArgs({ args: [...args], options, strict: false, allowPositionals: true, tokens: true });
+  const at = tokens.find(({ kind }) => kind !== 'option')?.index ?? 0;
+  return [...args.slice(at, at + 1), ...args.slice(0, at), ...args.slice(at + 1)];
+}
+
+/** The file is as far from here in the sources as it is from the program that is built of them. */
+async function version(): Promise<string> {
+  const text = await readTextFile(createRequire(import.meta.url).resolve('quorate/package.json'));
+  return (JSON.parse(text) as { readonly version: string }).version;
+}
+
+function fail(error: unknown, json: boolean, { out, error: tell }: Streams): number {
+  const text = error instanceof Error ? error.message : String(error);
+  const code = isQuorateError(error) ? error.code : error instanceof UsageError ? 'usage' : 'error';
+  const message = isQuorateError(error) ? `${text} [${code}]` : text;
+  const { path, offset } = Object(error) as { path?: unknown; offset?: unknown };
+  const place = { path: typeof path === 'string' ? path : null, offset: typeof offset === 'number' ? offset : null };
+  tell(`quorate: ${message}\n`);
+  if (json) out(`${JSON.stringify({ ok: false, code, ...place, message })}\n`);
+  if (isQuorateError(error)) return meaningOf(error).exit ?? 1;
+  return error instanceof UsageError ? 2 : 1;
+}
+
+/** Runs a command that uses a store. Returns the exit code. */
+async function runStoreCommand(command: StoreCommand, { out, error }: Streams): Promise<number> {
+  if (command.type === 'help') {
+    out(helpOf(command.topic));
+    return 0;
+  }
+  if (command.type === 'start') {
+    await runMember(command, out);
+    return 0;
+  }
+  const store = await connectTo(command.store);
+  try {
+    switch (command.type) {
+      case 'status': {
+        const status = await storeStatus(store);
+        out(command.json ? `${JSON.stringify(status)}\n` : statusText(status));
+        return 0;
+      }
+      case 'lock':
+      case 'elect':
+        return await runLocked(store, command, error);
+      default:
+        return await runKeyCommand(store, command, out);
+    }
+  } finally {
+    await store.close();
+  }
+}

@@ -1,0 +1,60 @@
+import { createServer, type Server } from 'node:http';
+import { once } from 'node:events';
+import { parseAddress } from '../../../base/core/address.js';
+import type { StoreMember } from '../../../services/coordination/embedded/replica.js';
+import type { StoreStatus } from '../../../services/coordination/embedded/service.js';
+import { etcdGateway } from '../../../services/coordination/etcd-gateway/gateway.js';
+import { openStore } from '../../../services/coordination/node/member.js';
+import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
+import { readJournalKeys } from '../journal-keys.js';
+import { untilSignal } from '../shell.js';
+import { table } from '../text.js';
+import type { StoreCommand } from './arguments.js';
+import { secretOf } from './connect.js';
+
+type StartCommand = Extract<StoreCommand, { readonly type: 'start' }>;
+
+/** Runs a member until a signal ends it. */
+export async function runMember(call: StartCommand, print: (text: string) => void): Promise<void> {
+  const tell = (data: object, text: string): void => print(call.json ? `${JSON.stringify(data)}\n` : `${text}\n`);
+  const stopped = untilSignal();
+  const { id, directory, keys, join, store: choice, listen } = call;
+  const member = await openStore({
+    id,
+    directory,
+    join,
+    members: choice.members,
+    ...(await secretOf(choice)),
+    ...(keys !== null && { encryption: await readJournalKeys(keys) }),
+    ...(listen !== null && { listen: parseAddress('--listen', listen) }),
+  });
+  try {
+    const gateway = call.etcdPort === null ? null : await serveGateway(member, call.etcdPort);
+    tell({ id, state: 'started' }, `${id} listens on ${listen ?? choice.members[id]}; waiting for the others`);
+    member.node.on('leader', (leader) => tell({ id, leader }, leader === null ? 'no member leads' : `${leader} leads`));
+    if (!stopped.aborted) await once(stopped, 'abort');
+    gateway?.closeAllConnections();
+    gateway?.close();
+  } finally {
+    await member.close();
+  }
+  tell({ id, state: 'stopped' }, `${id} has stopped`);
+}
+
+/** On loopback alone: the gateway lets everyone read and write who reaches it. */
+async function serveGateway(member: StoreMember, port: number): Promise<Server> {
+  const server = createServer(fetchListener(etcdGateway(member)));
+  server.listen(port, '127.0.0.1');
+  await once(server, 'listening');
+  return server;
+}
+
+/** How the store is, for people. */
+export function statusText({ leader, members, problems, revision, keys, leases, bytes }: StoreStatus): string {
+  const rows = members.map(({ id, address, voter, lag, silentMs }) => {
+    const role = id === leader ? 'leads' : voter ? 'follows' : 'learns';
+    return [id, role, address ?? '', id === leader ? '' : `${lag} entries behind, heard ${silentMs} ms ago`];
+  });
+  const sizes = `revision ${revision}, ${keys} keys, ${leases} leases, ${bytes} bytes`;
+  return table(rows) + [sizes, ...problems.map((problem) => `PROBLEM ${problem}`), ''].join('\n');
+}

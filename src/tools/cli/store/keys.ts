@@ -1,0 +1,63 @@
+import type { Entry } from '../../../services/coordination/entry.js';
+import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';
+import { untilSignal } from '../shell.js';
+import type { StoreCommand } from './arguments.js';
+
+type KeyCommand = Extract<StoreCommand, { readonly type: 'get' | 'put' | 'delete' | 'list' | 'watch' }>;
+
+/** Runs a command of `quorate kv`. Returns the exit code: 1 when there is no such key. */
+export async function runKeyCommand(
+  store: CoordinationStore,
+  { type, key, value, json }: KeyCommand,
+  print: (text: string) => void,
+): Promise<number> {
+  const tell = (data: object, text: string): void => print(json ? `${JSON.stringify(data)}\n` : text);
+  switch (type) {
+    case 'get': {
+      const entry = await store.get(key);
+      if (entry === null) tell({ key, value: null }, '');
+      else tell(plain(entry), `${entry.text}\n`);
+      return entry === null ? 1 : 0;
+    }
+    case 'put': {
+      const revision = await store.put(key, value);
+      tell({ key, revision: String(revision) }, '');
+      return 0;
+    }
+    case 'delete': {
+      const deleted = await store.delete(key);
+      tell({ key, deleted }, '');
+      return deleted ? 0 : 1;
+    }
+    case 'list': {
+      for (const entry of (await store.list(key)).entries) tell(plain(entry), `${entry.key}\t${entry.text}\n`);
+      return 0;
+    }
+    case 'watch': {
+      const signal = untilSignal();
+      try {
+        for await (const event of store.watch(key, { signal })) tell(plainEvent(event), eventText(event));
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      }
+      return 0;
+    }
+  }
+}
+
+function plain({ key, text, revision }: Entry): object {
+  return { key, value: text, revision: String(revision) };
+}
+
+function plainEvent(event: WatchEvent): object {
+  if (event.type === 'put') return { type: 'put', ...plain(event.entry) };
+  const revision = String(event.revision);
+  if (event.type === 'delete') return { type: 'delete', key: event.key, revision };
+  return { type: 'resync', entries: event.entries.map(plain), revision };
+}
+
+function eventText(event: WatchEvent): string {
+  if (event.type === 'put') return `put\t${event.entry.key}\t${event.entry.text}\n`;
+  if (event.type === 'delete') return `delete\t${event.key}\n`;
+  return event.entries.map(({ key, text }) => `is\t${key}\t${text}\n`).join('');
+}

@@ -1,0 +1,139 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { constants, hostname } from 'node:os';
+import { meaningOf } from '../../../base/core/error-meaning.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { systemClock } from '../../../base/core/system.js';
+import { onAbort, waitAtMost, withAnySignal } from '../../../base/waiting/index.js';
+import type { Grant } from '../../../services/coordination/recipes/grant.js';
+import { Mutex } from '../../../services/coordination/recipes/mutex.js';
+import type { CoordinationStore } from '../../../services/coordination/store.js';
+import { untilSignal } from '../shell.js';
+import type { StoreCommand } from './arguments.js';
+
+type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
+
+/** As `flock` and `timeout` have them. */
+const EXIT = { busy: 1, lost: 75, notFound: 127, signal: 128 } as const;
+
+/**
+ * Runs a command while a lock is held, with the token in its environment, and ends it when the lock is lost. `elect` does so again and
+ * again, until the command ends by itself.
+ *
+ * @returns the exit code of the command; 75 when the lock was lost
+ */
+export async function runLocked(
+  store: CoordinationStore,
+  call: LockCommand,
+  tell: (text: string) => void,
+): Promise<number> {
+  const stopped = untilSignal();
+  const owner = `process ${process.pid} on ${hostname()}`;
+  const name = call.type === 'elect' ? `election/${call.name}` : call.name;
+  const onError = (error: unknown): void => {
+    if (meaningOf(error).kind !== 'outdated') tell(`quorate: WARNING: ${reasonOf(error)}\n`); // a loss is told below
+  };
+  const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner, onError });
+  for (;;) {
+    let grant: Grant;
+    try {
+      grant = await mutex.lock({ timeoutMs: call.waitMs, signal: stopped });
+    } catch (error) {
+      if (stopped.aborted) return EXIT.signal + constants.signals[stopped.reason as NodeJS.Signals];
+      if (!isQuorateError(error, 'timeout') || error.cause !== undefined) throw error; // with a cause, the store is to blame
+      const holder = await mutex.holder();
+      tell(`quorate: another process holds ${call.name}${holder?.owner ? `: ${holder.owner}` : ''}\n`);
+      return EXIT.busy;
+    }
+    const code = await runUnder(grant, call, stopped, tell);
+    await grant.release();
+    if (code !== EXIT.lost) return code;
+    tell(`quorate: ${call.name} was lost, and ${call.command[0]} ended\n`);
+    if (call.type === 'lock' || stopped.aborted) return code;
+  }
+}
+
+async function runUnder(
+  grant: Grant,
+  { command: [file, ...args], name, ttlMs, graceMs }: LockCommand,
+  stopped: AbortSignal,
+  tell: (text: string) => void,
+): Promise<number> {
+  const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
+  // With a process group of its own all that it started ends with it; a terminal, though, talks to one group only.
+  const ownGroup = process.stdin.isTTY !== true;
+  // A lock is renewed after a third of its TTL, so it outlives this process by more than half of that.
+  const watchdog = startWatchdog(Math.min(graceMs, ttlMs / 2), ({ message }) =>
+    tell(`quorate: WARNING: ${file} will run on if this process is killed: ${message}\n`),
+  );
+  try {
+    const child = spawn(file!, args, { stdio: 'inherit', env, detached: ownGroup });
+    if (child.pid !== undefined) watchdog.watch(ownGroup ? -child.pid : child.pid);
+    const ended = exitOf(child);
+    const end = (): void => void endChild(child, ownGroup, ended, graceMs);
+    const code = await withAnySignal([grant.signal, stopped], (over) => {
+      if (over.aborted) end();
+      return ended.finally(onAbort(over, end));
+    });
+    return grant.signal.aborted ? EXIT.lost : code;
+  } finally {
+    watchdog.dismiss();
+  }
+}
+
+async function exitOf(child: ChildProcess): Promise<number> {
+  try {
+    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
+    return code ?? EXIT.signal + constants.signals[signal!];
+  } catch (error) {
+    process.stderr.write(`quorate: ${(error as Error).message}\n`);
+    return EXIT.notFound;
+  }
+}
+
+async function endChild(
+  child: ChildProcess,
+  ownGroup: boolean,
+  ended: Promise<unknown>,
+  graceMs: number,
+): Promise<void> {
+  const send = (signal: NodeJS.Signals): void => {
+    try {
+      if (ownGroup && child.pid !== undefined) process.kill(-child.pid, signal);
+      else child.kill(signal);
+    } catch {
+      // It has ended.
+    }
+  };
+  send('SIGTERM');
+  await waitAtMost({ clock: systemClock, timeoutMs: graceMs }, ended);
+  send('SIGKILL'); // also what it has left behind
+}
+
+/** Ends a command when this process dies without a chance to do so, as by SIGKILL. */
+interface Watchdog {
+  /** @param target - as `kill` takes it: a process, or a group if below 0 */
+  watch(target: number): void;
+  /** Lets it end, and leave the command alone. */
+  dismiss(): void;
+}
+
+/** Reads its target, and then a line that dismisses it. The system closes the pipe when this process dies: then that line is missing. */
+const SCRIPT = `read target && [ -n "$target" ] && ! read _ && kill -s TERM -- "$target" && { sleep "$1"; kill -s KILL -- "$target"; }`;
+
+/**
+ * Starts a shell as a watchdog, in a process group of its own: what kills the group of this process does not reach it.
+ *
+ * @param graceMs - the time between SIGTERM and SIGKILL
+ */
+function startWatchdog(graceMs: number, onError: (error: Error) => void): Watchdog {
+  const args = ['-c', SCRIPT, 'quorate-watchdog', (graceMs / 1000).toFixed(3)];
+  const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  shell.on('error', onError);
+  shell.stdin.on('error', () => {}); // it has not started, or was killed
+  return {
+    watch: (target) => void shell.stdin.write(`${target}\n`),
+    dismiss: () => void shell.stdin.end('\n'),
+  };
+}

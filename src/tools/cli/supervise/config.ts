@@ -1,0 +1,153 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { dirname, resolve } from 'node:path';
+import { parseJson } from '../../../base/config/node/json.js';
+import { LineError } from '../../../base/config/node/lines.js';
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { checkList, checkRecord, nearest, pickOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { AGENT_KEYS, PROGRAM_KEYS, type AgentOptions, type ProgramOptions } from '../../supervisor/agent/options.js';
+import { WAITS_KEYS } from '../../supervisor/restarts/growing-waits.js';
+import { GIVE_UP_KEYS } from '../../supervisor/restarts/intensity.js';
+import { ROLLOUT_KEYS } from '../../supervisor/rollout/rollout.js';
+import type { Gate } from '../../supervisor/rollout/upgrades.js';
+import type { FleetChoice } from './fleet.js';
+
+/** The file that `quorate supervise` reads: options of `openAgent`, with paths from the folder of the file, a command as gate, and a fleet. */
+interface ConfigFile extends Omit<AgentOptions, 'gate'> {
+  readonly gate?: readonly string[];
+  readonly fleet?: FleetChoice;
+}
+
+/** What a configuration says. */
+export interface Configuration {
+  readonly options: AgentOptions;
+  /** Who gives the agent its programs; `null`: the configuration. */
+  readonly fleet: FleetChoice | null;
+}
+
+/** As `EX_TEMPFAIL`. */
+const UNKNOWN_CODE = 75;
+
+/** The keys of each part of a configuration. */
+const TOP_KEYS = `${AGENT_KEYS} fleet`;
+const PARTS = {
+  rollout: ROLLOUT_KEYS,
+  waits: WAITS_KEYS,
+  giveUp: GIVE_UP_KEYS,
+  fleet: 'name host store members secretFile',
+};
+
+/** Where an option belongs that stands elsewhere. */
+const PLACES = [
+  [TOP_KEYS, 'beside programs'],
+  [PROGRAM_KEYS, 'in a program'],
+  [ROLLOUT_KEYS, 'in rollout'],
+  [WAITS_KEYS, 'in waits'],
+  [GIVE_UP_KEYS, 'in giveUp'],
+] as const;
+
+type Warn = (text: string) => void;
+
+/**
+ * Reads a configuration.
+ *
+ * @param warn - gets each key that no agent reads
+ * @throws InvalidOptionError; QuorateError with code `unknown-option` for a misspelt `fleet.secretFile`
+ */
+export async function readConfig(path: string, warn: Warn): Promise<Configuration> {
+  const folder = dirname(resolve(path));
+  const file = await readJsonFile('CONFIG', path, warn);
+  if (!isObject(file))
+    throw new InvalidOptionError('CONFIG', path, 'a file with an object that has directory and programs');
+  const config = withKnownKeys(file, warn);
+  const { gate, fleet = null, programs, versions, directory, ...others } = config;
+  if ((programs === undefined) === (fleet === null))
+    throw new InvalidOptionError('programs', programs, 'set, or else fleet, which gives the agent its programs');
+  const options = {
+    ...others,
+    directory: typeof directory === 'string' ? resolve(folder, directory) : directory,
+    ...(programs !== undefined && { programs: programsIn(programs, versions === undefined ? folder : null, folder) }),
+    ...(versions !== undefined && { versions: typeof versions === 'string' ? resolve(folder, versions) : versions }),
+    ...(gate !== undefined && { gate: commandGate(checkList('gate', gate, 'words'), folder) }),
+  };
+  return { options, fleet };
+}
+
+/** @param home - where programs run that do not say it; `null`: in the folder of their version */
+function programsIn(
+  programs: Readonly<Record<string, ProgramOptions>>,
+  home: string | null,
+  folder: string,
+): Readonly<Record<string, ProgramOptions>> {
+  const entries = checkRecord('programs', programs, 'an object with a program for each name');
+  const placed = entries.map(([name, program]): [string, ProgramOptions] => {
+    if (!isObject(program)) return [name, program];
+    const cwd = typeof program.cwd === 'string' ? resolve(folder, program.cwd) : (program.cwd ?? home);
+    return [name, cwd === null ? program : { ...program, cwd }];
+  });
+  return Object.fromEntries(placed);
+}
+
+/** Reads JSON as a person saved it. @throws InvalidOptionError, which names the line of a mistake */
+export async function readJsonFile(option: string, path: string, warn: Warn): Promise<unknown> {
+  let text = '';
+  try {
+    text = await readTextFile(path);
+    return parseJson(text).values;
+  } catch (error) {
+    const reason = `${error instanceof LineError ? `line ${error.line}: ` : ''}${reasonOf(error)}`;
+    try {
+      const value: unknown = JSON.parse(text); // valid JSON works, also with a name that is there twice
+      warn(`${path}, ${reason}`);
+      return value;
+    } catch {
+      throw new InvalidOptionError(option, path, `a file with JSON (${reason})`);
+    }
+  }
+}
+
+/** Leaves out what no agent reads, so that `openAgent` does not warn a second time. */
+function withKnownKeys(file: object, warn: Warn): ConfigFile {
+  const known = (path: string, part: unknown, keys: string): unknown => {
+    if (!isObject(part)) return part;
+    const names = keys.split(/\s+/);
+    for (const name of Object.keys(part)) if (!names.includes(name)) warn(ignoredText(path, name, names, part));
+    return pickOptions(part, keys);
+  };
+  const config = known('', file, TOP_KEYS) as Record<string, unknown>;
+  const programs = isObject(config.programs) ? (config.programs as Record<string, unknown>) : {};
+  for (const name in programs) programs[name] = known(`programs.${name}.`, programs[name], PROGRAM_KEYS);
+  for (const [name, keys] of Object.entries(PARTS))
+    if (name in config) config[name] = known(`${name}.`, config[name], keys);
+  return config as unknown as ConfigFile;
+}
+
+/** @throws QuorateError with code `unknown-option` where the store would be used without its secret */
+function ignoredText(path: string, name: string, names: readonly string[], part: object): string {
+  const meant = nearest(name, names);
+  if (meant === 'secretFile' && !(meant in part))
+    throw new QuorateError('unknown-option', `${path}${name} is not an option; did you mean secretFile?`);
+  const place = PLACES.find(([keys]) => keys.split(/\s+/).includes(name))?.[1];
+  const unknown = `there is no such option${meant === undefined ? '' : `; did you mean ${meant}?`}`;
+  return `${path}${name} is ignored: ${place === undefined ? unknown : `it belongs ${place}`}`;
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && isPlain(value);
+}
+
+/** A command that says with its exit code how a version is: 0 good, 1 bad, 75 unknown; anything else is a failure of the command. */
+function commandGate([file = '', ...args]: readonly string[], cwd: string): Gate {
+  return async (version, signal) => {
+    const env = { ...process.env, QUORATE_VERSION: version };
+    const child = spawn(file, args, { cwd, env, signal, stdio: ['ignore', 'ignore', 'inherit'] });
+    const [code] = (await once(child, 'exit')) as [number | null];
+    if (code === 0 || code === 1 || code === UNKNOWN_CODE) return code === 0 ? 'good' : code === 1 ? 'bad' : 'unknown';
+    throw new Error(
+      `${file} ended with ${code === null ? 'a signal' : `code ${code}`}, not with 0, 1 or ${UNKNOWN_CODE}`,
+    );
+  };
+}

@@ -1,0 +1,131 @@
+import type { CommitDecision } from '../../../services/transaction/commit/participant.js';
+import { parseOptions, shown, wrong } from '../shell.js';
+import { memberOf } from '../store/arguments.js';
+
+export const TRANSACTION_OPTIONS = {
+  database: { type: 'string' },
+  table: { type: 'string' },
+  member: { type: 'string', multiple: true },
+  node: { type: 'string', multiple: true },
+  cluster: { type: 'string' },
+  group: { type: 'string' },
+  'secret-file': { type: 'string' },
+  stuck: { type: 'boolean' },
+  limit: { type: 'string' },
+  reason: { type: 'string' },
+  json: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+} as const;
+
+/** Where transactions are kept. */
+export interface PlaceChoice {
+  /** An address such as `postgres://HOST/DATABASE` or `sqlite:FILE`; `null` for members of a replicated store. */
+  readonly database: string | null;
+  readonly table: string;
+  /** The members of a replicated store with their addresses. */
+  readonly members: Readonly<Record<string, string>>;
+  readonly secretFile: string | null;
+}
+
+/** Nodes of atomic commitment. */
+export interface NodeChoice {
+  /** With their addresses. */
+  readonly nodes: Readonly<Record<string, string>>;
+  readonly cluster: string;
+  readonly group: string;
+  readonly secretFile: string | null;
+}
+
+/** What is asked of nodes of atomic commitment. */
+export type NodeCommand = { readonly json: boolean; readonly at: NodeChoice } & (
+  | { readonly type: 'waiting' }
+  | { readonly type: 'end'; readonly id: string; readonly decision: CommitDecision; readonly reason: string }
+);
+
+/** What was asked for. */
+export type TransactionCommand = { readonly json: boolean } & (
+  | { readonly type: 'help' }
+  | { readonly type: 'list'; readonly at: PlaceChoice; readonly stuck: boolean; readonly limit: number }
+  | { readonly type: 'show'; readonly at: PlaceChoice; readonly id: string }
+  | ChangeCommand
+  | NodeCommand
+);
+
+/** What changes a transaction. */
+export interface ChangeCommand {
+  readonly json: boolean;
+  readonly type: 'retry' | 'abort' | 'settle';
+  readonly at: PlaceChoice;
+  readonly id: string;
+  /** Why it is aborted. */
+  readonly reason: string | undefined;
+}
+
+/** Understands the command lines that begin with `transactions`. @throws UsageError */
+export function parseTransactionCommand(args: readonly string[], environment: NodeJS.ProcessEnv): TransactionCommand {
+  const { values, positionals } = parseOptions(args.slice(1), TRANSACTION_OPTIONS);
+  const { json = false, stuck, limit, reason } = values;
+  if (values.help === true) return { type: 'help', json };
+  const [verb = 'list', ...ids] = positionals;
+  if (values.node !== undefined) return nodeCommand(verb, ids, values, values.node);
+  if ((values.cluster ?? values.group) !== undefined) throw wrong('--cluster and --group belong to --node');
+  if (verb !== 'list' && (stuck ?? limit) !== undefined) throw wrong('--stuck and --limit belong to the list');
+  if (verb !== 'abort' && reason !== undefined) throw wrong('--reason belongs to abort');
+  switch (verb) {
+    case 'list':
+      if (ids.length > 0) throw wrong(`transactions list takes options only, found ${ids.map(shown).join(' ')}`);
+      return { type: verb, json, at: placeChoice(values, environment), stuck: stuck ?? false, limit: limitOf(limit) };
+    case 'show':
+      return { type: verb, json, at: placeChoice(values, environment), id: idOf(verb, ids) };
+    case 'retry':
+    case 'abort':
+    case 'settle':
+      return { type: verb, json, at: placeChoice(values, environment), id: idOf(verb, ids), reason };
+    default:
+      if (verb === 'commit')
+        throw wrong('commit belongs to --node; transactions of a store go on by themselves, or by retry');
+      throw wrong(`transactions takes show, retry, abort, settle or nothing, found ${shown(verb)}`);
+  }
+}
+
+type Values = ReturnType<typeof parseOptions<typeof TRANSACTION_OPTIONS>>['values'];
+
+function nodeCommand(verb: string, ids: readonly string[], values: Values, nodes: readonly string[]): NodeCommand {
+  const { cluster, group = 'two-phase-commit', reason, json = false, 'secret-file': secretFile = null } = values;
+  if ((values.database ?? values.table ?? values.member) !== undefined)
+    throw wrong('--node names nodes of atomic commitment, which have no --database, --table or --member');
+  if (cluster === undefined) throw wrong('--node needs --cluster: the name that the transports of the nodes have');
+  const at = { nodes: Object.fromEntries(nodes.map((node) => memberOf(node, '--node'))), cluster, group, secretFile };
+  if (verb === 'list' && ids.length === 0) return { type: 'waiting', json, at };
+  if (verb !== 'commit' && verb !== 'abort')
+    throw wrong(`transactions takes commit, abort or nothing with --node, found ${shown(verb)}`);
+  if (reason === undefined) throw wrong(`transactions ${verb} needs --reason with --node: it is kept for audits`);
+  return { type: 'end', json, at, id: idOf(verb, ids), decision: verb === 'commit' ? 'committed' : 'aborted', reason };
+}
+
+/** Options come before the environment. */
+function placeChoice(values: Values, { QUORATE_DATABASE }: NodeJS.ProcessEnv): PlaceChoice {
+  const { database, table, member = [], 'secret-file': secretFile = null } = values;
+  const members = Object.fromEntries(member.map((text) => memberOf(text)));
+  if (member.length > 0) {
+    if ((database ?? table) !== undefined)
+      throw wrong('--member names a replicated store, which has no --database or --table');
+    return { database: null, table: '', members, secretFile };
+  }
+  if (secretFile !== null) throw wrong('--secret-file belongs to --member');
+  const address = database ?? QUORATE_DATABASE;
+  if (address !== undefined) return { database: address, table: table ?? 'quorate_transactions', members, secretFile };
+  throw wrong('no store is given: use --database postgres://HOST/DATABASE, or --member ID=HOST:PORT for each member');
+}
+
+function idOf(verb: string, ids: readonly string[]): string {
+  const [id] = ids;
+  if (id !== undefined && id !== '' && ids.length === 1) return id;
+  throw wrong(`transactions ${verb} takes one id, found ${ids.map(shown).join(' ') || 'nothing'}`);
+}
+
+function limitOf(text = '100'): number {
+  const limit = Number(text);
+  if (Number.isInteger(limit) && limit >= 1 && limit <= 1_000_000) return limit;
+  throw wrong(`--limit must be a whole number from 1 to 1000000, found ${shown(text)}`);
+}

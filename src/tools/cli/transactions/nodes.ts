@@ -1,0 +1,98 @@
+import { hostname, userInfo } from 'node:os';
+import { QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { openTcpTransport } from '../../../io/transport/tcp.js';
+import { CommitOperator, type CommitNodeReport } from '../../../services/transaction/commit/operator.js';
+import { secretOf } from '../store/connect.js';
+import { table } from '../text.js';
+import type { NodeCommand } from './arguments.js';
+import { oneLine } from './text.js';
+
+/** What the nodes said that answered, and why the others did not. */
+interface Reports {
+  readonly found: ReadonlyMap<string, CommitNodeReport>;
+  readonly silent: ReadonlyMap<string, string>;
+}
+
+/** Shows or ends transactions at nodes of atomic commitment. Returns the exit code. */
+export async function runNodeCommand(command: NodeCommand, print: (text: string) => void): Promise<number> {
+  const { nodes: addresses, cluster, group } = command.at;
+  const id = `operator-${crypto.randomUUID()}`;
+  const transport = await openTcpTransport({ id, cluster, listen: null, addresses, ...(await secretOf(command.at)) });
+  try {
+    await using operator = new CommitOperator(transport, { group });
+    const reports = await ask(operator, Object.keys(addresses));
+    if (command.type === 'end') await end(operator, command, reports, print);
+    else if (command.json) for (const line of linesOf(reports)) print(`${JSON.stringify(line)}\n`);
+    else print(textOf(reports));
+    return reports.silent.size === 0 ? 0 : 1;
+  } finally {
+    await transport.close();
+  }
+}
+
+async function ask(operator: CommitOperator, nodes: readonly string[]): Promise<Reports> {
+  const found = new Map<string, CommitNodeReport>();
+  const silent = new Map<string, string>();
+  const askOne = (node: string): Promise<unknown> =>
+    operator.report(node).then(
+      (report) => found.set(node, report),
+      (error: unknown) => silent.set(node, reasonOf(error)),
+    );
+  await Promise.all(nodes.map(askOne));
+  return { found, silent };
+}
+
+async function end(
+  operator: CommitOperator,
+  { id, decision, reason, json }: Extract<NodeCommand, { readonly type: 'end' }>,
+  { found, silent }: Reports,
+  print: (text: string) => void,
+): Promise<void> {
+  const inDoubt = [...found.keys()].filter((node) => found.get(node)!.inDoubt.includes(id));
+  if (inDoubt.length === 0) {
+    const others = silent.size === 0 ? '' : `; ${[...silent.keys()].join(', ')} did not answer`;
+    throw new QuorateError(
+      'not-in-doubt',
+      `${id} is not in doubt at ${[...found.keys()].join(', ') || 'any node'}${others}`,
+    );
+  }
+  const by = `${userInfo().username}@${hostname()}: ${reason}`;
+  for (const node of inDoubt) {
+    await operator.settle(node, id, decision, by);
+    print(json ? `${JSON.stringify({ node, id, settled: decision })}\n` : `${id} is ${decision} by hand at ${node}\n`);
+  }
+}
+
+function linesOf({ found, silent }: Reports): object[] {
+  const all = [...found];
+  return [
+    ...all.flatMap(([node, { waiting }]) => waiting.map((one) => ({ type: 'waiting', node, ...one }))),
+    ...all.flatMap(([node, { stuck }]) => stuck.map((one) => ({ type: 'stuck', node, ...one }))),
+    ...all.flatMap(([node, { settlements }]) => settlements.map((one) => ({ type: 'settlement', node, ...one }))),
+    ...Array.from(silent, ([node, reason]) => ({ type: 'silent', node, reason })),
+  ];
+}
+
+function textOf({ found, silent }: Reports): string {
+  const waiting: string[][] = [];
+  const stuck: string[][] = [];
+  const settled: string[][] = [];
+  for (const [node, report] of found) {
+    for (const { transaction, role, waitsFor } of report.waiting)
+      waiting.push([transaction, node, role, waitsFor.join(', ')]);
+    for (const { transaction, decision, attempts, reason } of report.stuck)
+      stuck.push([transaction, node, decision, String(attempts), reason]);
+    for (const { transaction, settled: how, decided, at, reason } of report.settlements)
+      settled.push([transaction, node, how, decided ?? 'not known', new Date(at).toISOString(), reason]);
+  }
+  const part = (head: readonly string[], rows: readonly string[][]): string[] =>
+    rows.length === 0 ? [] : [table([[...head], ...rows.map((row) => row.map(oneLine))])];
+  return [
+    ...(waiting.length === 0 ? ['no transaction waits\n'] : []),
+    ...part(['transaction', 'node', 'role', 'waits for'], waiting),
+    ...part(['transaction', 'node', 'cannot be', 'attempts', 'reason'], stuck),
+    ...part(['transaction', 'node', 'by hand', 'decision', 'time', 'by whom and why'], settled),
+    ...Array.from(silent, ([node, reason]) => `${node} does not answer: ${oneLine(reason)}\n`),
+  ].join('\n');
+}

@@ -1,0 +1,110 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { connect } from '../../../replication/state/node/connect.js';
+import { TransactionOperator } from '../../../services/transaction/coordinator/operator.js';
+import { replicatedTransactions } from '../../../services/transaction/store/replicated.js';
+import { transactionState } from '../../../services/transaction/store/state.js';
+import type {
+  TransactionHistory,
+  TransactionRecord,
+  TransactionStore,
+} from '../../../services/transaction/store/store.js';
+import { TransactionTable } from '../../../services/transaction/store/table.js';
+import { helpOf } from '../help.js';
+import type { Streams } from '../shell.js';
+import { secretOf } from '../store/connect.js';
+import type { ChangeCommand, PlaceChoice, TransactionCommand } from './arguments.js';
+import { openDatabase } from './load.js';
+import { runNodeCommand } from './nodes.js';
+import { historyText, listText, meaningText, outcomeText } from './text.js';
+
+type ListCommand = Extract<TransactionCommand, { readonly type: 'list' }>;
+
+/** Runs a command of `quorate transactions`. Returns the exit code. */
+export async function runTransactionCommand(command: TransactionCommand, { out }: Streams): Promise<number> {
+  if (command.type === 'help') {
+    out(helpOf('transactions'));
+    return 0;
+  }
+  if (command.type === 'waiting' || command.type === 'end') return runNodeCommand(command, out);
+  const { store, close } = await openTransactions(command.at);
+  try {
+    const operator = new TransactionOperator(store);
+    if (command.type === 'list') await list(operator, command, out);
+    else if (command.type === 'show') {
+      const history = await find(operator, command.id);
+      out(command.json ? `${JSON.stringify(history)}\n` : historyText(history));
+    } else await change(operator, command, out);
+    return 0;
+  } catch (error) {
+    if (!isQuorateError(error, 'missing-table')) throw error;
+    const remedy = 'name that of your coordinators with --table, or create it with store.createTables()';
+    throw new QuorateError('missing-table', `the database has no table ${command.at.table}; ${remedy}`, {
+      cause: error,
+    });
+  } finally {
+    await close();
+  }
+}
+
+/** Prints open transactions, the stuck ones first, and how many there are of each name. */
+async function list(
+  operator: TransactionOperator,
+  { stuck, limit, json }: ListCommand,
+  print: (text: string) => void,
+): Promise<void> {
+  const found = new Map<string, TransactionRecord>();
+  for (const record of await operator.list({ stuck: true, limit })) found.set(record.id, record);
+  if (!stuck) for (const record of await operator.list({ limit })) found.set(record.id, record);
+  const records = [...found.values()].slice(0, limit);
+  const counts = await operator.count();
+  if (!json) {
+    print(listText(records, counts, stuck));
+    return;
+  }
+  const lines = [
+    ...records.map(({ input: _, output: __, ...record }) => ({ type: 'transaction', ...record })),
+    ...counts.map((count) => ({ type: 'total', ...count })),
+  ];
+  for (const line of lines) print(`${JSON.stringify(line)}\n`);
+}
+
+/** Changes a transaction. Says before what that means, and afterwards what came of it. */
+async function change(
+  operator: TransactionOperator,
+  { type, id, reason, json }: ChangeCommand,
+  print: (text: string) => void,
+): Promise<void> {
+  const before = await find(operator, id);
+  if (type === 'retry' && before.dueInMs === null)
+    throw new QuorateError('ended', `transaction ${id} is ${before.state}: there is nothing to retry`);
+  if (!json) print(meaningText(type, before));
+  await (type === 'abort' ? operator.abort(id, reason) : operator[type](id));
+  const { name, state } = (await operator.get(id)) ?? before;
+  const changed = type === 'retry' ? before.owner === null : state !== before.state;
+  print(json ? `${JSON.stringify({ id, name, state, changed })}\n` : outcomeText(type, state, changed));
+}
+
+async function find(operator: TransactionOperator, id: string): Promise<TransactionHistory> {
+  const history = await operator.get(id);
+  if (history !== null) return history;
+  throw new QuorateError(
+    'unknown-transaction',
+    `there is no transaction ${id}; it may have been deleted after its end`,
+  );
+}
+
+/** Opens the store that a call names. @throws UsageError */
+async function openTransactions(choice: PlaceChoice): Promise<{ store: TransactionStore; close: () => unknown }> {
+  const { database: address, table, members } = choice;
+  if (address === null) {
+    const client = await connect({ members, state: transactionState, ...(await secretOf(choice)) });
+    return { store: replicatedTransactions(client.state), close: () => client.close() };
+  }
+  const { database, close } = await openDatabase(address);
+  try {
+    return { store: new TransactionTable(database, { table }), close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}

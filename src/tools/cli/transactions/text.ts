@@ -1,0 +1,95 @@
+import type {
+  TransactionCount,
+  TransactionHistory,
+  TransactionRecord,
+  TransactionState,
+} from '../../../services/transaction/store/store.js';
+import { table } from '../text.js';
+import type { ChangeCommand } from './arguments.js';
+
+/** Open transactions and how many there are of each name, for people. */
+export function listText(
+  records: readonly TransactionRecord[],
+  counts: readonly TransactionCount[],
+  stuck: boolean,
+): string {
+  const all = counts.reduce((sum, count) => sum + (stuck ? count.stuck : count.open), 0);
+  const which = stuck ? 'stuck' : 'open';
+  if (all === 0) return `no transaction is ${which}\n`;
+  const rows = records.map(({ name, id, state, ageMs, attempts, problem }) =>
+    [name, id, state, duration(ageMs), String(attempts), problem ?? ''].map(oneLine),
+  );
+  const totals = counts.map(({ name, open, stuck, oldestMs, overdueMs }) =>
+    [name, String(open), String(stuck), duration(oldestMs), duration(overdueMs)].map(oneLine),
+  );
+  const more = all > records.length ? `${records.length} of ${all} that are ${which}; --limit shows more\n` : '';
+  return [
+    table([['name', 'id', 'state', 'age', 'attempts', 'problem'], ...rows]),
+    more,
+    '\n',
+    table([['name', 'open', 'stuck', 'oldest', 'overdue'], ...totals]),
+  ].join('');
+}
+
+/** A transaction with the results of its steps, for people. */
+export function historyText(history: TransactionHistory): string {
+  const { id, name, state, ageMs, attempts, problem, owner, dueInMs, input, output, steps } = history;
+  const facts = [
+    ['id', id],
+    ['name', name],
+    ['state', state],
+    ['age', duration(ageMs)],
+    ['attempts', String(attempts)],
+    ...(problem === null ? [] : [['problem', problem]]),
+    ...(dueInMs === null ? [] : [['next', nextText(owner, dueInMs)]]),
+    ['input', input],
+    ...(output === null ? [] : [['output', output]]),
+  ];
+  const rows = steps.map(({ name: step, value }) => [step, value].map(oneLine));
+  const results = rows.length === 0 ? 'no step has a result\n' : table([['step', 'result'], ...rows]);
+  return `${table(facts.map((fact) => fact.map(oneLine)))}\n${results}`;
+}
+
+function nextText(owner: string | null, dueInMs: number): string {
+  if (dueInMs <= 0) return `waits for a coordinator, for ${duration(-dueInMs)}`;
+  return owner === null ? `tried again in ${duration(dueInMs)}` : `coordinator ${owner} has it`;
+}
+
+/** What a change means, before it is made. */
+export function meaningText(type: ChangeCommand['type'], { id, name, state, ageMs }: TransactionRecord): string {
+  const meaning = {
+    retry: 'it goes on at once, and its attempts are counted from 0',
+    abort: 'its steps are undone',
+    settle: 'it ends as it was decided, without further attempts: you have done the rest by hand',
+  }[type];
+  return `${type} ${oneLine(name)} ${oneLine(id)}, ${state}, ${duration(ageMs)} old: ${meaning}\n`;
+}
+
+/** What came of a change. */
+export function outcomeText(type: ChangeCommand['type'], state: TransactionState, changed: boolean): string {
+  if (type === 'retry') {
+    return changed
+      ? 'done: the next coordinator that is free takes it\n'
+      : 'nothing changed: a coordinator is working at it\n';
+  }
+  if (!changed) return `nothing changed: it was ${state} before\n`;
+  return state === 'aborting' ? 'done: it is aborting, and coordinators undo its steps\n' : `done: it is ${state}\n`;
+}
+
+const UNITS = [
+  ['days', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1000],
+] as const;
+
+/** A duration in the largest unit of which it has at least two, or in seconds. */
+function duration(ms: number): string {
+  const [unit, size] = UNITS.find(([, size]) => ms >= 2 * size) ?? UNITS[3];
+  return `${Math.floor(ms / size)} ${unit}`;
+}
+
+/** A text from a database, which must neither break a table nor steer a terminal. */
+export function oneLine(text: string): string {
+  return text.replace(/[\s\p{C}]+/gu, ' ');
+}

@@ -1,0 +1,216 @@
+import type { Clock } from '../../base/core/clock.js';
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { withLimit } from '../../base/waiting/index.js';
+import { viewOf, type ClusterView } from './cluster.js';
+import type { CommandRecord, Commands } from './commands.js';
+import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.js';
+import { readLogStatus } from './log-status.js';
+import { failureOf, type NamedPart } from './parts.js';
+import type { PartCommand } from './part.js';
+import type { PeerAnswer, PeerRequest, Peers } from './peers.js';
+import { toJson, type Json } from './to-json.js';
+import type { Tokens } from './tokens.js';
+
+/** What the {@link Api} answers from. */
+export interface ApiParts {
+  readonly parts: ReadonlyMap<string, NamedPart>;
+  readonly tokens: Tokens;
+  readonly commands: Commands;
+  readonly events: EventLog;
+  readonly clock: Clock;
+  /** The other members; `null` where there is no transport to ask them by. */
+  peers(): Peers | null;
+}
+
+interface Answer {
+  readonly status: number;
+  readonly json: unknown;
+}
+
+/** All parts of this process. */
+interface Status {
+  readonly member: NodeId | null;
+  readonly parts: Json;
+}
+
+/** What another member says of itself. */
+interface PeerStatus {
+  readonly parts: Json;
+  readonly events: readonly MemberEvent[];
+}
+
+/** A status that is asked for elsewhere, such as of a disk, has this long. */
+const STATUS_WITHIN_MS = 500;
+
+const outcomes = { done: 200, failed: 409, unknown: 504 } as const satisfies Record<CommandRecord['outcome'], number>;
+
+/** What is answered as JSON: to programs, to the page and to other members. */
+export class Api {
+  readonly #given: ApiParts;
+
+  constructor(given: ApiParts) {
+    this.#given = given;
+  }
+
+  /** @param isFromPeer - whether another member passed the request on */
+  async answer(request: PeerRequest, isFromPeer = false): Promise<PeerAnswer> {
+    try {
+      const { status, json } = await this.#route(request, isFromPeer);
+      return { status, body: JSON.stringify(json) };
+    } catch (error) {
+      const outcome = isQuorateError(error) ? error.outcome : 'unknown';
+      return { status: statusOf(error), body: JSON.stringify({ outcome, error: failureOf(error) }) };
+    }
+  }
+
+  async #route(request: PeerRequest, isFromPeer: boolean): Promise<Answer> {
+    const { method, path, authorization } = request;
+    const who = await this.authorize(authorization);
+    const [first, second, third, ...rest] = path.slice(1).split('/').map(decode);
+    if (first === 'members' && second !== undefined && !isFromPeer) return this.#passOn(second, request);
+    const isCommand = first === 'commands' && third !== undefined && rest.length === 0;
+    if (isCommand && method === 'POST') return this.#command(who, second!, third, request.body);
+    if (isCommand || method !== 'GET')
+      throw new QuorateError('wrong-method', `${path} takes no ${method}; commands take POST`);
+    if (path === '/cluster') return found((await this.#overview(authorization)).clusters);
+    if (path === '/overview') return found(await this.#overview(authorization));
+    if (path === '/status') {
+      const events = isFromPeer && { events: this.#given.events.after(0).slice(-SHARED_EVENTS) };
+      return found({ ...(await this.#status()), ...events });
+    }
+    if (first === 'status' && third === undefined) return found(await this.#statusOf(this.#part(second!)));
+    throw new QuorateError('not-found', `there is nothing at ${path}; see /cluster, /status, /events and /metrics`);
+  }
+
+  /**
+   * Whose token it is; `null` where there are no tokens.
+   *
+   * @throws QuorateError with code `unauthorized`
+   */
+  async authorize(authorization: string | null): Promise<string | null> {
+    const { tokens } = this.#given;
+    const who = await tokens.ownerOf(authorization);
+    if (who !== null || !tokens.exist) return who;
+    throw new QuorateError('unauthorized', 'send the token in the header Authorization: Bearer TOKEN');
+  }
+
+  #part(name: string): NamedPart {
+    const part = this.#given.parts.get(name);
+    if (part !== undefined) return part;
+    const known = [...this.#given.parts.keys()].join(', ') || 'none';
+    throw new QuorateError('not-found', `there is no part ${name}; there are ${known}`);
+  }
+
+  async #command(who: string | null, part: string, command: string, body: string): Promise<Answer> {
+    if (who === null) throw new QuorateError('read-only', 'commands are off: set the option token of the inspection');
+    const [record, result] = await this.#given.commands.run(who, this.#part(part), command, parseBody(body));
+    return { status: outcomes[record.outcome], json: { ...record, result } };
+  }
+
+  async #passOn(member: NodeId, request: PeerRequest): Promise<Answer> {
+    const peers = this.#given.peers();
+    const passed = { ...request, path: request.path.replace(/^\/members\/[^/]*/, '') };
+    const isHere = peers === null || peers.id === member;
+    const { status, body } = isHere ? await this.answer(passed, true) : await peers.ask(member, passed);
+    return { status, json: JSON.parse(body) };
+  }
+
+  /** Parts, by default all, with what operators can have them do. */
+  async #status(named: Iterable<NamedPart> = this.#given.parts.values()): Promise<Status> {
+    const parts = Array.from(named, async (part) => [part.name, await this.#describe(part)]);
+    return { member: this.#given.peers()?.id ?? null, parts: Object.fromEntries(await Promise.all(parts)) as Json };
+  }
+
+  async #describe(named: NamedPart): Promise<Json> {
+    try {
+      const { kind, commands, verdict } = named.require();
+      const status = await this.#statusOf(named);
+      const said = verdict?.() ?? null;
+      return {
+        kind,
+        ...(said && { verdict: toJson(said) }),
+        status,
+        ...(this.#given.tokens.exist && { commands: describe(commands) }),
+      };
+    } catch (error) {
+      return { kind: named.part?.kind ?? 'other', error: failureOf(error) };
+    }
+  }
+
+  async #statusOf(named: NamedPart): Promise<Json> {
+    const limit = { clock: this.#given.clock, timeoutMs: STATUS_WITHIN_MS, what: `status() of ${named.name}` };
+    return toJson(await withLimit(limit, () => named.require().status()));
+  }
+
+  /** How each cluster is that a part belongs to, and all parts. For the page, since a request costs more than its answer. */
+  async #overview(
+    authorization: string | null,
+  ): Promise<{ readonly clusters: ClusterView[]; readonly status: Status }> {
+    const logs = [...this.#given.parts.values()].filter(({ part }) => part?.kind === 'log');
+    const before = (await this.#status(logs)).parts;
+    const members = logs.flatMap(({ name }) => Object.keys(readLogStatus(before, name)?.addresses ?? {}));
+    const others = await this.#ask([...new Set(members)], { method: 'GET', path: '/status', authorization, body: '' });
+    const status = await this.#status(); // it may have changed while the others were asked
+    const clusters = logs.flatMap(({ name }) => {
+      const own = readLogStatus(status.parts, name);
+      if (own === null) return [];
+      const answers = others.flatMap((answer) => readLogStatus(answer.parts, name) ?? []);
+      return [{ ...viewOf(name, own, answers), events: others.flatMap(({ events }) => events) }];
+    });
+    return { clusters, status };
+  }
+
+  /** What the other members say, as far as they answer: why one does not, the leader knows. */
+  async #ask(members: readonly NodeId[], request: PeerRequest): Promise<readonly PeerStatus[]> {
+    const peers = this.#given.peers();
+    if (peers === null) return [];
+    const others = members.filter((member) => member !== peers.id);
+    const answers = others.map(async (member) => {
+      const { status, body } = await peers.ask(member, request);
+      if (status !== 200) return undefined;
+      const { parts = null, events } = Object(JSON.parse(body)) as Readonly<Record<string, Json>>;
+      return { parts, events: readEvents(member, events) };
+    });
+    const settled = await Promise.allSettled(answers);
+    return settled.flatMap((answer) => (answer.status === 'fulfilled' ? (answer.value ?? []) : []));
+  }
+}
+
+function found(json: unknown): Answer {
+  return { status: 200, json };
+}
+
+/** What can be said of commands, with the values that their arguments may have now. */
+function describe(commands: Readonly<Record<string, PartCommand>>): Json {
+  const available = Object.entries(commands).filter(([, { isAvailable }]) => isAvailable?.() !== false);
+  const described = available.map(([name, { description, args = {} }]) => {
+    const shown = Object.entries(args).map(([arg, { choices, ...rest }]) => [arg, { ...rest, choices: choices?.() }]);
+    return [name, { description, args: Object.fromEntries(shown) as object }];
+  });
+  return toJson(Object.fromEntries(described));
+}
+
+function decode(segment: string): string {
+  try {
+    return decodeURIComponent(segment);
+  } catch {
+    return segment;
+  }
+}
+
+/** @throws QuorateError with code `malformed` */
+function parseBody(text: string): unknown {
+  try {
+    return text === '' ? {} : JSON.parse(text);
+  } catch (cause) {
+    throw new QuorateError('malformed', 'the body is not JSON', { cause });
+  }
+}
+
+/** 502 for what is known to have failed at another member, such as one that is not there. */
+function statusOf(error: unknown): number {
+  if (!isQuorateError(error)) return 500;
+  return meaningOf(error).inspection ?? (error.outcome === 'failed' ? 502 : 504);
+}

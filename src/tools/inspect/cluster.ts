@@ -1,0 +1,139 @@
+import type { NodeId } from '../../base/core/node-id.js';
+import type { MemberProblem } from '../../replication/log/problems.js';
+import type { MemberEvent } from './events.js';
+import type { Verdict } from './part.js';
+import type { Json } from './to-json.js';
+
+/** How one member of a cluster is. */
+export interface MemberView {
+  readonly id: NodeId;
+  readonly address: string | null;
+  readonly role: 'leader' | 'follower' | 'learner';
+  /** `well`: it takes part. `behind`: it is being sent a snapshot. `away`: it does not answer, or cannot work. */
+  readonly state: 'well' | 'behind' | 'away';
+  /** How many entries of the log it lacks; `null` when that is not known. */
+  readonly lag: number | null;
+  /** What is wrong with it, and what to do; `null` when all is well. */
+  readonly problem: Pick<MemberProblem, 'message' | 'remedy'> | null;
+  /**
+   * Its parts by name with their status, as at `/status`: the one of the cluster has what the member says of itself. `null` when it did
+   * not answer, or has no inspection.
+   */
+  readonly parts: Json;
+}
+
+/** How a cluster is, as one of its members finds out. */
+export interface ClusterView extends Verdict {
+  /** The part that belongs to it. */
+  readonly part: string;
+  /** How many more voters may fail before it decides nothing. */
+  readonly mayFail: number;
+  readonly leader: NodeId | null;
+  readonly members: readonly MemberView[];
+  /**
+   * The last 20 events of each other member that answered.
+   *
+   * @defaultValue none, from older versions
+   */
+  readonly events?: readonly MemberEvent[];
+}
+
+/** What is read of the status of a member; that of another one comes from outside. */
+export interface LogStatus {
+  readonly id: NodeId;
+  readonly leader: NodeId | null;
+  readonly voters: readonly NodeId[];
+  readonly learners: readonly NodeId[];
+  readonly addresses: Readonly<Record<NodeId, string | null>>;
+  readonly problems: readonly MemberProblem[];
+  /** Whether it is on its way from one set of voters to another. */
+  readonly isChanging: boolean;
+  /** On leaders: how many entries each other one lacks, and whether it is sent a snapshot. */
+  readonly peers: ReadonlyMap<NodeId, { readonly lag: number; readonly getsSnapshot: boolean }>;
+  /** All parts of that member. */
+  readonly parts: Json;
+}
+
+/** How many more members may fail, so that a majority of all is left. */
+export function howManyMayFail(well: number, voters: number): number {
+  return Math.max(well - (Math.floor(voters / 2) + 1), 0);
+}
+
+/**
+ * Puts together how a cluster is.
+ *
+ * @param own - what this member says of itself
+ * @param others - what the others say, as far as they answered
+ */
+export function viewOf(part: string, own: LogStatus, others: readonly LogStatus[]): ClusterView {
+  const all = [own, ...others];
+  const leader = leaderOf(all);
+  const seen = all.find(({ id }) => id === leader) ?? own; // the leader hears of all members, a follower only of the leader
+  const ids = [...new Set([...Object.keys(seen.addresses), ...seen.voters, ...seen.learners])].sort();
+  const members = ids.map((id) => memberOf(id, leader, seen, all.find((status) => status.id === id) ?? null));
+  const well = members.filter(({ id, state }) => seen.voters.includes(id) && state === 'well').length;
+  const mayFail = leader === null || seen.isChanging ? 0 : howManyMayFail(well, seen.voters.length);
+  return { part, leader, mayFail, members, ...judge({ leader, seen, well, mayFail, members }) };
+}
+
+/** Whom most of them follow; nobody, if that one says that it does not lead. */
+function leaderOf(all: readonly LogStatus[]): NodeId | null {
+  const named = new Map<NodeId, number>();
+  for (const { leader } of all) if (leader !== null) named.set(leader, (named.get(leader) ?? 0) + 1);
+  const [first] = [...named].sort(([, a], [, b]) => b - a);
+  const leader = first?.[0] ?? null;
+  const itself = all.find(({ id }) => id === leader);
+  return itself === undefined || itself.leader === leader ? leader : null;
+}
+
+/** What a member says of itself, and means the cluster by. */
+const ofAll: readonly string[] = ['no-majority', 'no-leader'];
+
+/** A member with these problems takes part all the same. */
+const differences: readonly string[] = ['clock-differs', 'state-differs'];
+
+function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, own: LogStatus | null): MemberView {
+  const peer = seen.peers.get(id);
+  const problems = [...(own?.problems ?? []), ...seen.problems];
+  const its = problems.filter(({ member, reason }) => member === id && !ofAll.includes(reason));
+  const stopping = its.find(({ reason }) => !differences.includes(reason));
+  const problem = stopping ?? its[0] ?? null;
+  return {
+    id,
+    address: seen.addresses[id] ?? null,
+    role: id === leader ? 'leader' : seen.learners.includes(id) ? 'learner' : 'follower',
+    state: stopping !== undefined ? 'away' : peer?.getsSnapshot === true ? 'behind' : 'well',
+    lag: id === leader ? 0 : (peer?.lag ?? null),
+    problem: problem && { message: problem.message, remedy: problem.remedy },
+    parts: own?.parts ?? null,
+  };
+}
+
+interface Findings extends Pick<ClusterView, 'leader' | 'mayFail' | 'members'> {
+  readonly seen: LogStatus;
+  /** How many voters are well. */
+  readonly well: number;
+}
+
+function judge({ leader, seen, well, mayFail, members }: Findings): Verdict {
+  const total = seen.voters.length;
+  if (well < Math.floor(total / 2) + 1) {
+    const are = well === 1 ? 'is' : 'are';
+    return { level: 'down', verdict: `The cluster stands still: only ${well} of ${total} voting members ${are} well.` };
+  }
+  if (leader === null) return { level: 'down', verdict: 'The cluster stands still: no member leads.' };
+  const left = mayFail === 1 ? '1 more member may fail' : `${mayFail} more members may fail`;
+  if (seen.isChanging) return { level: 'warning', verdict: 'The members are changing: stop none of them now.' };
+  const others = members.filter(({ state }) => state !== 'well');
+  if (others.length > 0) {
+    const names = others.map(({ id }) => id).join(', ');
+    const rest = mayFail === 0 ? 'but stands still if one more fails' : `and ${left}`;
+    return { level: 'warning', verdict: `The cluster works without ${names}, ${rest}.` };
+  }
+  if (members.some(({ problem }) => problem !== null))
+    return { level: 'warning', verdict: 'The cluster works, but its members differ.' };
+  if (total === 1) return { level: 'well', verdict: 'All is well, but there is only one voting member.' };
+  if (mayFail === 0)
+    return { level: 'well', verdict: 'All is well, but the cluster stands still if one member fails.' };
+  return { level: 'well', verdict: `All is well, and ${left}.` };
+}

@@ -1,0 +1,132 @@
+import type { Clock } from '../../base/core/clock.js';
+import {
+  describeValue,
+  InvalidOptionError,
+  isQuorateError,
+  OverloadedError,
+  QuorateError,
+} from '../../base/core/errors.js';
+import { isPlain } from '../../base/core/is-plain.js';
+import type { EventLog } from './events.js';
+import { failureOf, type NamedPart } from './parts.js';
+import type { CommandArguments, PartArgument, PartCommand } from './part.js';
+import { toJson, type Json } from './to-json.js';
+
+/** What is written down of a command, whatever came of it. */
+export interface CommandRecord {
+  /** Who gave it: the name of the token. */
+  readonly who: string;
+  readonly part: string;
+  readonly command: string;
+  readonly args: CommandArguments;
+  /** When it began, as in ISO 8601. */
+  readonly at: string;
+  readonly tookMs: number;
+  /** `failed`: it has changed nothing. `unknown`: it may have been done, so look before you repeat it. */
+  readonly outcome: 'done' | 'failed' | 'unknown';
+  /** Why it was not done. */
+  readonly error?: { readonly code: string; readonly message: string };
+}
+
+/** People give commands: more at a time are a mistake. */
+export const MAX_RUNNING = 16;
+
+/** Runs commands one by one as they come, and has each written down. */
+export class Commands {
+  readonly #clock: Clock;
+  readonly #events: EventLog;
+  readonly #onCommand: (record: CommandRecord) => void;
+  readonly #over = new AbortController();
+  #running = 0;
+
+  constructor(clock: Clock, events: EventLog, onCommand: (record: CommandRecord) => void) {
+    this.#clock = clock;
+    this.#events = events;
+    this.#onCommand = onCommand;
+  }
+
+  /** Returns the record and the result. @throws QuorateError with code `unknown-command`; OverloadedError */
+  async run(who: string, named: NamedPart, command: string, given: unknown): Promise<[CommandRecord, Json]> {
+    const { commands } = named.require();
+    const found = Object.hasOwn(commands, command) ? commands[command] : undefined;
+    if (found === undefined) {
+      const known = Object.keys(commands).join(', ') || 'none';
+      throw new QuorateError('unknown-command', `${named.name} has no command ${command}; it has ${known}`);
+    }
+    const args = checkArguments(found, given);
+    if (this.#running >= MAX_RUNNING) throw new OverloadedError('commands that run', MAX_RUNNING);
+    this.#running++;
+    const at = new Date(this.#clock.wall()).toISOString();
+    const began = this.#clock.now();
+    const { result, ...rest } = await end(found, args, this.#over.signal);
+    this.#running--;
+    const tookMs = Math.round(this.#clock.now() - began);
+    const record: CommandRecord = { who, part: named.name, command, args, at, tookMs, ...rest };
+    this.#tell(record);
+    return [record, result];
+  }
+
+  #tell(record: CommandRecord): void {
+    const { who, part, command, outcome, error } = record;
+    const end = { done: 'done', failed: 'not done', unknown: 'perhaps done' }[outcome];
+    const why = error === undefined ? '' : `: ${error.message}`;
+    this.#events.add(part, { name: 'command', message: `${who} gave the command ${command}: ${end}${why}` });
+    this.#onCommand(record);
+  }
+
+  /** Tells commands that run to give up. */
+  close(): void {
+    this.#over.abort(new QuorateError('closed', 'the inspection was closed', { outcome: 'unknown' }));
+  }
+}
+
+type Ended = Pick<CommandRecord, 'outcome' | 'error'> & { readonly result: Json };
+
+async function end(command: PartCommand, args: CommandArguments, signal: AbortSignal): Promise<Ended> {
+  try {
+    return { outcome: 'done', result: toJson(await command.run(args, signal)) };
+  } catch (error) {
+    // What is not ours says nothing of what has happened.
+    const outcome = isQuorateError(error) ? error.outcome : 'unknown';
+    return { outcome, error: failureOf(error), result: null };
+  }
+}
+
+/** @throws InvalidOptionError */
+function checkArguments({ args = {} }: PartCommand, given: unknown): CommandArguments {
+  if (typeof given !== 'object' || given === null || !isPlain(given)) {
+    throw new InvalidOptionError('the body', given, 'a JSON object with the arguments by name; {} for none');
+  }
+  const values = given as Readonly<Record<string, unknown>>;
+  for (const name of Object.keys(values)) {
+    const known = Object.keys(args).join(', ') || 'none';
+    if (!Object.hasOwn(args, name)) throw new InvalidOptionError('an argument', name, `one of the command: ${known}`);
+  }
+  const checked = Object.entries(args).map(([name, argument]) => [name, checkArgument(name, argument, values[name])]);
+  return Object.fromEntries(checked.filter(([, value]) => value !== undefined)) as CommandArguments;
+}
+
+/** The longest text of an argument: names and addresses. */
+const MAX_TEXT = 1024;
+
+/** @throws InvalidOptionError */
+function checkArgument(name: string, argument: PartArgument, value: unknown): string | number | boolean | undefined {
+  const { type, description, optional = false, choices, min = -Infinity, max = Infinity } = argument;
+  if (value === undefined && optional) return undefined;
+  const refuse = (allowed: string): never => {
+    throw new InvalidOptionError(name, value, allowed);
+  };
+  switch (type) {
+    case 'text': {
+      if (typeof value !== 'string' || value === '' || value.length > MAX_TEXT) return refuse(`a text: ${description}`);
+      const allowed = choices?.();
+      if (allowed?.includes(value) === false) return refuse(`one of ${allowed.map(describeValue).join(', ')}`);
+      return value;
+    }
+    case 'number':
+      if (typeof value === 'number' && value >= min && value <= max) return value;
+      return refuse(`a number${Number.isFinite(min) ? ` from ${min}` : ''}${Number.isFinite(max) ? ` to ${max}` : ''}`);
+    case 'boolean':
+      return typeof value === 'boolean' ? value : refuse('true or false');
+  }
+}

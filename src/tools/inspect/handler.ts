@@ -1,0 +1,167 @@
+import { readBody } from '../../base/core/body.js';
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { Api } from './api.js';
+import type { EventStreams } from './event-streams.js';
+import type { EventLog } from './events.js';
+import type { Settings } from './options.js';
+import { pageFile } from './page/files.js';
+import { failureOf } from './parts.js';
+import type { CheckResult, Probe, Probes } from './probes.js';
+
+/** What the {@link Handler} answers from. */
+export interface HandlerParts {
+  readonly settings: Settings;
+  readonly api: Api;
+  readonly probes: Probes;
+  readonly events: EventLog;
+  readonly streams: EventStreams;
+}
+
+/** No script or style but our own files, and nobody shows the page in a frame. */
+const POLICY =
+  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; " +
+  "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+const common = {
+  'content-security-policy': POLICY,
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'no-referrer',
+  'cache-control': 'no-store',
+};
+
+const TEXT = 'text/plain; charset=utf-8';
+const JSON_TYPE = 'application/json';
+
+/** Answers requests that come over HTTP, and refuses those that a page of another site makes. */
+export class Handler {
+  readonly #given: HandlerParts;
+
+  constructor(given: HandlerParts) {
+    this.#given = given;
+  }
+
+  async answer(request: Request): Promise<Response> {
+    const { pathname } = new URL(request.url);
+    const { path: root } = this.#given.settings;
+    if (pathname === root) return answer(308, TEXT, '', { location: `${root.slice(root.lastIndexOf('/') + 1)}/` });
+    if (!pathname.startsWith(`${root}/`)) return answer(404, TEXT, 'not found\n');
+    const response = await this.#route(request, pathname.slice(root.length));
+    if (request.method !== 'HEAD') return response;
+    await response.body?.cancel();
+    return new Response(null, response);
+  }
+
+  async #route(request: Request, path: string): Promise<Response> {
+    const { hosts } = this.#given.settings;
+    const host = request.headers.get('host') ?? new URL(request.url).host;
+    const isOurs = hosts.allow(host);
+    // Those who run containers ask by any name, and get no more than yes or no.
+    if (isProbe(path))
+      return this.#probe(path.slice(1) as Probe, isOurs ? request.headers.get('accept') : null, isOurs);
+    if (!isOurs) {
+      const remedy = 'add the name to the option hosts of the inspection, or use the address';
+      return refuse(403, 'wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
+    }
+    const file = pageFile(path);
+    if (file !== null) return answer(200, file.type, file.text);
+    if (path === '/metrics') return this.#metrics(request);
+    if (path === '/events') return this.#events(request);
+    return this.#api(request, path);
+  }
+
+  async #probe(probe: Probe, accept: string | null, tellsWhy: boolean): Promise<Response> {
+    const checks = await this.#given.probes.ask(probe);
+    const failed = checks.filter(({ problem }) => problem !== null);
+    const status = failed.length === 0 ? 200 : 503;
+    if (accept !== null && /\bjson\b/.test(accept)) {
+      return answer(status, 'application/health+json', JSON.stringify(health(checks)));
+    }
+    const lines = tellsWhy ? failed.map(({ part, problem }) => `${part}: ${problem}\n`) : ['failed\n'];
+    return answer(status, TEXT, failed.length === 0 ? 'ok\n' : lines.join(''));
+  }
+
+  #metrics(request: Request): Response {
+    const { metrics } = this.#given.settings;
+    if (metrics === null) return refuse(404, 'not-found', 'there are no metrics; set the option metrics');
+    const { contentType, body } = metrics.render(request.headers.get('accept'));
+    return answer(200, contentType, body);
+  }
+
+  /** As a stream for those who ask for one, else those that are kept. */
+  async #events({ headers, signal }: Request): Promise<Response> {
+    const { api, events, streams } = this.#given;
+    try {
+      await api.authorize(headers.get('authorization'));
+    } catch (error) {
+      return refuse(401, 'unauthorized', failureOf(error).message);
+    }
+    const lastId = Number(headers.get('last-event-id')) || 0;
+    if (headers.get('accept')?.includes('text/event-stream') !== true) {
+      return answer(200, JSON_TYPE, JSON.stringify(events.after(lastId)));
+    }
+    if (streams.isFull) return refuse(503, 'overloaded', 'too many event streams are open; close some pages');
+    return new Response(streams.open(lastId, signal), {
+      headers: { ...common, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' },
+    });
+  }
+
+  async #api(request: Request, path: string): Promise<Response> {
+    const { headers, method } = request;
+    const authorization = headers.get('authorization');
+    try {
+      const isRead = method === 'GET' || method === 'HEAD';
+      const body = isRead ? '' : await readWrite(request);
+      const asked = { method: isRead ? 'GET' : method, path, authorization, body };
+      const { status, body: json } = await this.#given.api.answer(asked);
+      return answer(status, JSON_TYPE, json, status === 401 ? { 'www-authenticate': 'Bearer' } : {});
+    } catch (error) {
+      const { code, message } = failureOf(error);
+      const { inspection, http = 400 } = meaningOf(error);
+      return refuse(isQuorateError(error) ? (inspection ?? http) : 500, code, message);
+    }
+  }
+}
+
+/** The largest body of a request, in bytes: the arguments of a command are a few words. */
+export const MAX_BODY_BYTES = 16 * 1024;
+
+/**
+ * The body of a request that may change something. A browser asks first before it sends JSON for another site, and gets no leave.
+ *
+ * @throws QuorateError
+ */
+async function readWrite({ headers, body }: Request): Promise<string> {
+  const site = headers.get('sec-fetch-site') ?? 'none';
+  if (site !== 'none' && site !== 'same-origin') {
+    throw new QuorateError('cross-site', 'a page of another site must not give commands');
+  }
+  if (!/^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? '')) {
+    throw new QuorateError('not-json', 'send the arguments as JSON, with Content-Type: application/json');
+  }
+  return new TextDecoder().decode(await readBody(body, MAX_BODY_BYTES, 'send only the arguments of the command'));
+}
+
+function isProbe(path: string): boolean {
+  return path === '/livez' || path === '/readyz' || path === '/startupz';
+}
+
+/** In the form of the draft "Health Check Response Format for HTTP APIs". */
+function health(checks: readonly CheckResult[]): object {
+  const statusOf = (isWell: boolean): string => (isWell ? 'pass' : 'fail');
+  const entries = checks.map(({ part, problem }) => {
+    return [part, [{ status: statusOf(problem === null), ...(problem !== null && { output: problem }) }]];
+  });
+  return {
+    status: statusOf(checks.every(({ problem }) => problem === null)),
+    checks: Object.fromEntries(entries) as object,
+  };
+}
+
+function answer(status: number, type: string, body: string, headers: Readonly<Record<string, string>> = {}): Response {
+  return new Response(body, { status, headers: { ...common, 'content-type': type, ...headers } });
+}
+
+function refuse(status: number, code: string, message: string): Response {
+  return answer(status, JSON_TYPE, JSON.stringify({ outcome: 'failed', error: { code, message } }));
+}

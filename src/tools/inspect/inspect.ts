@@ -1,0 +1,74 @@
+import { tell } from '../../base/core/call-listener.js';
+import { reporter } from '../../base/core/report.js';
+import type { Transport } from '../../base/core/transport.js';
+import { Api } from './api.js';
+import { Commands } from './commands.js';
+import { EventStreams } from './event-streams.js';
+import { EventLog } from './events.js';
+import { Handler } from './handler.js';
+import { hasMethods } from './kinds/kind.js';
+import { checkInspectOptions, type InspectOptions } from './options.js';
+import { openParts, type NamedPart, type Parts } from './parts.js';
+import { Peers } from './peers.js';
+import { Probes } from './probes.js';
+
+/** Answers requests about a process and its cluster. Made by {@link inspect}. */
+export interface Inspection extends AsyncDisposable {
+  /** Answers a request of any server whose handlers are as for `fetch`. */
+  (request: Request): Promise<Response>;
+  /** Ends event streams at once, and gives the transport free. Close it before the parts. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/**
+ * Shows whether a cluster is well, to people as a page and to programs as JSON; answers the probes of orchestrators; and lets operators give
+ * commands. `inspect({ member })` is enough. For Node.js see `openInspection` of `quorate/inspect/node`.
+ *
+ * It costs nothing between requests but the last 200 events.
+ *
+ * @param parts - what is shown, by name
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `channel-in-use` when there is another inspection on the transport
+ */
+export function inspect(parts: Parts, options: InspectOptions = {}): Inspection {
+  const settings = checkInspectOptions(options);
+  const { clock, tokens, onCommand } = settings;
+  const failed = reporter<[part: string]>(options, 'a part of the inspection could not be opened', (part) => ({
+    part,
+  }));
+  const events = new EventLog(clock);
+  const streams = new EventStreams(events, clock);
+  const commands = new Commands(clock, events, (record) => tell(() => onCommand(record)));
+  let peers: Peers | null = null;
+  let isClosed = false;
+  const meet = (transport: Transport | null): void => {
+    if (transport === null || peers !== null) return;
+    peers = new Peers(transport, clock, (request) => api.answer(request, true));
+  };
+  const named = new Map<string, NamedPart>();
+  const api = new Api({ parts: named, tokens, commands, events, clock, peers: () => peers });
+  const probes = new Probes(named, clock);
+  const handler = new Handler({ settings, api, probes, events, streams });
+  const close = async (): Promise<void> => {
+    if (isClosed) return;
+    isClosed = true;
+    for (const part of named.values()) part.close();
+    commands.close();
+    streams.close();
+    await peers?.close();
+  };
+  try {
+    meet(settings.transport);
+    openParts(parts, named, { events, opened: (given) => meet(transportOf(given)), failed });
+  } catch (error) {
+    void close();
+    throw error;
+  }
+  return Object.assign((request: Request) => handler.answer(request), { close, [Symbol.asyncDispose]: close });
+}
+
+/** That of a part, such as a member of a cluster. */
+function transportOf(part: object): Transport | null {
+  const { transport } = part as { readonly transport?: unknown };
+  return hasMethods<Transport>(transport, 'channel', 'setAddress') ? transport : null;
+}

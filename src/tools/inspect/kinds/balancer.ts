@@ -1,0 +1,80 @@
+import type { Balancer } from '../../../traffic/balancer/balancer.js';
+import type { ServerStatus } from '../../../traffic/http/server.js';
+import type { Part, PartArgument } from '../part.js';
+import { hasMethods, type Kind } from './kind.js';
+
+/** The weights of servers, as operators see and change them. */
+interface ServerWeight {
+  readonly node: string;
+  readonly weight: number | null;
+  readonly available: boolean | null;
+}
+
+/**
+ * Shows the servers of a balancer with their weights, and lets operators change them. For `balancedFetch` and `reverseProxy` it is not needed:
+ * they are parts themselves.
+ */
+export function balancerPart(balancer: Pick<Balancer, 'nodes' | 'add' | 'remove' | 'stateOf'>): Part {
+  const server: PartArgument = { type: 'text', description: 'the server', choices: () => balancer.nodes };
+  return {
+    kind: 'balancer',
+    status: (): ServerWeight[] =>
+      balancer.nodes.map((node) => {
+        const { weight = null, available = null } = balancer.stateOf?.(node) ?? {};
+        return { node, weight, available };
+      }),
+    commands: {
+      'set-weight': {
+        description: 'Changes the share of requests that a server gets. With weight 0 it gets no new ones.',
+        args: { server, weight: { type: 'number', description: 'relative to the other servers', min: 0 } },
+        run: ({ server: node, weight }) => balancer.add(node as string, weight as number),
+      },
+      'add-server': {
+        description: 'Gives requests to another server, too.',
+        args: {
+          server: { type: 'text', description: 'the server, as the program names it' },
+          weight: { type: 'number', description: 'its share; 1 if you leave it out', min: 0, optional: true },
+        },
+        run: ({ server: node, weight = 1 }) => balancer.add(node as string, weight as number),
+      },
+      'remove-server': {
+        description: 'Gives a server no further requests, and forgets it. Requests under way can finish.',
+        args: { server },
+        run: ({ server: node }) => ({ removed: balancer.remove(node as string) }),
+      },
+    },
+  };
+}
+
+/** Servers that requests are spread over: `balancedFetch`, `reverseProxy`. */
+interface Pool {
+  status(): ServerStatus[];
+  drain(server: string): Promise<void>;
+  resume(server: string): void;
+}
+
+export const serversKind: Kind = {
+  kind: 'servers',
+  complete(part) {
+    if (!hasMethods<Pool>(part, 'status', 'drain', 'resume')) return null;
+    const server: PartArgument = {
+      type: 'text',
+      description: 'the server',
+      choices: () => part.status().map(({ url }) => url),
+    };
+    return {
+      commands: {
+        drain: {
+          description: 'Gives a server no further requests, and waits until it has answered all. Then you can stop it.',
+          args: { server },
+          run: ({ server: url }) => part.drain(url as string),
+        },
+        resume: {
+          description: 'Gives a drained server requests again.',
+          args: { server },
+          run: ({ server: url }) => part.resume(url as string),
+        },
+      },
+    };
+  },
+};

@@ -1,0 +1,52 @@
+import type { Entry } from '../../../services/coordination/entry.js';
+import type { CoordinationStore } from '../../../services/coordination/store.js';
+import type { Part } from '../part.js';
+
+/** How many entries of each kind are read. */
+const MOST = 1000;
+
+/** Who has a lock, or leads, and how many wait for it. */
+interface LockView {
+  /** `locks/NAME`, or `elections/NAME`. */
+  readonly name: string;
+  /** What the holder calls itself: its option `owner`. */
+  readonly owner: string;
+  readonly waiting: number;
+}
+
+/**
+ * Shows who holds the locks, who won the elections and who offers the services of a store, on any engine: `{ store, locks: coordinationPart(store) }`.
+ * Each look costs three requests to the store, and reads the first 1000 entries of each kind.
+ */
+export function coordinationPart(store: Pick<CoordinationStore, 'list'>): Part {
+  const list = async (prefix: string): Promise<readonly Entry[]> => (await store.list(prefix, { limit: MOST })).entries;
+  return {
+    kind: 'coordination',
+    async status() {
+      const [locks, elections, services] = await Promise.all(['locks/', 'elections/', 'services/'].map(list));
+      return { locks: [...queuesIn(locks!), ...queuesIn(elections!)], services: services!.map(instanceOf) };
+    },
+  };
+}
+
+/** Places in a queue are below its name; the one that was taken first has the lock. */
+function queuesIn(entries: readonly Entry[]): LockView[] {
+  const queues = new Map<string, Entry[]>();
+  for (const entry of entries) {
+    const name = entry.key.slice(0, entry.key.lastIndexOf('/'));
+    queues.set(name, [...(queues.get(name) ?? []), entry]);
+  }
+  return Array.from(queues, ([name, places]) => {
+    const first = places.reduce((a, b) => (a.revision < b.revision ? a : b));
+    return { name, owner: first.text, waiting: places.length - 1 };
+  });
+}
+
+function instanceOf({ key, text }: Entry): object {
+  const service = key.split('/')[1];
+  try {
+    return { service, ...(JSON.parse(text) as object) };
+  } catch {
+    return { service, text };
+  }
+}

@@ -1,0 +1,127 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../replication/log/replicated-log.js';
+import type { CommandArguments, PartChecks, PartCommand } from '../part.js';
+import { eventsOf, failuresOf, joined, type Emits, type Words } from './emitter.js';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.js';
+
+/** A node of a replicated log; `RaftNode` can hand over, too. */
+interface LogNode extends ReplicatedLog {
+  transferLeadership?(to: NodeId | null, options?: CallOptions): Promise<NodeId>;
+}
+
+/** A member of a cluster: `RaftNode`, `MultiPaxosNode`, a replica of a state, a member of a store, or a log of your own. */
+export const logKind: Kind = {
+  kind: 'log',
+  complete(part) {
+    const node = (part as { readonly node?: unknown }).node ?? part;
+    if (!hasMethods<LogNode>(node, 'propose', 'read', 'changeMembers', 'snapshot', 'status')) return null;
+    return {
+      checks: checksOf(node),
+      commands: commandsOf(node),
+      ...(hasMethods<Emits>(node, 'on', 'off', 'listenerCount') && {
+        events: joined(
+          eventsOf(node, words),
+          failuresOf(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
+          failuresOf(
+            node,
+            'snapshotFailed',
+            (reason) => ({ name: 'snapshot-failed', message: `a snapshot failed: ${reason}` }),
+            false,
+          ),
+        ),
+      }),
+    };
+  },
+};
+
+const words: Words = {
+  leader: (leader: NodeId | null, term?: number) => {
+    if (leader === null) return { name: 'leader-lost', message: 'no member leads' };
+    const since = typeof term === 'number' ? ` in term ${term}` : '';
+    return { name: 'leader-changed', message: `${leader} leads${since}` };
+  },
+  members: () => ({ name: 'members-changed', message: 'the members have changed' }),
+  removed: () => ({ name: 'removed', message: 'this node was removed from the members' }),
+  snapshot: (index: number) => ({ name: 'snapshot', message: `a snapshot covers the log up to entry ${index}` }),
+  installed: (index: number) => ({
+    name: 'snapshot-installed',
+    message: `a snapshot up to entry ${index} was received`,
+  }),
+};
+
+/** As etcd asks: alive by what this process knows alone, ready by a linearizable read. */
+function checksOf(node: LogNode): PartChecks {
+  return {
+    live: liveUnlessFailed(node),
+    async ready(signal) {
+      const { id, learners } = node.status();
+      if (learners.includes(id)) {
+        throw new QuorateError('learner', `${id} is a learner, which gets the log and takes no part in decisions yet`);
+      }
+      try {
+        await node.read({ signal });
+      } catch (error) {
+        const [first] = node.status().problems ?? [];
+        throw first === undefined ? error : new QuorateError(first.reason, `${first.message}; ${first.remedy}`);
+      }
+    },
+  };
+}
+
+function commandsOf(node: LogNode): Readonly<Record<string, PartCommand>> {
+  const status = (): ReplicatedLogStatus => node.status();
+  const others = (ids: readonly NodeId[]): NodeId[] => ids.filter((id) => id !== status().id);
+  const isAvailable = (): boolean => status().leader === status().id;
+  return {
+    ...(node.transferLeadership !== undefined && {
+      transfer: {
+        description: 'Hands leadership to another member. Writes wait for a moment.',
+        isAvailable: () => isAvailable() && status().members.length > 1,
+        args: {
+          to: {
+            type: 'text',
+            description: 'the next leader; the one with the longest log if you leave it out',
+            optional: true,
+            choices: () => others(status().members),
+          },
+        },
+        run: async ({ to }, signal) => ({
+          leader: await node.transferLeadership!((to as NodeId | undefined) ?? null, { signal }),
+        }),
+      },
+    }),
+    snapshot: {
+      description: 'Takes a snapshot of the state, so that the log before it can be deleted.',
+      run: async () => ({ index: await node.snapshot() }),
+    },
+    'add-member': {
+      description: 'Adds a member. Start it with an empty directory first. It votes once it has the log.',
+      isAvailable,
+      args: {
+        id: { type: 'text', description: 'its id, which no member has had before' },
+        address: { type: 'text', description: 'where the others reach it, such as 10.0.0.4:4100', optional: true },
+        role: { type: 'text', description: 'voter, or learner', optional: true, choices: () => ['voter', 'learner'] },
+      },
+      run: (args, signal) => node.changeMembers(addition(args), { signal }),
+    },
+    'remove-member': {
+      description: 'Removes a member. Stop it afterwards. To come back it needs another id and an empty directory.',
+      isAvailable,
+      args: {
+        id: {
+          type: 'text',
+          description: 'the member',
+          choices: () => [...status().members, ...status().learners],
+        },
+      },
+      run: ({ id }, signal) => node.changeMembers({ type: 'remove', member: id as NodeId }, { signal }),
+    },
+  };
+}
+
+function addition({ id, address, role = 'voter' }: CommandArguments): MembershipChange {
+  const member = { id: id as NodeId, address: (address as string | undefined) ?? null };
+  return { type: 'add', member, as: role as 'voter' | 'learner' };
+}

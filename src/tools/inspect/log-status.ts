@@ -1,0 +1,51 @@
+import { isNodeId, type NodeId } from '../../base/core/node-id.js';
+import type { LogStatus } from './cluster.js';
+import type { Json } from './to-json.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const fieldsOf = (value: unknown): Fields => Object(value) as Fields;
+const textOr = <Other>(value: unknown, other: Other): string | Other => (typeof value === 'string' ? value : other);
+const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
+const idsOf = (value: unknown): NodeId[] => listOf(value).filter(isNodeId);
+
+/**
+ * What a member says of itself, as JSON, of any version; `null` when it has no such part, or that is not a replicated log.
+ *
+ * @param parts - all parts of the member by name
+ */
+export function readLogStatus(parts: Json, part: string): LogStatus | null {
+  const { status } = fieldsOf(fieldsOf(parts)[part]);
+  const { id, leader, members, learners, addresses, problems, joint, peers } = fieldsOf(status);
+  if (!isNodeId(id) || !Array.isArray(members)) return null;
+  return {
+    id,
+    parts,
+    leader: isNodeId(leader) ? leader : null,
+    voters: idsOf(members),
+    learners: idsOf(learners),
+    addresses: Object.fromEntries(
+      Object.entries(fieldsOf(addresses)).flatMap(([member, address]) =>
+        isNodeId(member) ? [[member, textOr(address, null)]] : [],
+      ),
+    ),
+    problems: listOf(problems).flatMap(readProblem),
+    isChanging: joint === true,
+    peers: new Map(listOf(peers).flatMap(readPeer)),
+  };
+}
+
+function readProblem(value: unknown): LogStatus['problems'] {
+  const { member, reason, message, remedy } = fieldsOf(value);
+  if (!isNodeId(member)) return [];
+  const known = textOr(reason, 'failed') as LogStatus['problems'][number]['reason'];
+  return [{ member, reason: known, message: textOr(message, ''), remedy: textOr(remedy, '') }];
+}
+
+function readPeer(value: unknown): [NodeId, { readonly lag: number; readonly getsSnapshot: boolean }][] {
+  const { id, lag, flow, tooLargeIndex = null } = fieldsOf(value);
+  if (!isNodeId(id)) return [];
+  return [
+    [id, { lag: typeof lag === 'number' ? lag : 0, getsSnapshot: flow === 'snapshot' || tooLargeIndex !== null }],
+  ];
+}

@@ -1,0 +1,92 @@
+import { once } from 'node:events';
+import { createServer, type RequestListener, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { formatAddress } from '../../../base/core/address.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { fetchListener } from '../../../traffic/http/node/fetch-listener.js';
+import { inspect } from '../inspect.js';
+import { INSPECT_KEYS, type InspectOptions } from '../options.js';
+import type { Parts } from '../parts.js';
+import { disksPart, processPart } from './parts.js';
+
+/** Options of {@link openInspection}. */
+export interface OpenInspectionOptions extends Omit<InspectOptions, 'path'> {
+  /** @defaultValue 0: a free one, which `url` has */
+  readonly port?: number;
+  /**
+   * The address to listen on. Other machines reach it at `0.0.0.0`, which needs a `token`.
+   *
+   * @defaultValue `'127.0.0.1'`: programs on this machine only
+   */
+  readonly host?: string;
+}
+
+/** An inspection that listens. Made by {@link openInspection}. */
+export interface OpenInspection extends AsyncDisposable {
+  /** Where the page is. */
+  readonly url: string;
+  /** Ends the server and all that it answers at once. Close it before the parts. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** With `path`, which is of no use here: a program may have one object of options for `inspect`, too. */
+const KEYS = `port host ${INSPECT_KEYS}` as const;
+
+/** Requests have a token at most; what is longer does not come from our page. */
+const MAX_HEADER_BYTES = 8 * 1024;
+
+/** People and a few programs ask. */
+const MAX_CONNECTIONS = 128;
+
+/**
+ * Serves an inspection by a server of its own: `await openInspection({ member }, { port: 4180 })`. Shows this process, too, and the disks that
+ * members have their journals on. To have it on a server of yours, see `inspectionListener`.
+ *
+ * @throws InvalidOptionError
+ * @throws QuorateError with code `unknown-option` for a misspelt `token`, `address-in-use` or `address-unavailable`
+ */
+export async function openInspection(parts: Parts, options: OpenInspectionOptions = {}): Promise<OpenInspection> {
+  checkOptionKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
+  const { host = '127.0.0.1', token } = options;
+  const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
+  if (token === undefined && !/^(localhost|127\.|::1$)/.test(host)) {
+    throw new InvalidOptionError('token', token, `set when other machines reach the inspection, as at ${host}`);
+  }
+  const { process = processPart(), disks = disksPart(parts) } = parts; // the program may have parts of these names
+  const inspection = inspect({ ...parts, process, disks }, pickOptions(options, INSPECT_KEYS));
+  try {
+    const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
+    const { port: found } = server.address() as AddressInfo;
+    const close = async (): Promise<void> => {
+      await inspection.close();
+      if (!server.listening) return;
+      server.close();
+      server.closeAllConnections();
+      await once(server, 'close');
+    };
+    return { url: `http://${formatAddress(host, found)}/`, close, [Symbol.asyncDispose]: close };
+  } catch (error) {
+    await inspection.close();
+    throw error;
+  }
+}
+
+/** @throws QuorateError */
+async function listen(listener: RequestListener, host: string, port: number): Promise<Server> {
+  const server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, listener);
+  server.maxConnections = MAX_CONNECTIONS;
+  try {
+    server.listen(port, host);
+    await once(server, 'listening');
+    return server;
+  } catch (cause) {
+    const isUsed = (cause as { readonly code?: unknown }).code === 'EADDRINUSE';
+    const code = isUsed ? 'address-in-use' : 'address-unavailable';
+    const remedy = isUsed ? 'choose another port; 0 takes a free one' : 'choose an address of this machine';
+    throw new QuorateError(code, `cannot listen on ${formatAddress(host, port)}: ${reasonOf(cause)}; ${remedy}`, {
+      cause,
+    });
+  }
+}

@@ -1,0 +1,43 @@
+import { statfs } from 'node:fs/promises';
+import type { Parts } from '../parts.js';
+import type { Part } from '../part.js';
+
+/** This process: its version of Node.js, how long it runs, and what it uses. */
+export function processPart(): Part {
+  return {
+    kind: 'process',
+    status() {
+      const { rss, heapUsed } = process.memoryUsage();
+      const { user, system } = process.cpuUsage();
+      return {
+        pid: process.pid,
+        version: process.version,
+        uptimeSeconds: Math.round(process.uptime()),
+        memoryBytes: rss,
+        heapBytes: heapUsed,
+        cpuSeconds: Math.round((user + system) / 1e5) / 10,
+      };
+    },
+  };
+}
+
+/** The disks on which parts have their journals: how large they are, and how much is free for this process. */
+export function disksPart(parts: Parts): Part {
+  const opened: unknown[] = Object.values(parts);
+  // The inspection reports a part that cannot be opened.
+  for (const [i, given] of opened.entries()) {
+    const keep = (part: unknown): unknown => (opened[i] = part);
+    Promise.resolve(given).then(keep, () => keep(null));
+  }
+  return { kind: 'disks', status: () => Promise.all(opened.flatMap(directoryOf).map(diskOf)) };
+}
+
+function directoryOf(part: unknown): string[] {
+  const { journal } = Object(part) as { readonly journal?: { readonly directory?: unknown } };
+  return typeof journal?.directory === 'string' ? [journal.directory] : [];
+}
+
+async function diskOf(directory: string): Promise<object> {
+  const { bsize, blocks, bavail } = await statfs(directory);
+  return { directory, bytes: blocks * bsize, freeBytes: bavail * bsize };
+}

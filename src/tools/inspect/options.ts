@@ -1,0 +1,92 @@
+import type { Clock } from '../../base/core/clock.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { ReportOptions } from '../../base/core/report.js';
+import { checkClock } from '../../base/core/system.js';
+import type { Transport } from '../../base/core/transport.js';
+import type { CommandRecord } from './commands.js';
+import { Hosts } from './hosts.js';
+import { hasMethods } from './kinds/kind.js';
+import { Tokens, type Token } from './tokens.js';
+
+/** What writes metrics as text, such as `Metrics` of `quorate/metrics`. */
+export interface MetricsSource {
+  /** Writes all metrics, in the form that the header `Accept` of the request prefers. */
+  render(accept: string | null): { readonly contentType: string; readonly body: string };
+}
+
+/** Options of `inspect`. */
+export interface InspectOptions extends ReportOptions {
+  /**
+   * Opens the inspection to those who send it in the header `Authorization: Bearer TOKEN`: at least 16 random characters. Give one to each
+   * person or program, `{ ann: '...', ci: '...' }`, and records of commands say who gave them. Probes and metrics need none.
+   *
+   * @defaultValue none: all who can connect may read, and there are no commands
+   */
+  readonly token?: Token;
+  /**
+   * The host names of this server besides `localhost`, without ports; behind a proxy those that the proxy passes on. Requests for others are
+   * refused, so that no page of another site can read along. Addresses are always fine.
+   *
+   * @defaultValue none
+   */
+  readonly hosts?: Iterable<string>;
+  /** Where the inspection is, if your framework leaves that in the URLs of requests: `'/cluster'`. @defaultValue `''` */
+  readonly path?: string;
+  /** Answers `/metrics`. @defaultValue none */
+  readonly metrics?: MetricsSource;
+  /** Gets a record of each command, whatever came of it: write it where it stays. @defaultValue it is only among the events */
+  readonly onCommand?: (record: CommandRecord) => void;
+  /**
+   * By which members ask each other how they are.
+   *
+   * @defaultValue that of the first part that has one, as members of `openMember` and `openStore` do
+   */
+  readonly transport?: Transport;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** The keys of {@link InspectOptions}. */
+export const INSPECT_KEYS = 'token hosts path metrics onCommand transport clock onError log';
+
+/** Options that are checked. */
+export interface Settings {
+  readonly tokens: Tokens;
+  readonly hosts: Hosts;
+  readonly path: string;
+  readonly metrics: MetricsSource | null;
+  readonly onCommand: (record: CommandRecord) => void;
+  readonly transport: Transport | null;
+  readonly clock: Clock;
+}
+
+/** @throws InvalidOptionError */
+export function checkInspectOptions(options: InspectOptions): Settings {
+  const {
+    token,
+    hosts,
+    path = '',
+    metrics = null,
+    onCommand = () => {},
+    transport = null,
+  } = checkOptionKeys('inspect', checkOptions('options', options), INSPECT_KEYS);
+  if (typeof path !== 'string' || !/^(\/[^/?#]+)*$/.test(path)) {
+    throw new InvalidOptionError('path', path, "a path without a slash at its end, such as '/cluster'");
+  }
+  if (metrics !== null && !hasMethods<MetricsSource>(metrics, 'render')) {
+    throw new InvalidOptionError('metrics', metrics, 'an object with render(), such as a Metrics of quorate/metrics');
+  }
+  if (transport !== null && !hasMethods<Transport>(transport, 'channel')) {
+    throw new InvalidOptionError('transport', transport, 'a Transport');
+  }
+  return {
+    tokens: new Tokens(token),
+    hosts: new Hosts(hosts),
+    path,
+    metrics,
+    onCommand: checkFunction('onCommand', onCommand),
+    transport,
+    clock: checkClock(options.clock),
+  };
+}

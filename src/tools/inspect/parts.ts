@@ -1,0 +1,118 @@
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { checkRecord } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import type { Report } from '../../base/core/report.js';
+import type { EventLog } from './events.js';
+import { serversKind } from './kinds/balancer.js';
+import { hasMethods, type Kind } from './kinds/kind.js';
+import { logKind } from './kinds/log.js';
+import { membershipKind } from './kinds/membership.js';
+import { supervisorKind } from './kinds/supervisor.js';
+import { commitKind, transactionsKind } from './kinds/transactions.js';
+import type { Part } from './part.js';
+
+/**
+ * What is shown, by the names that it has on the page and in URLs. A promise stands for a part that is being opened: until it is there, the
+ * startup probe fails, and so do the others where it rejects.
+ */
+export type Parts = Readonly<Record<string, Part | Promise<Part>>>;
+
+/** A {@link Part} with all that the library has for its kind. */
+export interface CompletePart extends Part {
+  readonly kind: string;
+  readonly commands: NonNullable<Part['commands']>;
+  readonly checks: NonNullable<Part['checks']>;
+}
+
+const kinds: readonly Kind[] = [logKind, membershipKind, serversKind, transactionsKind, commitKind, supervisorKind];
+
+/** Adds to a part what the library has for its kind, where it has nothing of its own. @throws InvalidOptionError */
+function complete(name: string, part: Part): CompletePart {
+  if (!hasMethods<Part>(part, 'status')) {
+    throw new InvalidOptionError(`parts.${name}`, part, 'something that has status(), or a promise of that');
+  }
+  for (const kind of kinds) {
+    const found = kind.complete(part);
+    if (found !== null) return completed(part, { kind: kind.kind, ...found });
+  }
+  return completed(part, {});
+}
+
+function completed(part: Part, found: Partial<Part>): CompletePart {
+  const { kind = 'other', commands = {}, checks = {}, events, verdict } = { ...found, ...ownOf(part) };
+  const status = found.status ?? (() => part.status());
+  return { kind, commands, checks, ...(events && { events }), ...(verdict && { verdict }), status };
+}
+
+/** What a part says of itself. */
+function ownOf({ kind, commands, checks, events, verdict }: Part): Omit<Part, 'status'> {
+  const own = { kind, commands, checks, events, verdict };
+  return Object.fromEntries(Object.entries(own).filter(([, value]) => value !== undefined));
+}
+
+/** Whom a {@link NamedPart} tells what becomes of it. */
+interface PartListeners {
+  readonly events: EventLog;
+  readonly opened: (part: object) => void;
+  readonly failed: Report<[part: string]>;
+}
+
+/** A part by its name: it may be yet to come. */
+export class NamedPart {
+  readonly name: string;
+  /** What there is to look at; `null` until it is open. */
+  part: CompletePart | null = null;
+  /** Why there will be none. */
+  failure: Error | null = null;
+  #unfollow = (): void => {};
+  #isClosed = false;
+
+  constructor(name: string, given: Part | Promise<Part>, { events, opened, failed }: PartListeners) {
+    this.name = name;
+    const open = (part: Part): void => {
+      if (this.#isClosed) return;
+      this.part = complete(name, part);
+      this.#unfollow = this.part.events?.((event) => events.add(name, event)) ?? this.#unfollow;
+      opened(part);
+    };
+    if (!hasMethods<Promise<Part>>(given, 'then')) {
+      open(given);
+      return;
+    }
+    given.then(open).catch((error: unknown) => {
+      this.failure = error instanceof Error ? error : new Error(reasonOf(error));
+      events.add(name, { name: 'not-opened', message: `it could not be opened: ${reasonOf(error)}` });
+      if (!this.#isClosed) failed(error, name);
+    });
+  }
+
+  /** @throws QuorateError with code `opening`, or why it will not be there */
+  require(): CompletePart {
+    if (this.part !== null) return this.part;
+    if (this.failure !== null) throw this.failure;
+    throw new QuorateError('opening', 'it is being opened; ask again in a moment');
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#unfollow();
+  }
+}
+
+/** Names are parts of URLs. */
+const NAME = /^[\w.-]{1,64}$/;
+
+/** Adds all parts to `named`, in their order. @throws InvalidOptionError */
+export function openParts(parts: Parts, named: Map<string, NamedPart>, listeners: PartListeners): void {
+  const entries = checkRecord('parts', parts, 'an object with what is to be shown by name, such as { member }');
+  for (const [name] of entries) {
+    if (!NAME.test(name)) throw new InvalidOptionError('parts', name, 'names of letters, digits, _, . and -');
+  }
+  for (const [name, part] of entries) named.set(name, new NamedPart(name, part, listeners));
+}
+
+/** What is told of an error. */
+export function failureOf(error: unknown): { readonly code: string; readonly message: string } {
+  const code = isQuorateError(error) ? error.code : 'error';
+  return { code, message: reasonOf(error) };
+}

@@ -1,0 +1,89 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { isQuorateError } from '../../base/core/errors.js';
+
+/** What `JSON.stringify` writes as it is. */
+export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };
+
+/** How many values one answer has at most: a status is for people, and what is larger would hold up the process. */
+const MAX_VALUES = 100_000;
+
+/** Stands for what is left out: a value that holds itself, and what comes after {@link MAX_VALUES}. */
+const LEFT_OUT = '…';
+
+/**
+ * Any value as JSON: a `bigint`, `Infinity` and `NaN` as text, bytes as base64, a `Map` as an object, a `Set` as a list, a date as in ISO 8601, an
+ * error as an object with `name`, `message`, and `code` and `outcome` where it has them. Functions and `undefined` are left out.
+ */
+export function toJson(value: unknown): Json {
+  return new Conversion().convert(value) ?? null;
+}
+
+class Conversion {
+  readonly #around = new Set<object>();
+  #values = 0;
+
+  convert(value: unknown): Json | undefined {
+    if (++this.#values > MAX_VALUES) return LEFT_OUT;
+    switch (typeof value) {
+      case 'string':
+      case 'boolean':
+        return value;
+      case 'number':
+        return Number.isFinite(value) ? value : String(value);
+      case 'bigint':
+        return String(value);
+      case 'object':
+        return value === null ? null : this.#object(value);
+      default:
+        return undefined;
+    }
+  }
+
+  #object(value: object): Json | undefined {
+    if (isBytes(value)) return base64(value);
+    if (value instanceof Date) return Number.isNaN(value.getTime()) ? 'Invalid Date' : value.toISOString();
+    if (this.#around.has(value)) return LEFT_OUT;
+    this.#around.add(value);
+    const json = this.#members(value);
+    this.#around.delete(value);
+    return json;
+  }
+
+  #members(value: object): Json {
+    if (value instanceof Error) return this.#entries(Object.entries(describe(value)));
+    if (value instanceof Map) return this.#entries(value);
+    if (Array.isArray(value) || value instanceof Set) return this.#list(value as Iterable<unknown>);
+    return this.#entries(Object.entries(value));
+  }
+
+  #list(items: Iterable<unknown>): Json {
+    const list: Json[] = [];
+    for (const item of items) {
+      list.push(this.convert(item) ?? null);
+      if (this.#values > MAX_VALUES) break;
+    }
+    return list;
+  }
+
+  #entries(entries: Iterable<readonly [unknown, unknown]>): Json {
+    const found: [string, Json][] = [];
+    for (const [name, value] of entries) {
+      const json = this.convert(value);
+      if (json !== undefined) found.push([String(name), json]);
+      if (this.#values > MAX_VALUES) break;
+    }
+    return Object.fromEntries(found);
+  }
+}
+
+function describe(error: Error): object {
+  const { name, message, cause } = error;
+  const { code, outcome } = isQuorateError(error) ? error : { code: (error as { code?: unknown }).code };
+  return { name, message, code, outcome, cause };
+}
+
+function base64(bytes: Uint8Array): string {
+  let text = '';
+  for (const byte of bytes.subarray(0, MAX_VALUES)) text += String.fromCharCode(byte);
+  return btoa(text);
+}

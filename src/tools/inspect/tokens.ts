@@ -1,0 +1,56 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+
+/** One token, or one for each person or program by its name, so that the record of a command says who gave it. */
+export type Token = string | Readonly<Record<string, string>>;
+
+/** Who gave a command, where there is one token for all. */
+const OPERATOR = 'operator';
+
+/** What cannot be tried out, if it is random. */
+const MIN_LENGTH = 16;
+
+const HMAC = { name: 'HMAC', hash: 'SHA-256' };
+
+/** The tokens that open the inspection. */
+export class Tokens {
+  readonly #byName: readonly (readonly [name: string, token: string])[];
+  #key: Promise<CryptoKey> | null = null;
+
+  /** @throws InvalidOptionError, which does not repeat the token */
+  constructor(option: Token | undefined) {
+    const named = typeof option === 'string' ? { [OPERATOR]: option } : option;
+    this.#byName = Object.entries(named ?? {});
+    const isRight = (token: unknown): boolean =>
+      typeof token === 'string' && token.length >= MIN_LENGTH && /^[\x21-\x7e]+$/.test(token);
+    if (option === undefined || (this.exist && this.#byName.every(([, token]) => isRight(token)))) return;
+    const allowed = `a text of at least ${MIN_LENGTH} printable characters without spaces, or a record of such texts by name`;
+    throw new InvalidOptionError('token', 'too short, or of another form', allowed);
+  }
+
+  /** Whether there are any: without, all may read, and none may command. */
+  get exist(): boolean {
+    return this.#byName.length > 0;
+  }
+
+  /** Whose token a request has in its header `Authorization`; `null` for none that is known. */
+  async ownerOf(authorization: string | null): Promise<string | null> {
+    const [, given] = /^Bearer (\S+)$/i.exec(authorization ?? '') ?? [];
+    if (given === undefined) return null;
+    const owners = await Promise.all(
+      this.#byName.map(async ([name, token]) => ((await this.#isSame(token, given)) ? name : null)),
+    );
+    return owners.find((name) => name !== null) ?? null;
+  }
+
+  /** By a code with a key that nobody knows: `verify` of the platform compares in constant time. */
+  async #isSame(token: string, given: string): Promise<boolean> {
+    const { subtle } = crypto;
+    const key = await (this.#key ??= newKey());
+    const bytes = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
+    return subtle.verify('HMAC', key, await subtle.sign('HMAC', key, bytes(token)), bytes(given));
+  }
+}
+
+function newKey(): Promise<CryptoKey> {
+  return crypto.subtle.importKey('raw', crypto.getRandomValues(new Uint8Array(32)), HMAC, false, ['sign', 'verify']);
+}

@@ -1,0 +1,64 @@
+import { DURATIONS_MS } from '../../../base/core/durations.js';
+import type { HistogramStatus } from '../../../base/core/histogram.js';
+import type { ServerStatus } from '../../../traffic/http/server.js';
+import type { MethodMetrics } from '../../../traffic/rpc/middleware/metrics.js';
+import { collector, type Collector } from '../metrics.js';
+import { counter, gauge, histogram, type MetricRow } from '../metric.js';
+
+const LIMITS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);
+
+/** Calls of `quorate/rpc` by method, as its middleware `callMetrics` counted them. Add it with `{ side: 'server' }` or `'client'`. */
+export function rpcMetrics(calls: {
+  status(): Readonly<Record<string, MethodMetrics>>;
+}): Collector<Readonly<Record<string, MethodMetrics>>> {
+  const seconds = ({ within, calls: count, totalMs }: MethodMetrics): HistogramStatus => {
+    return { limits: LIMITS_SECONDS, within, count, sum: totalMs / 1000 };
+  };
+  const each =
+    (read: (method: MethodMetrics) => number | HistogramStatus) => (methods: Readonly<Record<string, MethodMetrics>>) =>
+      Object.entries(methods).map(([name, method]): MetricRow => [name, read(method)]);
+  return collector(
+    () => calls.status(),
+    [
+      gauge(
+        'quorate_rpc_calls_running',
+        'Calls that have begun and not ended.',
+        ['method'],
+        each(({ running }) => running),
+      ),
+      histogram('quorate_rpc_call_duration_seconds', 'How long calls took.', ['method'], each(seconds)),
+      counter(
+        'quorate_rpc_call_errors_total',
+        'Calls that were rejected, by the code of the error.',
+        ['method', 'code'],
+        (methods) =>
+          Object.entries(methods).flatMap(([name, { errors }]) =>
+            Object.entries(errors).map(([code, count]): MetricRow => [name, code, count]),
+          ),
+      ),
+    ],
+  );
+}
+
+const STATES = ['up', 'down', 'ejected', 'draining'] as const satisfies readonly ServerStatus['state'][];
+
+/** The servers behind a `balancedFetch` or a `reverseProxy` of `quorate/http`. */
+export function serverMetrics(balanced: { status(): readonly ServerStatus[] }): Collector<readonly ServerStatus[]> {
+  const each = (field: 'weight' | 'inFlight' | 'requests' | 'failures') => (servers: readonly ServerStatus[]) =>
+    servers.map((server): MetricRow => [server.url, server[field]]);
+  return collector(
+    () => balanced.status(),
+    [
+      gauge(
+        'quorate_server_state',
+        'The state of each server: 1 for its current one, otherwise 0.',
+        ['server', 'state'],
+        (servers) => servers.flatMap(({ url, state }) => STATES.map((name): MetricRow => [url, name, name === state])),
+      ),
+      gauge('quorate_server_weight', 'The weight of the server.', ['server'], each('weight')),
+      gauge('quorate_server_requests_running', 'Requests that have begun and not ended.', ['server'], each('inFlight')),
+      counter('quorate_server_requests_total', 'Requests sent, with retries.', ['server'], each('requests')),
+      counter('quorate_server_failures_total', 'Requests that failed.', ['server'], each('failures')),
+    ],
+  );
+}

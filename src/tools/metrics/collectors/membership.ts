@@ -1,0 +1,39 @@
+import type { MembershipStatus } from '../../../replication/membership/membership.js';
+import type { Member } from '../../../replication/membership/member.js';
+import { collector, type Collector } from '../metrics.js';
+import { counter, gauge } from '../metric.js';
+
+/** What is read of a `Membership` at each scrape. */
+export interface GroupReading {
+  readonly status: MembershipStatus;
+  readonly members: readonly Member[];
+}
+
+const STATES = ['alive', 'suspect', 'failed', 'left'] as const satisfies readonly Member['state'][];
+
+type Count = 'slowness' | 'queuedNews' | 'accused' | 'refuted' | 'pauses' | 'refused' | 'dropped' | 'malformed';
+
+const of = (field: Count) => (reading: GroupReading) => reading.status[field];
+
+/** Who is in a group, as this member sees it, by the names that memberlist gives them. */
+export function membershipMetrics(membership: {
+  status(): MembershipStatus;
+  members(): readonly Member[];
+}): Collector<GroupReading> {
+  return collector(
+    () => ({ status: membership.status(), members: membership.members() }),
+    [
+      gauge('quorate_memberlist_node_instances', 'Members by state.', ['node_state'], ({ members }) =>
+        STATES.map((state) => [state, members.filter((member) => member.state === state).length]),
+      ),
+      gauge('quorate_memberlist_health_score', 'How slow this member is. 0 means healthy.', of('slowness')),
+      gauge('quorate_memberlist_queue_broadcasts', 'Updates that wait to be gossiped.', of('queuedNews')),
+      counter('quorate_memberlist_suspect_total', 'Suspicions that this member raised.', of('accused')),
+      counter('quorate_memberlist_refuted_total', 'Suspicions about this member that it refuted.', of('refuted')),
+      counter('quorate_memberlist_pauses_total', 'How often this process was paused.', of('pauses')),
+      counter('quorate_memberlist_refused_total', 'Members refused because of maxMembers.', of('refused')),
+      counter('quorate_memberlist_dropped_messages_total', 'Messages the transport dropped.', of('dropped')),
+      counter('quorate_memberlist_malformed_messages_total', 'Received messages that were malformed.', of('malformed')),
+    ],
+  );
+}

@@ -1,0 +1,118 @@
+import type { CommitStatus } from '../../../services/transaction/commit/protocol.js';
+import type { CoordinatorStatus } from '../../../services/transaction/coordinator/coordinator.js';
+import type { CacheStatus } from '../../../traffic/cache/options.js';
+import type { CircuitBreakerStatus } from '../../../traffic/resilience/breaker/circuit-breaker.js';
+import { collector, type Collector } from '../metrics.js';
+import { counter, gauge } from '../metric.js';
+
+/** What the limits of `quorate/resilience` count; each has some of it. */
+export interface LimitStatus {
+  readonly allowed?: number;
+  readonly passed?: number;
+  readonly refused?: number;
+  readonly limit?: number;
+  readonly inFlight?: number;
+  readonly queued?: number;
+  readonly keys?: number;
+  readonly timedOut?: number;
+}
+
+/** Any limit of `quorate/resilience`: `RateLimiter`, `LeakyQueue`, `ConcurrencyLimiter`, `Bulkhead`, `TimeLimit`. */
+export function limitMetrics(limit: { status(): LimitStatus }): Collector<LimitStatus> {
+  return collector(
+    () => limit.status(),
+    [
+      counter('quorate_limit_allowed_total', 'Calls let through.', ({ allowed, passed }) => allowed ?? passed),
+      counter('quorate_limit_refused_total', 'Calls refused.', ({ refused }) => refused),
+      counter('quorate_limit_timed_out_total', 'Calls without a result in time.', ({ timedOut }) => timedOut),
+      gauge('quorate_limit_max_running', 'How many calls may run.', ({ limit: most }) => most),
+      gauge('quorate_limit_running', 'Calls that run.', ({ inFlight }) => inFlight),
+      gauge('quorate_limit_queued', 'Calls that wait.', ({ queued }) => queued),
+      gauge('quorate_limit_keys', 'Keys that are remembered.', ({ keys }) => keys),
+    ],
+  );
+}
+
+const BREAKER_STATES = ['closed', 'open', 'half-open'] as const satisfies readonly CircuitBreakerStatus['state'][];
+
+/** A `CircuitBreaker` of `quorate/resilience`. */
+export function breakerMetrics(breaker: { status(): CircuitBreakerStatus }): Collector<CircuitBreakerStatus> {
+  return collector(
+    () => breaker.status(),
+    [
+      gauge('quorate_breaker_state', 'The state: 1 for the current one, otherwise 0.', ['state'], ({ state }) =>
+        BREAKER_STATES.map((name) => [name, name === state]),
+      ),
+      gauge('quorate_breaker_calls', 'Calls in the window.', ({ calls }) => calls),
+      gauge('quorate_breaker_failures', 'Calls in the window that failed.', ({ failures }) => failures),
+      counter('quorate_breaker_refused_total', 'Calls refused.', ({ refused }) => refused),
+    ],
+  );
+}
+
+/** A `Cache` of `quorate/cache`. */
+export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheStatus> {
+  return collector(
+    () => cache.status(),
+    [
+      gauge('quorate_cache_entries', 'Entries, expired ones included.', ({ entries }) => entries),
+      gauge('quorate_cache_bytes', 'The size of all entries, as sizeOf measures it.', ({ bytes }) => bytes),
+      counter('quorate_cache_hits_total', 'Calls that found a value.', ({ hits }) => hits),
+      counter('quorate_cache_stale_hits_total', 'Calls that got an expired value.', ({ staleHits }) => staleHits),
+      counter('quorate_cache_misses_total', 'Calls that found nothing.', ({ misses }) => misses),
+      counter(
+        'quorate_cache_stale_on_error_total',
+        'Expired values returned in place of errors.',
+        ({ staleOnError = 0 }) => staleOnError,
+      ),
+      counter(
+        'quorate_cache_evictions_total',
+        'Entries evicted because the cache was full.',
+        ({ evictions }) => evictions,
+      ),
+      gauge('quorate_cache_loads_running', 'Loads under way.', ({ loading }) => loading),
+      counter('quorate_cache_loads_total', 'Loads begun.', ({ loads }) => loads),
+      counter('quorate_cache_failed_loads_total', 'Loads that failed.', ({ failedLoads }) => failedLoads),
+    ],
+  );
+}
+
+/** A `Coordinator` of `quorate/transaction`. */
+export function transactionMetrics(coordinator: { status(): CoordinatorStatus }): Collector<CoordinatorStatus> {
+  return collector(
+    () => coordinator.status(),
+    [
+      gauge('quorate_transactions_running', 'Transactions that run here.', ({ running }) => running),
+      gauge('quorate_transactions_waiting', 'Calls that wait for the end of a transaction.', ({ waiting }) => waiting),
+      gauge(
+        'quorate_transactions_missing',
+        'Kinds of transactions that are due, and that no process knows.',
+        ({ missing }) => missing.length,
+      ),
+      gauge(
+        'quorate_transactions_store_up',
+        'Whether the last call to the store was answered.',
+        ({ storeProblem }) => storeProblem === null,
+      ),
+    ],
+  );
+}
+
+/** A `CommitNode` of `quorate/transaction/commit`. */
+export function commitMetrics(node: { status(): CommitStatus }): Collector<CommitStatus> {
+  return collector(
+    () => node.status(),
+    [
+      gauge(
+        'quorate_commit_coordinating',
+        'Unfinished transactions that this node coordinates.',
+        ({ coordinating }) => coordinating,
+      ),
+      gauge(
+        'quorate_commit_in_doubt',
+        'Transactions that keep their locks and wait for a decision.',
+        ({ inDoubt }) => inDoubt.length,
+      ),
+    ],
+  );
+}

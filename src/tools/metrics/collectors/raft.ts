@@ -1,0 +1,175 @@
+import type { HistogramStatus } from '../../../base/core/histogram.js';
+import type { PeerStatus, Transport } from '../../../base/core/transport.js';
+import type { MultiPaxosNodeStatus } from '../../../replication/paxos/multi-paxos/node-status.js';
+import type { RaftNodeStatus } from '../../../replication/raft/node-status.js';
+import type { SessionMachineStatus } from '../../../replication/sessions/with-sessions.js';
+import type { StoreContents } from '../../../services/coordination/embedded/service.js';
+import { collector, type Collector } from '../metrics.js';
+import { counter, gauge, histogram, type Metric } from '../metric.js';
+import { peerMetrics } from './transport.js';
+
+/** A `RaftNode` or a `MultiPaxosNode`. */
+export interface ObservedNode {
+  /** Where it stands. */
+  status(): RaftNodeStatus | MultiPaxosNodeStatus;
+}
+
+/** What `openMember`, `openReplica` and `openStore` return; or such parts of your own. */
+export interface ObservedMember {
+  readonly node: ObservedNode;
+  /** Adds messages and bytes by peer. */
+  readonly transport?: Pick<Transport, 'status'>;
+  /** Adds how long the disk takes, if it is that of `openFileJournal`. */
+  readonly journal?: object;
+}
+
+/** What is read of a member at each scrape. */
+export interface MemberReading {
+  readonly node: RaftNodeStatus | MultiPaxosNodeStatus;
+  readonly measured: RaftNodeStatus['metrics'];
+  readonly peers: readonly PeerStatus[];
+  readonly syncSeconds: HistogramStatus | undefined;
+}
+
+const metrics: readonly Metric<MemberReading>[] = [
+  gauge('quorate_raft_has_leader', 'Whether this member knows a leader.', ({ node }) => node.leader !== null),
+  gauge('quorate_raft_is_leader', 'Whether this member leads.', ({ node }) => node.leader === node.id),
+  gauge('quorate_raft_is_learner', 'Whether this member has no vote.', ({ node }) => node.learners.includes(node.id)),
+  gauge(
+    'quorate_raft_failed',
+    'Whether this member stopped because its disk or its state machine failed.',
+    ({ node }) => node.failed !== null,
+  ),
+  gauge('quorate_raft_members', 'Members, by whether they vote.', ['role'], ({ node }) => [
+    ['voter', node.members.length],
+    ['learner', node.learners.length],
+  ]),
+  gauge(
+    'quorate_raft_problems',
+    'Problems of members. status().problems lists them.',
+    ({ node }) => node.problems.length,
+  ),
+  counter(
+    'quorate_raft_leader_changes_seen_total',
+    'How often a member began to lead.',
+    ({ measured }) => measured.leaderChanges,
+  ),
+  counter(
+    'quorate_raft_proposals_committed_total',
+    'Entries of the log that are committed.',
+    ({ node }) => node.commitIndex,
+  ),
+  counter(
+    'quorate_raft_proposals_applied_total',
+    'Entries of the log that are applied here.',
+    ({ node }) => node.appliedIndex,
+  ),
+  gauge(
+    'quorate_raft_log_entries',
+    'Entries of the log that no snapshot covers.',
+    ({ node }) => node.lastIndex - node.snapshotIndex,
+  ),
+  gauge('quorate_raft_log_memory_bytes', 'Bytes of the log in memory.', ({ node }) => node.queues.logBytes),
+  gauge(
+    'quorate_raft_snapshot_failing',
+    'Whether the last snapshot failed, so that the log grows.',
+    ({ node }) => node.snapshotFailure !== null,
+  ),
+  gauge(
+    'quorate_raft_proposals_pending',
+    'Proposals made here that wait for an answer.',
+    ({ node }) => node.queues.proposals,
+  ),
+  counter(
+    'quorate_raft_proposals_failed_total',
+    'Proposals made here that were rejected, also because another member leads.',
+    ({ measured }) => measured.failedProposals,
+  ),
+  histogram(
+    'quorate_raft_proposal_duration_seconds',
+    'How long proposals made here took until they were applied.',
+    ({ measured }) => measured.proposalSeconds,
+  ),
+  gauge('quorate_raft_reads_pending', 'Linearizable reads made here that wait.', ({ node }) => node.queues.reads),
+  histogram(
+    'quorate_raft_wal_fsync_duration_seconds',
+    'How long the disk took to make records durable.',
+    ({ syncSeconds }) => syncSeconds,
+  ),
+  histogram(
+    'quorate_raft_peer_round_trip_time_seconds',
+    'How long heartbeats of this leader and their answers took.',
+    ['to'],
+    ({ measured }) => Object.entries(measured.roundTripSeconds),
+  ),
+  gauge(
+    'quorate_raft_peer_lag_entries',
+    'Entries of the log of this leader that the member lacks.',
+    ['to'],
+    ({ node }) => node.peers.map(({ id, lag }) => [id, lag]),
+  ),
+  counter(
+    'quorate_raft_malformed_messages_total',
+    'Received messages that were malformed.',
+    ({ node }) => node.malformed,
+  ),
+  counter(
+    'quorate_raft_dropped_messages_total',
+    'Messages dropped because too many waited for the disk.',
+    ({ node }) => node.droppedMessages,
+  ),
+  ...peerMetrics<MemberReading>('quorate_raft', ({ peers }) => peers),
+];
+
+/**
+ * What operators watch first: who leads, how the log grows, proposals, disk and peers, by the names that etcd gives them. For a member of
+ * `quorate/state`, `quorate/coordination`, Raft or Multi-Paxos. Of a node alone it has nothing of transport and disk: give it
+ * `{ node, transport, journal }`.
+ */
+export function raftMetrics(source: ObservedNode | ObservedMember): Collector<MemberReading> {
+  const { node, transport, journal }: ObservedMember = 'node' in source ? source : { node: source };
+  const read = (): MemberReading => {
+    const status = node.status();
+    const disk = journal as { status?: () => { readonly syncSeconds?: HistogramStatus } } | undefined;
+    return {
+      node: status,
+      measured: status.metrics,
+      peers: transport?.status().peers.filter(({ id }) => Object.hasOwn(status.addresses, id)) ?? [],
+      syncSeconds: disk?.status?.().syncSeconds,
+    };
+  };
+  return collector(read, metrics);
+}
+
+/** Clients of a replicated state, for a member of `quorate/state` or `quorate/coordination`. */
+export function sessionMetrics(member: {
+  status(): { readonly sessions: SessionMachineStatus };
+}): Collector<SessionMachineStatus> {
+  return collector(
+    () => member.status().sessions,
+    [
+      gauge('quorate_sessions', 'Sessions of clients and members.', ({ sessions }) => sessions),
+      gauge('quorate_sessions_max', 'The maximum number of sessions.', ({ limits }) => limits.maxSessions),
+      gauge('quorate_session_results', 'Answers kept for clients that ask again.', ({ results }) => results),
+    ],
+  );
+}
+
+/** Keys, leases, locks and watches of the embedded store of `quorate/coordination`, as this member has them. */
+export function storeMetrics(store: { contents(): StoreContents }): Collector<StoreContents> {
+  return collector(
+    () => store.contents(),
+    [
+      gauge('quorate_store_keys', 'Keys.', ({ keys }) => keys),
+      gauge('quorate_store_bytes', 'Bytes of keys and values.', ({ bytes }) => bytes),
+      counter('quorate_store_writes_total', 'Writes so far.', ({ revision }) => revision),
+      gauge('quorate_store_leases', 'Leases that have not ended.', ({ leases }) => leases),
+      gauge(
+        'quorate_store_leased_keys',
+        'Keys that end with their lease: locks held or waited for, leaders, registered services.',
+        ({ leasedKeys }) => leasedKeys,
+      ),
+      gauge('quorate_store_watches', 'Watches that wait for a change on this member.', ({ watches }) => watches),
+    ],
+  );
+}

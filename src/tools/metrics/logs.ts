@@ -1,0 +1,53 @@
+import { toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.js';
+import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.js';
+import type { RaftNode } from '../../replication/raft/node.js';
+import { collector, type Collector } from './metrics.js';
+import { counter } from './metric.js';
+
+export { pinoLog, winstonLog } from '../../base/core/log.js';
+
+/** For `console`. All goes to the standard error output: programs may have JSON on the other one. */
+export function consoleLog(output: { error(...values: readonly unknown[]): void }): Log {
+  return (level, event, fields) => output.error(`${level}: ${event}`, ...(fields === undefined ? [] : [fields]));
+}
+
+/** A {@link Log} that counts its lines. */
+export type CountedLog = Log & {
+  /** How many lines were written, by level. */
+  status(): Readonly<Record<LogLevel, number>>;
+};
+
+/** Counts the lines of a log by level, for {@link logMetrics}. */
+export function countLines(logger: Logger): CountedLog {
+  const log = toLog(logger);
+  const lines = { trace: 0, debug: 0, info: 0, warn: 0, error: 0, fatal: 0 };
+  const counted: Log = (level, event, fields) => {
+    lines[level]++;
+    log(level, event, fields);
+  };
+  return Object.assign(counted, { status: () => ({ ...lines }) });
+}
+
+/** How many lines a log had, by level: an alert on errors needs no search through logs. */
+export function logMetrics(log: CountedLog): Collector<ReturnType<CountedLog['status']>> {
+  return collector(
+    () => log.status(),
+    [counter('quorate_log_lines_total', 'Lines of the log, by level.', ['level'], (lines) => Object.entries(lines))],
+  );
+}
+
+/**
+ * Writes what happens on a node of Raft or Multi-Paxos to a log: `logEvents(member.node, log)`. Not its event `failed`: the program must end
+ * then, or open the node again.
+ */
+export function logEvents<Result>(
+  node: Pick<RaftNode<Result>, 'on'> | Pick<MultiPaxosNode<Result>, 'on'>,
+  logger: Logger,
+): void {
+  const log = toLog(logger);
+  const events = node as Pick<RaftNode<Result>, 'on'>; // both have these
+  events.on('leader', (leader) => log(leader === null ? 'warn' : 'info', 'leader changed', { leader }));
+  events.on('snapshotFailed', (error) => log('warn', 'snapshot failed', { error }));
+  events.on('tooLarge', (entry) => log('warn', 'entry too large for a member', { ...entry }));
+  events.on('installed', (index) => log('info', 'snapshot of another member installed', { index }));
+}

@@ -1,0 +1,174 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { readFamily, type Labels, type MetricFamily } from './family.js';
+import { counter, gauge, type Metric } from './metric.js';
+import { renderMetrics, type RenderedMetrics } from './render.js';
+
+/** Where metrics come from. The library has one for each of its parts, such as `raftMetrics`; {@link collector} makes others. */
+export interface Collector<Source = unknown> {
+  /** Reads all numbers at once, so that they fit each other. Called at each scrape; must not wait for anything. */
+  readonly read: () => Source;
+  /** What to show of them. */
+  readonly metrics: readonly Metric<Source>[];
+}
+
+/**
+ * Metrics of your own: `collector(() => queue.status(), [gauge('jobs_waiting', 'Jobs that wait.', (status) => status.waiting)])`.
+ *
+ * @param read - reads all numbers at once, at each scrape
+ */
+export function collector<Source>(read: () => Source, metrics: readonly Metric<Source>[]): Collector<Source> {
+  return { read, metrics };
+}
+
+/** Options of {@link Metrics}. */
+export interface MetricsOptions extends ReportOptions {
+  /** Labels of all metrics, such as the number of a worker. @defaultValue none: Prometheus adds the address that it asked */
+  readonly labels?: Labels;
+  /**
+   * How many series to show. `quorate_metrics_missing_series` says how many were left out.
+   *
+   * @defaultValue 10000: far more than all parts of this library have, and little for Prometheus
+   */
+  readonly maxSeries?: number;
+}
+
+/** A collector and the labels that tell it from others of its kind. */
+interface Entry {
+  readonly collector: Collector;
+  readonly labels: Labels;
+  readonly key: string;
+}
+
+/** The metrics of {@link Metrics} itself. */
+export const ownMetrics: readonly Metric<{ readonly errors: number; readonly missing: number }>[] = [
+  counter(
+    'quorate_metrics_errors_total',
+    'Errors of collectors. A collector that fails reports no metrics.',
+    (own) => own.errors,
+  ),
+  gauge('quorate_metrics_missing_series', 'Series left out because of maxSeries.', (own) => own.missing),
+];
+
+/**
+ * The metrics of a process, for Prometheus and what else reads its format. Collectors are asked at each scrape, so metrics cost nothing
+ * in between. Not for `process_*` and `nodejs_*`: the client of Prometheus has those, and the two texts can be joined.
+ */
+export class Metrics {
+  readonly #entries = new Set<Entry>();
+  readonly #labels: Labels;
+  readonly #maxSeries: number;
+  readonly #report: Report;
+  #errors = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: MetricsOptions = {}) {
+    const { labels = {}, maxSeries = 10_000 } = checkOptions('options', options);
+    checkOptionKeys('Metrics', options, 'labels maxSeries onError log');
+    checkRecord('labels', labels, 'an object with a text for each name');
+    checkLabels(Object.keys(labels));
+    this.#labels = { ...labels };
+    this.#maxSeries = checkNumber('maxSeries', maxSeries, { min: 1 });
+    this.#report = reporter(options, 'a collector failed, and its metrics are missing');
+  }
+
+  /**
+   * Shows the metrics of a collector from now on.
+   *
+   * @param labels - tell it from other collectors with the same metrics: `metrics.add(cacheMetrics(users), { cache: 'users' })`
+   * @returns a function that removes it
+   * @throws InvalidOptionError for a name that Prometheus does not allow, and when two collectors would give the same series
+   */
+  add<Source>(collector: Collector<Source>, labels: Labels = {}): () => void {
+    checkRecord('labels', labels, 'an object with a text for each name');
+    const own = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
+    const entry: Entry = {
+      collector: collector as Collector,
+      labels: { ...this.#labels, ...labels },
+      key: own.map((label) => label.join('=')).join(', '),
+    };
+    for (const metric of entry.collector.metrics) {
+      checkMetric(metric);
+      checkLabels([...Object.keys(entry.labels), ...metric.labels]);
+      this.#checkOthers(metric, entry.key);
+    }
+    this.#entries.add(entry);
+    return () => void this.#entries.delete(entry);
+  }
+
+  #checkOthers({ name, type }: Metric, key: string): void {
+    for (const { collector, key: otherKey } of this.#entries) {
+      const same = collector.metrics.find((metric) => metric.name === name);
+      if (same === undefined) continue;
+      if (same.type !== type) throw new InvalidOptionError('type', type, `${same.type}: another collector has ${name}`);
+      if (otherKey !== key) continue;
+      const allowed = `different for each collector with ${name}, such as { name: 'users' }`;
+      throw new InvalidOptionError('labels', key, allowed);
+    }
+  }
+
+  /** All values now, those of each collector by themselves. Does not throw: errors of collectors go to `onError`. */
+  collect(): MetricFamily[] {
+    const families: MetricFamily[] = [];
+    let [room, missing] = [this.#maxSeries, 0];
+    for (const { collector, labels } of this.#entries) {
+      for (const family of this.#read(collector, labels)) {
+        const samples = family.samples.slice(0, room);
+        families.push({ ...family, samples });
+        room -= samples.length;
+        missing += family.samples.length - samples.length;
+      }
+    }
+    const health = { errors: this.#errors, missing };
+    return [...families, ...ownMetrics.map((metric) => readFamily(metric, health, this.#labels))];
+  }
+
+  /** What a scraper gets whose header `Accept` is this. Does not throw. */
+  render(accept?: string | null): RenderedMetrics {
+    return renderMetrics(this.collect(), accept);
+  }
+
+  /** One metric that cannot be read takes no other with it. */
+  #read({ read, metrics }: Collector, labels: Labels): MetricFamily[] {
+    const attempt = (job: () => MetricFamily[]): MetricFamily[] => {
+      try {
+        return job();
+      } catch (error) {
+        this.#errors++;
+        this.#report(error);
+        return [];
+      }
+    };
+    return attempt(() => {
+      const source = read();
+      return metrics.flatMap((metric) => attempt(() => [readFamily(metric, source, labels)]));
+    });
+  }
+}
+
+const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
+
+/** Endings that parsers of OpenMetrics keep for samples. */
+const RESERVED = /_(total|created|bucket|count|sum|info)$/;
+
+/** @throws InvalidOptionError when Prometheus would refuse the name of a metric or of its labels, or take it for another one */
+function checkMetric({ type, name, labels }: Metric): void {
+  if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, the first one not a digit');
+  const [, ending] = RESERVED.exec(name) ?? [];
+  if (type === 'counter' && ending !== 'total') throw new InvalidOptionError('name', name, 'with the ending _total');
+  if (type !== 'counter' && ending !== undefined) {
+    throw new InvalidOptionError('name', name, `without the ending _${ending}, which a ${type} must not have`);
+  }
+  checkLabels(labels);
+}
+
+/** @throws InvalidOptionError */
+function checkLabels(names: readonly string[]): void {
+  for (const name of names) {
+    if (!NAME.test(name) || name.startsWith('__') || name === 'le') {
+      throw new InvalidOptionError('labels', name, 'letters, digits and _, neither "le" nor with __ in front');
+    }
+  }
+  if (new Set(names).size < names.length) throw new InvalidOptionError('labels', names.join(), 'different names');
+}

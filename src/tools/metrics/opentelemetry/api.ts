@@ -1,0 +1,88 @@
+import { checkOptions } from '../../../base/core/options.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+
+/** Attributes of OpenTelemetry. */
+export type Attributes = Readonly<Record<string, string | number>>;
+
+/** The package `@opentelemetry/api` 1: `import * as api from '@opentelemetry/api'`. */
+export interface OpenTelemetryApi {
+  readonly metrics: object;
+  readonly trace: object;
+  readonly context: object;
+  readonly propagation: object;
+}
+
+/** The part of the package that is used here. */
+export interface UsedApi {
+  readonly metrics: { getMeter(name: string): unknown; getMeterProvider(): unknown };
+  readonly trace: {
+    getTracer(name: string): { startSpan(name: string, options: object, context: unknown): UsedSpan };
+    setSpan(context: unknown, span: UsedSpan): unknown;
+    getTracerProvider(): unknown;
+  };
+  readonly context: { active(): unknown; with<Result>(context: unknown, run: () => Result): Result };
+  readonly propagation: {
+    inject(context: unknown, carrier: object): void;
+    extract(context: unknown, carrier: object): unknown;
+  };
+}
+
+/** The part of a span that is used here. */
+export interface UsedSpan {
+  setAttributes(attributes: Attributes): unknown;
+  setStatus(status: { readonly code: number; readonly message?: string }): unknown;
+  recordException?(exception: Error | string): unknown;
+  end(): void;
+}
+
+/** Options of what works with OpenTelemetry. `log` gets the reason if nothing will be recorded. */
+export interface OpenTelemetryOptions extends LogOptions {
+  /**
+   * Gets the reason if nothing will be recorded: no SDK is registered, or another copy of `@opentelemetry/api` has it.
+   *
+   * @deprecated use `log`
+   */
+  readonly onWarning?: (message: string) => void;
+}
+
+/** What OpenTelemetry calls the kinds of spans. */
+export const SPAN_KINDS = { internal: 0, server: 1, client: 2, producer: 3, consumer: 4 };
+
+/** The status of a span that has failed. */
+export const ERROR = 2;
+
+/** What the copies of the package share. */
+const SHARED = Symbol.for('opentelemetry.js.api.1');
+
+/** The package with its types. Warns when what is recorded goes nowhere, since the package itself is silent then. */
+export function checkOpenTelemetry(
+  given: OpenTelemetryApi,
+  signal: 'metrics' | 'trace',
+  options: OpenTelemetryOptions = {},
+): UsedApi {
+  const { onWarning = (message: string): void => warn(options, 'no-telemetry', message) } = checkOptions(
+    'options',
+    options,
+  );
+  const api = checkOptions('api', given, "the package: import * as api from '@opentelemetry/api'") as UsedApi;
+  const shared = (globalThis as Record<symbol, unknown>)[SHARED] as Readonly<Record<string, unknown>> | undefined;
+  const registered = shared?.[signal];
+  const own = signal === 'metrics' ? api.metrics.getMeterProvider() : api.trace.getTracerProvider();
+  if (registered === undefined) {
+    onWarning(`OpenTelemetry records no ${signal}: no SDK is registered for it. Start the SDK before this call`);
+  } else if (registered !== own) {
+    const version = String(shared?.['version']);
+    onWarning(
+      `OpenTelemetry records no ${signal}: the SDK uses another copy of @opentelemetry/api, ${version}. Install one version for both; npm ls @opentelemetry/api shows them`,
+    );
+  }
+  return api;
+}
+
+/** Subscribes to a channel of `node:diagnostics_channel`, where there is that module. @returns a function that ends it */
+export function subscribe(name: string, listener: (message: never) => void): () => void {
+  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+  const channel = process?.getBuiltinModule?.('node:diagnostics_channel').channel(name);
+  channel?.subscribe(listener as () => void);
+  return () => channel?.unsubscribe(listener as () => void);
+}

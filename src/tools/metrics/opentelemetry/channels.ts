@@ -1,0 +1,170 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import type { TracedProposal, TracedRequest, TracedService, TracedWork } from '../../../io/requests/traced.js';
+import type { TracedCall } from '../../../replication/state/caller.js';
+import type { TracedMessage } from '../../../services/transaction/messages/message.js';
+import {
+  checkOpenTelemetry,
+  ERROR,
+  SPAN_KINDS,
+  subscribe,
+  type Attributes,
+  type OpenTelemetryApi,
+  type OpenTelemetryOptions,
+  type UsedApi,
+  type UsedSpan,
+} from './api.js';
+
+/** What is used of the package here, and not elsewhere. */
+type TracingApi = UsedApi & {
+  readonly ROOT_CONTEXT: unknown;
+  readonly trace: {
+    getSpan(
+      context: unknown,
+    ): (UsedSpan & { isRecording(): boolean; spanContext(): { isRemote?: boolean } }) | undefined;
+  };
+};
+
+type Around = NonNullable<TracedWork['around']>;
+
+/** What is said of a span before it begins. */
+interface SpanPlan {
+  readonly name: string;
+  readonly kind: keyof typeof SPAN_KINDS;
+  readonly attributes: Attributes;
+  /** The context of its parent. */
+  readonly parent: unknown;
+  /** Gets its `traceparent`, to take it to another process. */
+  readonly carrier?: { traceparent?: string | undefined };
+}
+
+/** The requests of `quorate/rpc`, whose spans are those of `callSpans`. */
+const RPC = 'rpc';
+
+/**
+ * Makes spans of OpenTelemetry for calls of states and stores, requests between processes, proposals, and messages of outboxes and inboxes.
+ * Traces go on from client to leader, and from an outbox with `traces` to the inbox. Call it once in each process, after the SDK has started.
+ * For Node.js. Calls of `quorate/rpc` need {@link callSpans}.
+ *
+ * Requests and proposals get a span only inside a trace, so there are none for keep-alives and the like.
+ *
+ * @returns a function that ends it
+ * @throws InvalidOptionError
+ */
+export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptions): () => void {
+  checkOptionKeys('channelSpans', options, 'log onWarning');
+  const spans = new Spans(checkOpenTelemetry(api, 'trace', options) as TracingApi);
+  const on = <Work extends TracedWork>(name: string, begin: (work: Work) => Around | undefined): (() => void) =>
+    subscribe(`tracing:quorate:${name}:start`, (work: Work) => {
+      const around = begin(work);
+      if (around !== undefined) work.around = around;
+    });
+  const ends = [
+    on('call', (call: TracedCall) => spans.call(call)),
+    on('request', (request: TracedRequest) => spans.request(request)),
+    on('serve', (request: TracedService) => spans.serve(request)),
+    on('batch', (command: TracedProposal) => spans.propose(command)),
+    on('propose', (command: TracedProposal) => spans.propose(command)),
+    on('outbox', (message: TracedMessage) => spans.message('create', message)),
+    on('relay', (message: TracedMessage) => spans.message('send', message)),
+    on('inbox', (message: TracedMessage) => spans.message('process', message)),
+  ];
+  return () => {
+    for (const end of ends) end();
+  };
+}
+
+/** Says for each kind of work what it runs in; `undefined` for work that gets no span. */
+class Spans {
+  readonly #api: TracingApi;
+  readonly #tracer: ReturnType<UsedApi['trace']['getTracer']>;
+
+  constructor(api: TracingApi) {
+    this.#api = api;
+    this.#tracer = api.trace.getTracer('quorate');
+  }
+
+  call({ name }: TracedCall): Around | undefined {
+    const attributes = { 'quorate.function': name };
+    return this.#span({ name, kind: 'internal', attributes, parent: this.#api.context.active() });
+  }
+
+  request(request: TracedRequest): Around | undefined {
+    const { channel, to } = request;
+    const parent = this.#api.context.active();
+    if (channel === RPC || !this.#isUnderWay(parent)) return undefined;
+    const attributes = { 'quorate.channel': channel, 'quorate.peer': to };
+    return this.#span({ name: `request ${channel}`, kind: 'client', attributes, parent, carrier: request });
+  }
+
+  /** A request without a trace is served outside all traces. */
+  serve({ channel, from, traceparent }: TracedService): Around | undefined {
+    if (channel === RPC) return undefined;
+    const parent = this.#from(traceparent);
+    if (this.#api.trace.getSpan(parent) === undefined) return (run) => this.#api.context.with(parent, run);
+    const attributes = { 'quorate.channel': channel, 'quorate.peer': from };
+    return this.#span({ name: `serve ${channel}`, kind: 'server', attributes, parent });
+  }
+
+  /** What a proposal sets off serves all proposals, so it runs outside the trace. Thus an entry that commands share gets no further span. */
+  propose({ bytes }: TracedProposal): Around | undefined {
+    const { context, ROOT_CONTEXT } = this.#api;
+    const parent = context.active();
+    if (!this.#isUnderWay(parent)) return undefined;
+    const around = this.#span({ name: 'propose', kind: 'internal', attributes: { 'quorate.bytes': bytes }, parent });
+    return (run) => around(() => context.with(ROOT_CONTEXT, run));
+  }
+
+  message(operation: 'create' | 'send' | 'process', message: TracedMessage): Around | undefined {
+    const { id, name, traceparent } = message;
+    const isOfCaller = operation !== 'send' && typeof traceparent !== 'string';
+    const attributes = {
+      'messaging.system': 'quorate',
+      'messaging.operation.name': operation,
+      'messaging.operation.type': operation,
+      'messaging.message.id': id,
+      [operation === 'process' ? 'messaging.consumer.group.name' : 'messaging.destination.name']: name,
+    };
+    return this.#span({
+      name: `${operation} ${name}`,
+      kind: ({ create: 'producer', send: 'client', process: 'consumer' } as const)[operation],
+      attributes,
+      parent: isOfCaller ? this.#api.context.active() : this.#from(traceparent),
+      carrier: message,
+    });
+  }
+
+  /** Timers and sockets keep the context in which they were made: a span that has ended is not why they do something now. */
+  #isUnderWay(context: unknown): boolean {
+    const span = this.#api.trace.getSpan(context);
+    return span !== undefined && (span.isRecording() || span.spanContext().isRemote === true);
+  }
+
+  /** The context that came from another process. The active one is that of a socket or a loop, and has nothing to do with it. */
+  #from(traceparent: string | undefined): unknown {
+    const { propagation, ROOT_CONTEXT } = this.#api;
+    return typeof traceparent === 'string' ? propagation.extract(ROOT_CONTEXT, { traceparent }) : ROOT_CONTEXT;
+  }
+
+  #span({ name, kind, attributes, parent, carrier }: SpanPlan): Around {
+    const { context, propagation, trace } = this.#api;
+    return async (run) => {
+      const span = this.#tracer.startSpan(name, { kind: SPAN_KINDS[kind], attributes }, parent);
+      const own = trace.setSpan(parent, span);
+      if (carrier !== undefined) {
+        const fields: { traceparent?: string } = {};
+        propagation.inject(own, fields);
+        if (fields.traceparent !== undefined) carrier.traceparent = fields.traceparent;
+      }
+      try {
+        return await context.with(own, run);
+      } catch (error) {
+        span.setStatus({ code: ERROR });
+        span.setAttributes({ 'error.type': isQuorateError(error) ? error.code : 'internal' });
+        throw error;
+      } finally {
+        span.end();
+      }
+    };
+  }
+}

@@ -1,0 +1,65 @@
+import { checkOptionKeys } from '../../../base/core/options.js';
+import type { MetricFamily, MetricSample } from '../family.js';
+import { limitText } from '../format.js';
+import type { Metrics } from '../metrics.js';
+import { checkOpenTelemetry, type Attributes, type OpenTelemetryApi, type OpenTelemetryOptions } from './api.js';
+
+interface Instrument {
+  readonly addCallback: unknown;
+}
+
+interface Meter {
+  createObservableGauge(name: string, options: object): Instrument;
+  createObservableCounter(name: string, options: object): Instrument;
+  addBatchObservableCallback(
+    read: (result: { observe(instrument: Instrument, value: number, attributes: Attributes): void }) => void,
+    instruments: readonly Instrument[],
+  ): void;
+}
+
+/**
+ * Gives all metrics to OpenTelemetry, too, by the same names. Its API takes no finished histograms: theirs are counters that end in `_bucket`,
+ * `_sum` and `_count`. Call it once, after all collectors were added and the SDK has started.
+ *
+ * @throws InvalidOptionError
+ */
+export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?: OpenTelemetryOptions): void {
+  checkOptionKeys('exportMetrics', options, 'log onWarning');
+  const meter = checkOpenTelemetry(api, 'metrics', options).metrics.getMeter('quorate') as Meter;
+  const instruments = new Map<string, Instrument>();
+  const add = (name: string, { type, help: description }: MetricFamily): void => {
+    const unit = /_seconds(_|$)/.test(name) ? 's' : /_bytes(_|$)/.test(name) ? 'By' : '1';
+    const create = type === 'gauge' ? 'createObservableGauge' : 'createObservableCounter';
+    if (!instruments.has(name)) instruments.set(name, meter[create](name, { description, unit }));
+  };
+  for (const family of metrics.collect()) for (const name of namesOf(family)) add(name, family);
+  meter.addBatchObservableCallback(
+    (result) => {
+      for (const { name, samples } of metrics.collect()) {
+        for (const sample of samples) {
+          for (const [part, value, labels] of valuesOf(name, sample)) {
+            const instrument = instruments.get(part);
+            if (instrument !== undefined) result.observe(instrument, value, labels);
+          }
+        }
+      }
+    },
+    [...instruments.values()],
+  );
+}
+
+function namesOf({ type, name }: MetricFamily): readonly string[] {
+  return type === 'histogram' ? [`${name}_bucket`, `${name}_sum`, `${name}_count`] : [name];
+}
+
+function* valuesOf(name: string, { labels, value }: MetricSample): Generator<[string, number, Attributes]> {
+  if (typeof value === 'number') {
+    yield [name, value, labels];
+    return;
+  }
+  const { limits, within, count, sum } = value;
+  for (const [i, limit] of limits.entries()) yield [`${name}_bucket`, within[i]!, { ...labels, le: limitText(limit) }];
+  yield [`${name}_bucket`, count, { ...labels, le: '+Inf' }];
+  yield [`${name}_sum`, sum, labels];
+  yield [`${name}_count`, count, labels];
+}

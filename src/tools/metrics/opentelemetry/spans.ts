@@ -1,0 +1,74 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { checkClock } from '../../../base/core/system.js';
+import { whenEnded, type Call, type CommonMiddleware, type Ended } from '../../../traffic/rpc/middleware.js';
+import {
+  checkOpenTelemetry,
+  ERROR,
+  SPAN_KINDS,
+  type Attributes,
+  type OpenTelemetryApi,
+  type OpenTelemetryOptions,
+} from './api.js';
+
+/** Options of {@link callSpans}. */
+export interface CallSpansOptions extends OpenTelemetryOptions {
+  /** On which side of the calls this is. */
+  readonly side: 'client' | 'server';
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** The limits that the conventions of OpenTelemetry advise, in seconds. */
+const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
+
+interface Meter {
+  createHistogram(name: string, options: object): { record(value: number, attributes: Attributes): void };
+}
+
+/**
+ * Middleware of `quorate/rpc` that makes a span of OpenTelemetry for each call, by its conventions, and records
+ * `rpc.client.call.duration` or `rpc.server.call.duration`. Traces go on from client to server. It takes the place of the middleware
+ * `tracing`, which needs no package.
+ *
+ * @throws InvalidOptionError
+ */
+export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): CommonMiddleware {
+  const { side } = checkOptionKeys('callSpans', options, 'side clock log onWarning');
+  const clock = checkClock(options.clock);
+  const { context, metrics, propagation, trace } = checkOpenTelemetry(api, 'trace', options);
+  const tracer = trace.getTracer('quorate');
+  const meter = metrics.getMeter('quorate') as Meter;
+  const durations = meter.createHistogram(`rpc.${side}.call.duration`, {
+    description: 'How long calls took.',
+    unit: 's',
+    advice: { explicitBucketBoundaries: BUCKETS },
+  });
+  return (next) =>
+    async (input, call): Promise<unknown> => {
+      const about = attributesOf(call);
+      const before = context.active();
+      const parent = side === 'server' ? propagation.extract(before, call.metadata) : before;
+      const settings = { kind: SPAN_KINDS[side], attributes: about };
+      const span = tracer.startSpan(about['rpc.method'], settings, parent);
+      const own = trace.setSpan(parent, span);
+      if (side === 'client') propagation.inject(own, call.metadata);
+      const start = clock.now();
+      const ended: Ended = (code, error) => {
+        const result: Attributes = { 'rpc.status_code': code, ...(error !== undefined && { 'error.type': code }) };
+        if (error !== undefined) {
+          span.setStatus({ code: ERROR, message: reasonOf(error) });
+          span.recordException?.(error instanceof Error ? error : reasonOf(error));
+        }
+        span.setAttributes(result);
+        span.end();
+        durations.record((clock.now() - start) / 1000, { ...about, ...result });
+      };
+      return await whenEnded(call, () => context.with(own, async () => next(input, call)), ended);
+    };
+}
+
+function attributesOf({ service, method }: Call): Readonly<Record<'rpc.system.name' | 'rpc.method', string>> {
+  return { 'rpc.system.name': 'quorate', 'rpc.method': `${service}/${method}` };
+}

@@ -1,0 +1,74 @@
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { systemClock } from '../../../base/core/system.js';
+import { checkSignal, pause } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { isAlive } from '../run/processes.js';
+import { checkDirectory } from './options.js';
+import { Mailbox, readJson } from './state-files.js';
+import { STATUS_FILE, type AgentStatus, type PublishedStatus } from './status.js';
+
+/** How long an agent may take to answer, in milliseconds. */
+const DEADLINE_MS = 10_000;
+const LOOK_MS = 20;
+
+/** What {@link AgentClient.status} finds. */
+export interface FoundStatus extends AgentStatus {
+  /** Whether the agent runs. Without it the rest is what it knew last, and an upgrade stands still until an agent runs again. */
+  readonly running: boolean;
+}
+
+/** Asks the agent that uses a folder of this machine, from another process. Whoever may write to the folder may ask. */
+export class AgentClient {
+  readonly #directory: string;
+
+  /** @throws InvalidOptionError when no agent has ever used the folder */
+  constructor(directory: string) {
+    this.#directory = checkDirectory(directory);
+    if (!existsSync(join(this.#directory, STATUS_FILE)))
+      throw new InvalidOptionError(
+        'directory',
+        directory,
+        'the folder of an agent; start one with openAgent or quorate supervise',
+      );
+  }
+
+  /** How the agent and its programs are. @throws QuorateError with code `state-damaged` */
+  status(): FoundStatus {
+    const { agent, status } = readJson(join(this.#directory, STATUS_FILE)) as PublishedStatus;
+    return { running: isAlive(agent), ...status };
+  }
+
+  /** As {@link Agent.deploy}. @throws QuorateError with code `no-agent`, too, and TimeoutError */
+  deploy(version: string, options?: CallOptions): Promise<void> {
+    return this.#ask({ type: 'deploy', version }, options);
+  }
+
+  /** As {@link Agent.abort}. @throws QuorateError with code `no-agent`, too, and TimeoutError */
+  abort(options?: CallOptions): Promise<void> {
+    return this.#ask({ type: 'abort' }, options);
+  }
+
+  async #ask(request: object, options: CallOptions | undefined): Promise<void> {
+    const signal = checkSignal(checkOptionKeys('AgentClient', options, 'signal')?.signal);
+    if (!this.status().running)
+      throw new QuorateError('no-agent', `no agent uses ${this.#directory} now; start one, then ask again`);
+    const mailbox = new Mailbox(this.#directory);
+    const id = randomBytes(8).toString('hex');
+    const answered = mailbox.ask(id, request);
+    try {
+      for (const until = systemClock.now() + DEADLINE_MS; ; await pause(systemClock, LOOK_MS, signal)) {
+        const answer = answered() as { readonly ok: boolean; readonly code: string; readonly message: string } | null;
+        if (answer?.ok === true) return;
+        if (answer !== null) throw new QuorateError(answer.code, answer.message);
+        if (systemClock.now() >= until)
+          throw new TimeoutError('the agent', DEADLINE_MS, { outcome: mailbox.withdraw(id) ? 'failed' : 'unknown' });
+      }
+    } finally {
+      mailbox.withdraw(id);
+    }
+  }
+}

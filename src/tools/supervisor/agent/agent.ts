@@ -1,0 +1,469 @@
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { tell } from '../../../base/core/call-listener.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { systemClock } from '../../../base/core/system.js';
+import { checkSignal, holdProcess, pause } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import { lockDirectory } from '../../../io/storage/file/lock.js';
+import type { PartCommand } from '../../inspect/part.js';
+import { Supervision, type Exit } from '../restarts/supervision.js';
+import type { RolloutMember } from '../rollout/rollout.js';
+import { processIdOf } from '../run/processes.js';
+import { agentCommands } from './commands.js';
+import {
+  checkAgent,
+  checkDirectory,
+  checkPrograms,
+  type AgentOptions,
+  type AgentSettings,
+  type Program,
+  type ProgramOptions,
+} from './options.js';
+import { Mailbox, readJson, writeJson } from './state-files.js';
+import { hasFinished, STATUS_FILE, type AgentStatus, type ProgramStatus, type PublishedStatus } from './status.js';
+import { SupervisedProgram } from './supervised-program.js';
+import { Versions } from './versions.js';
+
+/** How often an agent looks at its programs, in milliseconds. */
+const LOOK_MS = 100;
+
+/**
+ * The file that is there from the first start of an agent until it stops its programs, with the start of the machine: an agent that finds it does not
+ * run again what has ended for good.
+ */
+const SESSION_FILE = 'session.json';
+
+/** The file with the programs that a fleet gave the agent: it goes on with them when the store is away. */
+const GIVEN_FILE = 'programs.json';
+
+/** Something that happened to the programs of an {@link Agent}. */
+export interface AgentEvent {
+  /** `program-started`, `program-ready`, `program-exited`, `program-failed`, `rollout-changed`, `problem`. */
+  readonly name: string;
+  /** What happened, in a few words for people. */
+  readonly message: string;
+}
+
+/**
+ * Starts, watches and restarts programs on this machine, and upgrades them. It keeps its state in a folder: an agent that was killed is replaced by
+ * starting another one on the same folder, which takes over the programs as they run. Needs Linux.
+ *
+ * @throws QuorateError `agent-running` when another agent uses the folder, `unsupported-platform`, `state-damaged`
+ * @throws InvalidOptionError
+ */
+export async function openAgent(options: AgentOptions): Promise<Agent> {
+  const { directory } = checkOptions('options', options, 'an object with directory and programs');
+  const state = checkDirectory(directory);
+  if (process.platform !== 'linux')
+    throw new QuorateError(
+      'unsupported-platform',
+      `the agent needs Linux, whose /proc tells processes apart; this is ${process.platform}`,
+    );
+  const given = readJson(join(state, GIVEN_FILE)) as Readonly<Record<string, ProgramOptions>> | null;
+  const settings = checkAgent(options, given ?? {});
+  mkdirSync(join(state, 'programs'), { recursive: true, mode: 0o750 });
+  const unlock = await lock(state);
+  let agent: Agent | null = null;
+  try {
+    agent = new Agent(state, settings, unlock);
+    await agent.adopt();
+    return agent;
+  } catch (error) {
+    await (agent === null ? unlock() : agent.leave());
+    throw error;
+  }
+}
+
+async function lock(directory: string): Promise<() => Promise<void>> {
+  try {
+    return await lockDirectory(directory);
+  } catch (cause) {
+    if (!isQuorateError(cause, 'journal-locked')) throw cause;
+    const message = `another agent uses ${directory}; stop it first, or give this one a folder of its own`;
+    throw new QuorateError('agent-running', message, { cause });
+  }
+}
+
+/** Runs programs on this machine. Made by {@link openAgent}. */
+export class Agent implements AsyncDisposable {
+  /** What the page of `quorate/inspect` knows it by. */
+  readonly kind = 'agent';
+  /** What operators can do on that page. */
+  readonly commands: Readonly<Record<string, PartCommand>>;
+  readonly #directory: string;
+  readonly #settings: AgentSettings;
+  readonly #clock: Clock = systemClock;
+  readonly #unlock: () => Promise<void>;
+  readonly #release: Cancel;
+  readonly #id = processIdOf(process.pid)!;
+  readonly #supervision: Supervision;
+  readonly #versions: Versions;
+  readonly #mailbox: Mailbox;
+  readonly #programs = new Map<string, SupervisedProgram>();
+  readonly #listeners = new Set<(event: AgentEvent) => void>();
+  #wanted: readonly Program[];
+  #cancel: Cancel = () => {};
+  #isLeaving = false;
+  #problem: string | null = null;
+  /** The problem that was reported last, while it lasts. */
+  #reported: string | null = null;
+  #published = '';
+  #lastStates: ReadonlyMap<string, string> = new Map();
+  #closing: Promise<void> | null = null;
+
+  /** @internal */
+  constructor(directory: string, settings: AgentSettings, unlock: () => Promise<void>) {
+    this.#directory = directory;
+    this.#settings = settings;
+    this.#unlock = unlock;
+    this.#supervision = new Supervision(settings.rules);
+    this.#versions = new Versions(
+      directory,
+      settings,
+      this.#clock,
+      (name) => this.#restart(name),
+      (error) => this.#fail('problem', error),
+    );
+    this.#mailbox = new Mailbox(directory);
+    this.#wanted = settings.programs;
+    this.#release = holdProcess(this.#clock);
+    this.commands = agentCommands(this, settings.versions);
+  }
+
+  /** @internal Takes over what runs already, also programs that were taken off the list: those are stopped. */
+  async adopt(): Promise<void> {
+    const listed = new Set(this.#wanted.map(({ name }) => name));
+    const others = readdirSync(join(this.#directory, 'programs')).filter((name) => !listed.has(name));
+    const gone =
+      others.length === 0 ? [] : checkPrograms(Object.fromEntries(others.map((name) => [name, { command: ['gone'] }])));
+    const now = this.#clock.now();
+    const all = [...this.#wanted, ...gone];
+    this.#supervision.set(all, now);
+    const isResumed = readJson(join(this.#directory, SESSION_FILE)) === this.#id.boot;
+    const outdated: string[] = [];
+    for (const program of all) {
+      const { name } = program;
+      const supervised = this.#add(program);
+      const found = await supervised.adopt(this.#versions.of(name));
+      const { lastEnd } = supervised;
+      if (found === 'running' || found === 'outdated') this.#supervision.adopted(name, now);
+      if (found === 'outdated') outdated.push(name);
+      const isOver = found === 'ended' && isResumed && supervised.version === this.#versions.of(name);
+      if (isOver && lastEnd?.stopped === false) this.#supervision.endedBefore(name, lastEnd);
+    }
+    for (const name of outdated) this.#supervision.restart(name, now); // once it is known which others run
+    writeJson(join(this.#directory, SESSION_FILE), this.#id.boot);
+    this.#setWanted(this.#wanted);
+    for (const [name, { run }] of this.#programs) if (run !== null) void this.#follow(name);
+    this.#cancel = this.#clock.after(0, () => this.#look()); // who opened it can listen to the first events
+  }
+
+  #setWanted(programs: readonly Program[]): void {
+    this.#supervision.set(programs, this.#clock.now());
+    const left = new Set(this.#supervision.names);
+    for (const name of this.#programs.keys()) if (!left.has(name)) this.#programs.delete(name);
+  }
+
+  #add(program: Program): SupervisedProgram {
+    const supervised = new SupervisedProgram(program, join(this.#directory, 'programs'), this.#clock);
+    this.#programs.set(program.name, supervised);
+    return supervised;
+  }
+
+  /** Does all that is to be done now, and comes back later. */
+  #look(): void {
+    this.#cancel();
+    if (this.#isLeaving) return;
+    const [problem] = [
+      ...errorsOf(() => this.#mailbox.answer((request) => this.#handle(request))),
+      ...errorsOf(() => this.#lookAtPrograms()),
+      ...errorsOf(() => this.#upgrade()),
+      ...errorsOf(() => this.#act()),
+    ];
+    this.#problem = problem === undefined ? null : reasonOf(problem);
+    // On a full disk the programs go on, and others see an old status.
+    const [unpublished] = errorsOf(() => this.#publish());
+    const error = problem ?? unpublished;
+    const reason = error === undefined ? null : reasonOf(error);
+    if (reason !== null && reason !== this.#reported) this.#fail('problem', error);
+    this.#reported = reason;
+    const now = this.#clock.now();
+    this.#cancel = this.#clock.after(Math.min(LOOK_MS, this.#supervision.wakeAfter(now) - now), () => this.#look());
+  }
+
+  #lookAtPrograms(): void {
+    for (const [name, program] of this.#programs) {
+      const isReady = program.look(this.#settings.outputBytes);
+      if (program.run !== null) this.#supervision.ready(name, isReady);
+    }
+  }
+
+  #upgrade(): void {
+    if (this.#closing === null) this.#versions.next(this.#members());
+  }
+
+  /** On purpose, if it is still there. */
+  #restart(name: string): void {
+    if (this.#supervision.names.includes(name)) this.#supervision.restart(name, this.#clock.now());
+  }
+
+  #members(): readonly RolloutMember[] {
+    return this.#wanted.map(({ name }) => {
+      const program = this.#programs.get(name);
+      const version = this.#versions.of(name)!;
+      const state = this.#supervision.stateOf(name);
+      const isRight = program?.version === version;
+      const isFinished = isRight && hasFinished(state, program.lastEnd);
+      return {
+        name,
+        version,
+        isReady: (isRight && state === 'ready') || isFinished,
+        isFinished,
+        isLeader: program?.notice.leader === true,
+        ends: this.#supervision.endsOf(name),
+        group: '',
+        isAway: false,
+      };
+    });
+  }
+
+  #act(): void {
+    for (const { type, name } of this.#supervision.next(this.#clock.now())) {
+      if (type === 'stop') this.#programs.get(name)!.run?.stop();
+      else this.#start(name);
+    }
+  }
+
+  #start(name: string): void {
+    const program = this.#programs.get(name)!;
+    try {
+      const version = this.#versions.of(name);
+      program.start(version, this.#settings.versions, this.#settings.keepRuns);
+      this.#tell('program-started', `${name} starts${version === null ? '' : ` with version ${version}`}`);
+      void this.#follow(name);
+    } catch (error) {
+      this.#report(error);
+      this.#exited(name, { code: null, signal: null, error: reasonOf(error) });
+    }
+  }
+
+  async #follow(name: string): Promise<void> {
+    const exit = await this.#programs.get(name)!.ended();
+    if (this.#isLeaving) return;
+    this.#exited(name, exit);
+    this.#look();
+  }
+
+  #exited(name: string, exit: Exit): void {
+    const isGentle = this.#programs.get(name)?.lastEnd?.stopped === true && exit.signal !== 'SIGKILL';
+    this.#tell('program-exited', `${name} ${isGentle ? 'has stopped' : exitText(exit)}`);
+    this.#supervision.exited(name, exit, this.#clock.now());
+    if (!this.#supervision.names.includes(name)) this.#programs.delete(name);
+  }
+
+  /** Answers what another process asks for. */
+  #handle(request: unknown): object {
+    const { type, version } = Object(request) as { readonly type?: unknown; readonly version?: unknown };
+    try {
+      if (type === 'deploy') this.deploy(version as string);
+      else if (type === 'abort') this.abort();
+      else
+        throw new QuorateError(
+          'unknown-request',
+          `this agent does not know the request ${String(type)}; replace it by a newer one`,
+        );
+      this.#publish(); // so that who asked finds it there
+      return { ok: true };
+    } catch (error) {
+      return { ok: false, code: isQuorateError(error) ? error.code : 'error', message: reasonOf(error) };
+    }
+  }
+
+  #publish(): void {
+    const published: PublishedStatus = { agent: this.#id, status: this.status() };
+    const text = JSON.stringify(published);
+    if (text === this.#published) return;
+    writeJson(join(this.#directory, STATUS_FILE), published);
+    this.#published = text;
+    this.#tellChanges(published.status);
+  }
+
+  #tellChanges({ programs, rollout }: AgentStatus): void {
+    const states = new Map(programs.map(({ name, state }) => [name, state as string]));
+    if (rollout !== null) states.set(' rollout', `${rollout.phase} ${rollout.to}`);
+    for (const [name, state] of states) {
+      if (this.#lastStates.get(name) === state) continue;
+      if (state === 'ready') this.#tell('program-ready', `${name} is ready`);
+      if (state === 'failed')
+        this.#fail('program-failed', new QuorateError('program-failed', `${name} ended too often, and is given up`));
+      if (name === ' rollout') this.#tell('rollout-changed', rolloutText(rollout!));
+    }
+    this.#lastStates = states;
+  }
+
+  #fail(event: string, error: unknown): void {
+    this.#report(error);
+    this.#tell(event, reasonOf(error));
+  }
+
+  #report(error: unknown): void {
+    if (this.#settings.alwaysReports || this.#listeners.size === 0) this.#settings.report(error);
+  }
+
+  #tell(name: string, message: string): void {
+    for (const listener of this.#listeners) tell(() => listener({ name, message }));
+  }
+
+  /** Calls the listener for each event from now on. Returns a function that ends it. */
+  readonly events = (listener: (event: AgentEvent) => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+
+  /** How the programs are. Costs O(programs). */
+  status(): AgentStatus {
+    const programs = this.#supervision.names.map((name): ProgramStatus => {
+      const program = this.#programs.get(name)!;
+      return {
+        name,
+        state: this.#supervision.stateOf(name),
+        version: program.version ?? this.#versions.of(name),
+        pid: program.run?.id?.pid ?? null,
+        leader: program.notice.leader,
+        says: program.says,
+        ends: this.#supervision.endsOf(name),
+        lastEnd: program.lastEnd,
+        run: program.run?.directory ?? null,
+      };
+    });
+    return { pid: process.pid, programs, rollout: this.#versions.status, problem: this.#problem };
+  }
+
+  /**
+   * Resolves when all programs are ready, or have exited and are not to start again.
+   *
+   * @throws QuorateError with code `program-failed` when one is given up; ClosedError; the reason of the signal
+   */
+  async ready(options?: CallOptions): Promise<void> {
+    const signal = checkSignal(checkOptionKeys('ready', options, 'signal')?.signal);
+    for (;;) {
+      if (this.#closing !== null || this.#isLeaving) throw new ClosedError('the agent');
+      const { programs } = this.status();
+      const failed = programs.find(({ state }) => state === 'failed');
+      if (failed !== undefined)
+        throw new QuorateError('program-failed', `${failed.name} ended too often; its output is in ${this.#directory}`);
+      if (programs.every(({ state }) => state === 'ready' || state === 'exited')) return;
+      await pause(this.#clock, LOOK_MS / 4, signal);
+    }
+  }
+
+  /**
+   * Upgrades all programs to a version, one after the other. It goes on by itself, and goes back if the version is bad: see `rollout` in
+   * {@link Agent.status}.
+   *
+   * @throws QuorateError with code `no-versions`, `no-such-version` or `rollout-running`
+   */
+  deploy(version: string): void {
+    this.#versions.deploy(
+      version,
+      this.#wanted.map(({ name }) => name),
+    );
+  }
+
+  /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout` */
+  abort(): void {
+    this.#versions.abort();
+  }
+
+  /** Restarts a program now. @throws InvalidOptionError for an unknown one */
+  restart(program: string): void {
+    if (!this.#wanted.some(({ name }) => name === program))
+      throw new InvalidOptionError('program', program, `one of ${this.#wanted.map(({ name }) => name).join(', ')}`);
+    this.#supervision.restart(program, this.#clock.now());
+    this.#look();
+  }
+
+  /**
+   * Takes over another list of programs: starts new ones, stops those that it lacks, and restarts those that have changed.
+   *
+   * @param versions - the version of each program, when others decide on it; the agent does not upgrade them by itself then
+   */
+  setPrograms(programs: Readonly<Record<string, ProgramOptions>>, versions?: Readonly<Record<string, string>>): void {
+    const before = new Map(this.#wanted.map((program) => [program.name, JSON.stringify(program)]));
+    this.#wanted = checkPrograms(programs);
+    this.#setWanted(this.#wanted);
+    for (const program of this.#wanted) {
+      const { name } = program;
+      (this.#programs.get(name) ?? this.#add(program)).set(program);
+      if (before.has(name) && before.get(name) !== JSON.stringify(program)) this.#restart(name);
+    }
+    if (versions !== undefined) {
+      writeJson(join(this.#directory, GIVEN_FILE), programs);
+      this.#versions.set(versions);
+    }
+    this.#look();
+  }
+
+  /** Stops all programs, and ends when nothing is left of them. Closing twice is harmless. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    if (this.#isLeaving) return;
+    this.#setWanted([]);
+    this.#look();
+    while (this.#supervision.names.length > 0) await pause(this.#clock, LOOK_MS / 4);
+    rmSync(join(this.#directory, SESSION_FILE), { force: true });
+    await this.leave();
+  }
+
+  /** Ends the agent without its programs: the next one on the same folder takes them over. */
+  async leave(): Promise<void> {
+    if (this.#isLeaving) return;
+    this.#isLeaving = true;
+    this.#cancel();
+    this.#versions.close();
+    await this.#unlock();
+    this.#release();
+  }
+
+  /** Closes it: for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/** Does something that may fail, such as a write to a full disk, and must not keep the agent from the rest. */
+function errorsOf(action: () => void): unknown[] {
+  try {
+    action();
+    return [];
+  } catch (error) {
+    return [error];
+  }
+}
+
+function exitText({ code, signal, error }: Exit): string {
+  if (error !== undefined) return error;
+  if (signal !== null) return `was ended by ${signal}`;
+  return code === null ? 'has ended' : `ended with code ${code}`;
+}
+
+/** An upgrade in a few words. */
+function rolloutText({ phase, to, reason }: NonNullable<AgentStatus['rollout']>): string {
+  switch (phase) {
+    case 'forward':
+      return `the upgrade to ${to} has begun`;
+    case 'back':
+      return `the upgrade to ${to} goes back: ${reason}`;
+    case 'done':
+      return `all programs run ${to}`;
+    case 'reverted':
+      return `the upgrade to ${to} is undone: ${reason}`;
+  }
+}

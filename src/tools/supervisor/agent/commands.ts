@@ -1,0 +1,26 @@
+import { readdirSync } from 'node:fs';
+import type { PartCommand } from '../../inspect/part.js';
+import type { Agent } from './agent.js';
+
+/** What operators can have an agent do on the page of `quorate/inspect`. */
+export function agentCommands(agent: Agent, versions: string | null): Readonly<Record<string, PartCommand>> {
+  const programs = (): readonly string[] => agent.status().programs.map(({ name }) => name);
+  const restart: PartCommand = {
+    description: 'Stops a program and starts it again.',
+    args: { program: { type: 'text', description: 'its name', choices: programs } },
+    run: ({ program }) => agent.restart(String(program)),
+  };
+  if (versions === null) return { restart };
+  return {
+    restart,
+    deploy: {
+      description: 'Upgrades all programs one after the other. They go back by themselves if the version is bad.',
+      args: { version: { type: 'text', description: 'the new version', choices: () => readdirSync(versions).sort() } },
+      run: ({ version }) => agent.deploy(String(version)),
+    },
+    abort: {
+      description: 'Undoes the upgrade that is under way.',
+      run: () => agent.abort(),
+    },
+  };
+}

@@ -1,0 +1,193 @@
+import { isAbsolute, resolve } from 'node:path';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import {
+  checkFunction,
+  checkList,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  checkRecord,
+} from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { growingWaits, type GrowingWaitsOptions } from '../restarts/growing-waits.js';
+import { checkIntensity, type IntensityOptions } from '../restarts/intensity.js';
+import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.js';
+import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
+import type { Gate, UpgradeRules } from '../rollout/upgrades.js';
+
+/** A program that an {@link Agent} runs. */
+export interface ProgramOptions {
+  /** The program and its arguments. A name without `/` is looked for on the PATH. */
+  readonly command: readonly string[];
+  /** Where it runs. @defaultValue the folder of its version; without versions that of the agent */
+  readonly cwd?: string;
+  /** Variables beside those of the agent. @defaultValue none */
+  readonly env?: Readonly<Record<string, string>>;
+  /** @defaultValue `'permanent'`: servers should always run */
+  readonly restart?: RestartKind;
+  /**
+   * When it can do its work: as soon as it has `started`; when it says so by a `message` (see `notifySupervisor`); or as long as an HTTP address
+   * answers with 200 to 299.
+   *
+   * @defaultValue `'started'`
+   */
+  readonly ready?: string;
+  /** How long it has to end after SIGTERM, in milliseconds; then it is killed. @defaultValue 10,000 */
+  readonly stopMs?: number;
+}
+
+/** Options of {@link openAgent}. */
+export interface AgentOptions extends ReportOptions {
+  /** Where the agent keeps its state and the output of programs. One agent at a time can use it. */
+  readonly directory: string;
+  /** The programs, by name. @defaultValue those that a fleet gave the agent last */
+  readonly programs?: Readonly<Record<string, ProgramOptions>>;
+  /** What else starts again when a program has ended. @defaultValue `'one'`: nothing */
+  readonly strategy?: RestartStrategy;
+  /** How long to wait before restarts. */
+  readonly waits?: GrowingWaitsOptions;
+  /** How long a program must run until its waits begin again from the first, in milliseconds. @defaultValue 600,000, as in Kubernetes */
+  readonly resetMs?: number;
+  /** When to give up a program that ends again and again. @defaultValue never: the waits grow */
+  readonly giveUp?: IntensityOptions;
+  /** The folder that has a folder for each version. @defaultValue none: programs have no versions */
+  readonly versions?: string;
+  /** The version that runs until the first `deploy`. Needed with `versions`. */
+  readonly version?: string;
+  /** How careful upgrades are. */
+  readonly rollout?: RolloutOptions;
+  /** Asked during upgrades whether the new version is good. @defaultValue none: it is good when its programs are ready */
+  readonly gate?: Gate;
+  /** How often to ask it, in milliseconds. @defaultValue 5000 */
+  readonly gateMs?: number;
+  /** How long the output of a run may get, in bytes; twice that is kept. @defaultValue 10,000,000 */
+  readonly outputBytes?: number;
+  /** How many runs of each program keep their output. @defaultValue 10 */
+  readonly keepRuns?: number;
+}
+
+/** The keys of {@link AgentOptions} that a configuration file can have. */
+export const AGENT_KEYS = `directory programs strategy waits resetMs giveUp versions version rollout gate gateMs
+  outputBytes keepRuns`;
+/** The keys of {@link ProgramOptions}. */
+export const PROGRAM_KEYS = 'command cwd env restart ready stopMs';
+
+/** A {@link ProgramOptions} that is checked and whole. */
+export interface Program extends Required<Omit<ProgramOptions, 'cwd'>> {
+  readonly name: string;
+  readonly cwd: string | null;
+}
+
+/** What an agent goes by. */
+export interface AgentSettings extends UpgradeRules {
+  readonly programs: readonly Program[];
+  readonly rules: SupervisionRules;
+  readonly versions: string | null;
+  readonly version: string | null;
+  readonly outputBytes: number;
+  readonly keepRuns: number;
+  readonly report: Report;
+  /** Whether `onError` or `log` was given: they get failures also while somebody listens to the events. */
+  readonly alwaysReports: boolean;
+}
+
+const NAME = /^[a-z\d][\w.-]{0,63}$/i;
+
+/**
+ * @param given - the programs that a fleet gave the agent last
+ * @throws InvalidOptionError
+ */
+export function checkAgent(options: AgentOptions, given: Readonly<Record<string, ProgramOptions>>): AgentSettings {
+  checkOptionKeys('openAgent', options, `${AGENT_KEYS} onError log`);
+  const { strategy = 'one', waits, resetMs = 600_000, giveUp, versions, version } = options;
+  const { gate, gateMs = 5000, outputBytes = 10_000_000, keepRuns = 10 } = options;
+  if (!['one', 'all', 'rest'].includes(strategy))
+    throw new InvalidOptionError('strategy', strategy, 'one, all or rest');
+  if (versions !== undefined && version === undefined)
+    throw new InvalidOptionError(
+      'version',
+      version,
+      `the name of a folder in ${versions}, which runs until the first deploy`,
+    );
+  return {
+    programs: checkPrograms(options.programs ?? given),
+    rules: {
+      strategy,
+      waits: growingWaits(waits),
+      resetMs: checkNumber('resetMs', resetMs, { min: 1 }),
+      giveUp: checkIntensity(giveUp),
+    },
+    versions: versions === undefined ? null : resolve(checkText('versions', versions, 'a folder')),
+    version: version === undefined ? null : checkVersion(version),
+    rollout: checkRollout(options.rollout),
+    gate: gate === undefined ? null : checkFunction('gate', gate),
+    gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
+    outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
+    keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
+    report: reporter(options, 'the agent has a problem'),
+    alwaysReports: (options.onError ?? options.log) !== undefined,
+  };
+}
+
+/** @throws InvalidOptionError */
+export function checkDirectory(directory: string): string {
+  return resolve(checkText('directory', directory, 'the folder where the agent keeps its state'));
+}
+
+/** @throws InvalidOptionError */
+export function checkPrograms(programs: Readonly<Record<string, ProgramOptions>>): readonly Program[] {
+  const allowed = 'an object with a program for each name';
+  return checkRecord('programs', programs, allowed).map(([name, program]) => {
+    const option = `programs.${name}`;
+    if (!NAME.test(name))
+      throw new InvalidOptionError(
+        'programs',
+        name,
+        'names of letters, digits, dots, dashes and underscores, 64 at most',
+      );
+    return checkProgram(name, option, checkOptions(option, program, 'an object with a command'));
+  });
+}
+
+function checkProgram(name: string, option: string, program: ProgramOptions): Program {
+  const { command, cwd, env = {}, restart = 'permanent', ready = 'started', stopMs = 10_000 } = program;
+  checkOptionKeys(option, program, PROGRAM_KEYS);
+  const words = checkList(`${option}.command`, command, 'words');
+  if (words.length === 0 || !words.every((word) => typeof word === 'string' && !word.includes('\0')) || words[0] === '')
+    throw new InvalidOptionError(
+      `${option}.command`,
+      command,
+      'the program and its arguments, such as ["node", "server.js"]',
+    );
+  if (!['permanent', 'transient', 'temporary'].includes(restart))
+    throw new InvalidOptionError(`${option}.restart`, restart, 'permanent, transient or temporary');
+  if (ready !== 'started' && ready !== 'message' && !/^https?:\/\//.test(ready))
+    throw new InvalidOptionError(`${option}.ready`, ready, 'started, message, or an address that begins with http://');
+  const variables = checkRecord(`${option}.env`, env, 'an object with a text for each variable');
+  const wrong = variables.find(([, value]) => typeof value !== 'string');
+  if (wrong !== undefined) throw new InvalidOptionError(`${option}.env.${wrong[0]}`, wrong[1], 'a text');
+  return {
+    name,
+    command: words,
+    cwd: cwd === undefined ? null : checkText(`${option}.cwd`, cwd, 'a folder'),
+    env,
+    restart,
+    ready,
+    stopMs: checkNumber(`${option}.stopMs`, stopMs, { min: 0, max: 86_400_000 }),
+  };
+}
+
+function checkText(option: string, value: string, allowed: string): string {
+  if (typeof value === 'string' && value !== '' && !value.includes('\0')) return value;
+  throw new InvalidOptionError(option, value, allowed);
+}
+
+/** The name of a version, which is one folder and leads nowhere else. @throws InvalidOptionError */
+export function checkVersion(version: string): string {
+  if (typeof version === 'string' && NAME.test(version) && !isAbsolute(version)) return version;
+  throw new InvalidOptionError(
+    'version',
+    version,
+    'the name of a folder: letters, digits, dots, dashes and underscores',
+  );
+}

@@ -1,0 +1,84 @@
+import {
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+
+/** Replaces a file as a whole, so that a reader and a crash find the old or the new one. */
+export function writeJson(path: string, value: unknown): void {
+  const file = openSync(`${path}.new`, 'w', 0o640);
+  try {
+    writeFileSync(file, `${JSON.stringify(value)}\n`); // `writeSync` may write only a part, and not fail
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
+  renameSync(`${path}.new`, path);
+}
+
+/** Reads what {@link writeJson} has written; `null` when there is nothing. @throws QuorateError with code `state-damaged` */
+export function readJson(path: string): unknown {
+  let text: string;
+  try {
+    text = readFileSync(path, 'utf8');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw error;
+  }
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    const message = `${path} is damaged (${reasonOf(cause)}); remove it to begin without what it says`;
+    throw new QuorateError('state-damaged', message, { cause });
+  }
+}
+
+/** What operators ask an agent for, as files in a folder, so that it needs no port. */
+export class Mailbox {
+  readonly #directory: string;
+
+  constructor(state: string) {
+    this.#directory = join(state, 'requests');
+    mkdirSync(this.#directory, { recursive: true, mode: 0o750 });
+  }
+
+  /** Leaves a request. Returns a function that looks for the answer, which is `null` as long as there is none. */
+  ask(id: string, request: unknown): () => unknown {
+    writeJson(join(this.#directory, `${id}.request`), request);
+    const answer = join(this.#directory, `${id}.answer`);
+    return () => {
+      const value = readJson(answer);
+      if (value !== null) rmSync(answer);
+      return value;
+    };
+  }
+
+  /** Takes back a request that was not answered. Returns whether it was still there. */
+  withdraw(id: string): boolean {
+    try {
+      rmSync(join(this.#directory, `${id}.request`));
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  /** Answers all requests. One is removed after its answer is written: an agent that dies meanwhile answers it again. */
+  answer(handle: (request: unknown) => unknown): void {
+    for (const name of readdirSync(this.#directory)) {
+      if (!name.endsWith('.request')) continue;
+      const path = join(this.#directory, name);
+      writeJson(path.replace(/request$/, 'answer'), handle(readJson(path)));
+      rmSync(path, { force: true });
+    }
+  }
+}

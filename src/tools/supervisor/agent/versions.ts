@@ -1,0 +1,110 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Clock } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import type { RolloutMember } from '../rollout/rollout.js';
+import { Upgrades, withAbort, withRollout, type RolloutStatus, type VersionRecord } from '../rollout/upgrades.js';
+import { checkVersion, type AgentSettings } from './options.js';
+import { readJson, writeJson } from './state-files.js';
+
+/** The version that each program of an agent should run, on disk, and the upgrade that changes it. */
+export class Versions {
+  readonly #path: string;
+  readonly #settings: AgentSettings;
+  readonly #clock: Clock;
+  readonly #onChange: (program: string) => void;
+  readonly #report: Report;
+  /** What is on disk. */
+  #record: VersionRecord;
+  #upgrades: Upgrades;
+  /** Whether others say what runs, and this agent does not upgrade by itself. */
+  #isGiven = false;
+
+  /**
+   * Goes on with what another agent has begun.
+   *
+   * @param onChange - called when a program should run another version, after that is on disk
+   * @param report - gets the failures of the gate
+   */
+  constructor(
+    directory: string,
+    settings: AgentSettings,
+    clock: Clock,
+    onChange: (program: string) => void,
+    report: Report,
+  ) {
+    this.#report = report;
+    this.#path = join(directory, 'versions.json');
+    this.#settings = settings;
+    this.#clock = clock;
+    this.#onChange = onChange;
+    this.#record = (readJson(this.#path) as VersionRecord | null) ?? { versions: {}, rollout: null };
+    this.#upgrades = new Upgrades(this.#record, settings, clock, report);
+  }
+
+  /** The version that a program should run; `null` when programs have none. */
+  of(program: string): string | null {
+    return this.#in(this.#record, program);
+  }
+
+  #in({ versions, deployed }: VersionRecord, program: string): string | null {
+    return this.#settings.versions === null ? null : (versions[program] ?? deployed ?? this.#settings.version);
+  }
+
+  /** Begins to upgrade programs. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
+  deploy(version: string, programs: readonly string[]): void {
+    const { versions } = this.#settings;
+    if (this.#isGiven) throw new QuorateError('in-fleet', 'the agent follows a fleet; use deploy of the fleet');
+    if (versions === null) {
+      const message = 'the programs have no versions; set the option versions to a folder with one for each';
+      throw new QuorateError('no-versions', message);
+    }
+    const folder = join(versions, checkVersion(version));
+    if (!existsSync(folder))
+      throw new QuorateError('no-such-version', `there is no folder ${folder}; put the version there first`);
+    const members = Object.fromEntries(programs.map((name) => [name, this.of(name)!]));
+    this.#begin(withRollout(this.#record, version, members, this.status?.stuck === true));
+  }
+
+  /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout` */
+  abort(): void {
+    this.#begin(withAbort(this.#record));
+  }
+
+  /** Takes over versions that others have decided on. */
+  set(versions: Readonly<Record<string, string>>): void {
+    this.#isGiven = true;
+    if (JSON.stringify(versions) !== JSON.stringify(this.#record.versions) || this.#record.rollout !== null)
+      this.#begin({ versions, rollout: null });
+  }
+
+  #begin(record: VersionRecord): void {
+    if (record === this.#record) return;
+    this.#save(record);
+    this.#upgrades.close();
+    this.#upgrades = new Upgrades(record, this.#settings, this.#clock, this.#report);
+  }
+
+  /** Goes on with the upgrade, by how the programs are. */
+  next(members: readonly RolloutMember[]): void {
+    this.#save(this.#upgrades.next(members));
+  }
+
+  #save(record: VersionRecord): void {
+    const before = this.#record;
+    if (record === before) return;
+    writeJson(this.#path, record);
+    this.#record = record;
+    const names = new Set([...Object.keys(before.versions), ...Object.keys(record.versions)]);
+    for (const name of names) if (this.#in(before, name) !== this.#in(record, name)) this.#onChange(name);
+  }
+
+  get status(): RolloutStatus | null {
+    return this.#upgrades.status;
+  }
+
+  close(): void {
+    this.#upgrades.close();
+  }
+}

@@ -1,0 +1,233 @@
+import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { Report } from '../../../base/core/report.js';
+import { backOffMs, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import type { Entry } from '../../../services/coordination/entry.js';
+import { Election } from '../../../services/coordination/recipes/election.js';
+import type { CoordinationStore } from '../../../services/coordination/store.js';
+import type { PartCommand } from '../../inspect/part.js';
+import type { Agent } from '../agent/agent.js';
+import { hasFinished } from '../agent/status.js';
+import { Upgrades, type UpgradeRules } from '../rollout/upgrades.js';
+import type { Fleet } from './fleet.js';
+import {
+  memberName,
+  membersOf,
+  statusOf,
+  versionIn,
+  viewOf,
+  type FleetStatus,
+  type FleetView,
+  type HostRecord,
+} from './view.js';
+
+/** What a {@link FleetMember} is made of. */
+interface Joined {
+  readonly agent: Agent;
+  readonly host: string;
+  readonly store: CoordinationStore;
+  readonly prefix: string;
+  readonly name: string;
+  readonly rules: UpgradeRules;
+  readonly ttlMs: number;
+  readonly report: Report;
+}
+
+/** How often an agent looks whether it has something new to tell, in milliseconds. */
+const LOOK_MS = 200;
+/** How long the store may take to end sessions when it is closed, in milliseconds. */
+const CLOSE_MS = 2000;
+/** How long it waits before it begins again, as after the store did not answer. */
+const BACK_OFF = { backoffMs: 250, maxBackoffMs: 2000 };
+
+/** An agent as a member of a fleet: follows the plan, tells how its programs are, and is the controller if the others have chosen it. */
+export class FleetMember implements AsyncDisposable {
+  /** What the page of `quorate/inspect` knows it by. */
+  readonly kind = 'fleet';
+  /** What operators can do on that page. */
+  readonly commands: Readonly<Record<string, PartCommand>>;
+  readonly #joined: Joined;
+  readonly #entries = new Map<string, Entry>();
+  readonly #closed = new AbortController();
+  readonly #work: Promise<unknown>;
+  #view: FleetView | null = null;
+  /** What the agent was given last. */
+  #applied = '';
+  #controls: HostRecord['controls'] = null;
+  #problem: string | null = null;
+
+  /** @internal */
+  constructor(fleet: Fleet, joined: Joined) {
+    this.#joined = joined;
+    const version = { type: 'text', description: 'the new version' } as const;
+    this.commands = {
+      deploy: {
+        description:
+          'Upgrades the programs of all hosts, one after the other. They go back by themselves if the version is bad.',
+        args: { version },
+        run: (args, signal) => fleet.deploy(String(args.version), { signal }),
+      },
+      abort: { description: 'Undoes the upgrade that is under way.', run: (_, signal) => fleet.abort({ signal }) },
+    };
+    this.#work = Promise.all([this.#follow(), this.#tell(), this.#lead()]);
+  }
+
+  /** How the fleet is, as this host knows it. */
+  status(): (FleetStatus & { readonly problem: string | null }) | null {
+    return this.#view && { ...statusOf(this.#view), problem: this.#problem };
+  }
+
+  /** Does something again and again until it is closed, with a pause after each end. */
+  async #repeat(action: () => Promise<void>): Promise<void> {
+    const { signal } = this.#closed;
+    const { clock } = this.#joined.store;
+    for (let ends = 1; !signal.aborted; ends++) {
+      const began = clock.now();
+      try {
+        await action();
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#problem = reasonOf(error);
+        this.#joined.report(error);
+      }
+      if (clock.now() - began > BACK_OFF.maxBackoffMs) ends = 1;
+      await pauseInBackground(clock, backOffMs(BACK_OFF, ends), signal);
+    }
+  }
+
+  /** Follows what is stored. */
+  #follow(): Promise<void> {
+    const { store, prefix } = this.#joined;
+    return this.#repeat(async () => {
+      for await (const event of store.watch(prefix, { signal: this.#closed.signal })) {
+        if (event.type === 'resync') this.#entries.clear();
+        if (event.type === 'resync') for (const entry of event.entries) this.#entries.set(entry.key, entry);
+        else if (event.type === 'put') this.#entries.set(event.entry.key, event.entry);
+        else this.#entries.delete(event.key);
+        this.#view = viewOf(prefix, this.#entries.values());
+        this.#apply(this.#view);
+        this.#problem = null;
+      }
+    });
+  }
+
+  /** Lets the agent run what it should. Without a plan it keeps what it has. */
+  #apply(view: FleetView): void {
+    const { agent, host, prefix } = this.#joined;
+    if (!this.#entries.has(`${prefix}plan`)) return;
+    const own = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
+    const versions = own.flatMap(([name]): [string, string][] => {
+      const version = versionIn(view, memberName(host, name));
+      return version === null ? [] : [[name, version]];
+    });
+    const programs = Object.fromEntries(own.map(([name, { hosts: _, ...program }]) => [name, program]));
+    const text = JSON.stringify([programs, versions]);
+    if (text === this.#applied) return; // another host has told something
+    agent.setPrograms(programs, Object.fromEntries(versions));
+    this.#applied = text;
+  }
+
+  /** Tells how the programs are, for as long as this agent lives. */
+  #tell(): Promise<void> {
+    const { store, prefix, host, ttlMs, report: onError } = this.#joined;
+    const { signal } = this.#closed;
+    return this.#repeat(async () => {
+      await using session = await store.openSession({ ttlMs, signal, onError });
+      for (
+        let last = '';
+        !session.signal.aborted && !signal.aborted;
+        await pauseInBackground(store.clock, LOOK_MS, signal)
+      ) {
+        const text = JSON.stringify(this.#record());
+        if (text !== last) await store.put(`${prefix}hosts/${host}`, text, { session, signal });
+        last = text;
+      }
+    });
+  }
+
+  #record(): HostRecord {
+    const { programs } = this.#joined.agent.status();
+    return {
+      programs: programs.map(({ name, state, version, leader, ends, lastEnd }) => ({
+        ...{ name, state, version, leader, ends },
+        ...(hasFinished(state, lastEnd) && { finished: true }),
+      })),
+      controls: this.#controls,
+    };
+  }
+
+  /** Carries out upgrades while the agents have chosen this one for it. */
+  #lead(): Promise<void> {
+    const { store, name, host, ttlMs, report: onError } = this.#joined;
+    const { signal } = this.#closed;
+    return this.#repeat(async () => {
+      const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError });
+      await using grant = await election.campaign({ signal });
+      const controller = new Controller(this.#joined);
+      try {
+        for (; !grant.signal.aborted && !signal.aborted; await pauseInBackground(store.clock, LOOK_MS, signal)) {
+          if (this.#view !== null) this.#controls = await controller.next(this.#view, signal);
+        }
+      } finally {
+        controller.close();
+        this.#controls = null;
+      }
+    });
+  }
+
+  /**
+   * Ends it; the programs stay as they are. Closing twice is harmless. While the store is away others notice it only when `ttlMs` is over.
+   */
+  async close(): Promise<void> {
+    this.#closed.abort(new ClosedError('the membership in the fleet'));
+    await waitAtMost({ clock: this.#joined.store.clock, timeoutMs: CLOSE_MS }, this.#work);
+  }
+
+  /** Closes it: for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/** Goes on with the upgrade that is stored. */
+class Controller {
+  readonly #joined: Joined;
+  #upgrades: Upgrades | null = null;
+  /** The revision of the record that the upgrade goes by. */
+  #revision = -1n;
+
+  constructor(joined: Joined) {
+    this.#joined = joined;
+  }
+
+  async next(view: FleetView, signal: AbortSignal): Promise<NonNullable<HostRecord['controls']>> {
+    const { rules, store, report } = this.#joined;
+    if (view.revision > this.#revision) {
+      this.#upgrades?.close(); // an operator has changed the record, or another controller
+      this.#upgrades = new Upgrades(view.record, rules, store.clock, report);
+      this.#revision = view.revision;
+    }
+    const upgrades = this.#upgrades!;
+    const before = upgrades.record;
+    if (view.revision === this.#revision) {
+      const record = upgrades.next(membersOf(view));
+      if (record !== before) await this.#store(record, view.revision, signal);
+    }
+    const { waitsFor = null, stuck = false } = upgrades.status ?? {};
+    return { waitsFor, stuck };
+  }
+
+  async #store(record: Upgrades['record'], ifRevision: bigint, signal: AbortSignal): Promise<void> {
+    const { store, prefix } = this.#joined;
+    try {
+      this.#revision = await store.put(`${prefix}versions`, JSON.stringify(record), { ifRevision, signal });
+    } catch (error) {
+      this.#revision = -1n; // begins again with what is stored
+      if (!isQuorateError(error, 'conflict')) throw error;
+    }
+  }
+
+  close(): void {
+    this.#upgrades?.close();
+  }
+}

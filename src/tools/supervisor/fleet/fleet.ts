@@ -1,0 +1,143 @@
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkSignal, retryTemporary } from '../../../base/waiting/index.js';
+import type { CallOptions } from '../../../io/requests/call-options.js';
+import type { CoordinationStore } from '../../../services/coordination/store.js';
+import type { Agent } from '../agent/agent.js';
+import { checkPrograms, checkVersion } from '../agent/options.js';
+import { checkRollout, type RolloutOptions } from '../rollout/rollout.js';
+import { withAbort, withRollout, type Gate, type UpgradeRules, type VersionRecord } from '../rollout/upgrades.js';
+import { FleetMember } from './fleet-member.js';
+import { membersOf, statusOf, viewOf, type FleetPlan, type FleetStatus, type FleetView } from './view.js';
+
+/** Options of a {@link Fleet}. Give all agents of a fleet the same. */
+export interface FleetOptions extends ReportOptions {
+  /** How careful upgrades are. */
+  readonly rollout?: RolloutOptions;
+  /** Asked during upgrades whether the new version is good. @defaultValue none: it is good when its programs are ready */
+  readonly gate?: Gate;
+  /** How often to ask it, in milliseconds. @defaultValue 5000 */
+  readonly gateMs?: number;
+  /** How long others take an agent for alive that is silent, in milliseconds. @defaultValue 15,000, as of locks */
+  readonly ttlMs?: number;
+}
+
+/**
+ * Programs on several machines. What should run where is in a coordination store, and the agent of each machine follows it. The agents choose one of them
+ * that carries out upgrades; when it dies, another one goes on.
+ *
+ * Whoever can write to the store can run programs on all these machines.
+ */
+export class Fleet {
+  readonly #store: CoordinationStore;
+  readonly #prefix: string;
+  readonly #name: string;
+  readonly #rules: UpgradeRules;
+  readonly #ttlMs: number;
+  readonly #report: Report;
+
+  /** @throws InvalidOptionError */
+  constructor(store: CoordinationStore, name: string, options: FleetOptions = {}) {
+    const { rollout, gate = null, gateMs = 5000, ttlMs = 15_000 } = checkOptions('options', options);
+    checkOptionKeys('Fleet', options, 'rollout gate gateMs ttlMs onError log');
+    this.#report = reporter(options, 'a member of the fleet has a problem');
+    this.#store = store;
+    this.#name = checkName('name', name);
+    this.#prefix = `fleets/${name}/`;
+    this.#rules = { rollout: checkRollout(rollout), gate, gateMs: checkNumber('gateMs', gateMs, { min: 1 }) };
+    this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1000 });
+  }
+
+  /** Says what should run where. Agents follow at once: see {@link Fleet.deploy} for another version. @throws InvalidOptionError */
+  async set(plan: FleetPlan, options?: CallOptions): Promise<void> {
+    const { programs, version } = checkOptions('plan', plan, 'an object with programs');
+    checkOptionKeys('a plan', plan, 'programs version');
+    for (const [program, given] of checkRecord('programs', programs, 'an object with a program for each name')) {
+      const { hosts, ...own } = checkOptions(`programs.${program}`, given, 'an object with a command');
+      checkPrograms({ [program]: own });
+      if (!Array.isArray(hosts)) throw new InvalidOptionError(`programs.${program}.hosts`, hosts, 'a list of hosts');
+      for (const host of hosts as readonly string[]) checkName(`programs.${program}.hosts`, host);
+    }
+    if (version !== undefined) checkVersion(version);
+    await this.#store.put(`${this.#prefix}plan`, JSON.stringify({ programs, version }), checkCall(options));
+  }
+
+  /**
+   * Upgrades all programs to a version, one after the other, on all hosts. Resolves once that is stored; the controller carries it out.
+   *
+   * @throws QuorateError with code `rollout-running` or `no-versions`, and those of the store
+   */
+  async deploy(version: string, options?: CallOptions): Promise<void> {
+    checkVersion(version);
+    await this.#change((view) => {
+      const members = membersOf(view);
+      const without = members.find((member) => member.version === '');
+      if (members.length === 0 || without !== undefined)
+        throw new QuorateError(
+          'no-versions',
+          `${without?.name ?? 'the fleet'} has no version to go back to; set one in the plan`,
+        );
+      return withRollout(
+        view.record,
+        version,
+        Object.fromEntries(members.map((member) => [member.name, member.version])),
+        statusOf(view).rollout?.stuck === true,
+      );
+    }, options);
+  }
+
+  /** Undoes the upgrade that is under way. @throws QuorateError with code `no-rollout`, and those of the store */
+  async abort(options?: CallOptions): Promise<void> {
+    await this.#change(({ record }) => withAbort(record), options);
+  }
+
+  /** The controller may write at the same time: then its record is changed. */
+  async #change(change: (view: FleetView) => VersionRecord, options: CallOptions | undefined): Promise<void> {
+    const call = checkCall(options);
+    const attempt = async (): Promise<void> => {
+      const view = await this.#view(call);
+      const record = change(view);
+      if (record === view.record) return;
+      await this.#store.put(`${this.#prefix}versions`, JSON.stringify(record), { ...call, ifRevision: view.revision });
+    };
+    const retries = { ...call, clock: this.#store.clock, backoffMs: 10, maxBackoffMs: 1000 };
+    await retryTemporary(retries, attempt, (error) => isQuorateError(error, 'conflict'));
+  }
+
+  async #view(call: CallOptions): Promise<FleetView> {
+    return viewOf(this.#prefix, (await this.#store.list(this.#prefix, call)).entries);
+  }
+
+  /** How the fleet is, by what its agents have told last. */
+  async status(options?: CallOptions): Promise<FleetStatus> {
+    return statusOf(await this.#view(checkCall(options)));
+  }
+
+  /**
+   * Lets an agent follow the fleet. Its programs are those of the plan from now on; while the store is away they stay as they are.
+   *
+   * @param host - what the plan calls this machine; each agent has its own name
+   */
+  join(agent: Agent, host: string): FleetMember {
+    return new FleetMember(this, {
+      agent,
+      host: checkName('host', host),
+      store: this.#store,
+      prefix: this.#prefix,
+      name: this.#name,
+      rules: this.#rules,
+      ttlMs: this.#ttlMs,
+      report: this.#report,
+    });
+  }
+}
+
+function checkCall(options: CallOptions | undefined): CallOptions {
+  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal')?.signal) };
+}
+
+function checkName(option: string, name: string): string {
+  if (typeof name === 'string' && /^[a-z\d][\w.-]{0,63}$/i.test(name)) return name;
+  throw new InvalidOptionError(option, name, 'a name of letters, digits, dots, dashes and underscores, 64 at most');
+}

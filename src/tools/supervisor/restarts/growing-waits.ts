@@ -1,0 +1,44 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+
+/**
+ * How long to wait before a program is started again. `{ firstMs: 10_000, maxMs: 300_000 }` is what Kubernetes does, and
+ * `{ atOnce: 0, firstMs: 100, factor: 1.5, maxMs: 15_000 }` what pm2 does.
+ */
+export interface GrowingWaitsOptions {
+  /** How many restarts come at once, before the first wait. @defaultValue 1: most crashes are not repeated */
+  readonly atOnce?: number;
+  /** The first wait, in milliseconds. @defaultValue 1000 */
+  readonly firstMs?: number;
+  /** How many times longer each wait is than the one before. @defaultValue 2 */
+  readonly factor?: number;
+  /** The longest wait, in milliseconds. @defaultValue 60,000: people who repair a program see within a minute that it works */
+  readonly maxMs?: number;
+}
+
+/** The keys of the option `waits`. */
+export const WAITS_KEYS = 'atOnce firstMs factor maxMs';
+
+/**
+ * How long to wait before a program is started again, by how often it has ended in a row: 1 for the first time. Costs O(waits) up to the
+ * longest one.
+ *
+ * @throws InvalidOptionError
+ */
+export function growingWaits(options: GrowingWaitsOptions = {}): (ends: number) => number {
+  const { atOnce = 1, firstMs = 1000, factor = 2, maxMs = 60_000 } = checkOptions('waits', options);
+  checkOptionKeys('waits', options, WAITS_KEYS);
+  checkNumber('waits.atOnce', atOnce, { min: 0 });
+  checkNumber('waits.firstMs', firstMs, { min: 1, max: 86_400_000 });
+  checkNumber('waits.factor', factor, { min: 1, max: 100, integer: false });
+  checkNumber('waits.maxMs', maxMs, { min: firstMs, max: 86_400_000 });
+  return (ends) => {
+    if (ends <= atOnce) return 0;
+    let waitMs = firstMs;
+    for (let left = ends - atOnce; left > 1 && waitMs < maxMs && factor > 1; left--) {
+      const longer = Math.floor(waitMs * factor);
+      if (longer === waitMs) break;
+      waitMs = longer;
+    }
+    return Math.min(waitMs, maxMs);
+  };
+}

@@ -1,0 +1,315 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { majoritySize } from '../../../base/quorum/majority.js';
+
+/** How careful an upgrade is. */
+export interface RolloutOptions {
+  /** How long the first member must run well before the next one is upgraded, in milliseconds. @defaultValue 60,000 */
+  readonly canaryMs?: number;
+  /** How long each other one must. @defaultValue 10,000, as in Nomad */
+  readonly settleMs?: number;
+  /** How long all must run well until the upgrade is over. Until then it can go back by itself. @defaultValue 600,000 */
+  readonly watchMs?: number;
+  /** How long a member may take until it is ready. @defaultValue 60,000 */
+  readonly readyMs?: number;
+  /**
+   * How many members are upgraded at a time after the canary: a number, or a share of all such as `'25%'`, rounded down and at least 1. Members that
+   * are not ready count towards it, and a majority stays ready whatever it says.
+   *
+   * @defaultValue 1
+   */
+  readonly maxUnavailable?: number | `${number}%`;
+}
+
+/** The keys of the option `rollout`. */
+export const ROLLOUT_KEYS = 'canaryMs settleMs watchMs readyMs maxUnavailable';
+
+/** What is stored of an upgrade, so that another process can go on with it. */
+export interface RolloutRecord {
+  /** The new version. */
+  readonly to: string;
+  /** The version that each member had before. */
+  readonly from: Readonly<Record<string, string>>;
+  /** `forward`: it goes on, or watches what it has done. `back`: it undoes that. `done` and `reverted` are its two ends. */
+  readonly phase: 'forward' | 'back' | 'done' | 'reverted';
+  /** Why it went back. */
+  readonly reason: string | null;
+}
+
+/** A member as an upgrade sees it. */
+export interface RolloutMember {
+  readonly name: string;
+  /** The version that it runs, or starts. */
+  readonly version: string;
+  readonly isReady: boolean;
+  /** Whether it is a job that has ended well. It counts as ready, but is not a canary, and does not stand in for others. */
+  readonly isFinished: boolean;
+  /** Whether it leads a group: leaders come last. */
+  readonly isLeader: boolean;
+  /** How often it has ended by itself in a row. */
+  readonly ends: number;
+  /** Members of a group stand in for each other: a majority of them should stay ready. */
+  readonly group: string;
+  /** Whether nobody can change it now, because its machine is away. It is not waited for, and gets its version when it comes back. */
+  readonly isAway: boolean;
+}
+
+/** What an upgrade wants next: that a member runs a version. */
+export interface RolloutAction {
+  readonly name: string;
+  readonly version: string;
+}
+
+/** An upgrade without progress for so long is reported as stuck, in milliseconds: as in Kubernetes. */
+const STUCK_MS = 600_000;
+
+/** An end may have come from outside; two in a row come from the version. */
+const MAX_ENDS = 1;
+
+/**
+ * Upgrades members step by step, and goes back by itself when the new version is bad. It is asked again and again what to do next, and goes
+ * by what members run now: so it can go on from its record after any interruption.
+ */
+export class Rollout {
+  readonly #rules: Required<RolloutOptions>;
+  readonly #hasGate: boolean;
+  #record: RolloutRecord;
+  #measures: readonly Measure[] = [];
+  /** Since when all upgraded members are ready and the gate says nothing else than good. */
+  #wellSince: number | null = null;
+  #unreadySince: number | null = null;
+  #progressAt: number;
+  /** How long the pause of this step is, once it has begun. */
+  #pauseMs = 0;
+  /** Whether the way back has waited for a member for longer than one may take. */
+  #isBlocked = false;
+  #waitsFor: string | null = null;
+
+  /** @param hasGate - whether {@link Rollout.measured} will be called */
+  constructor(record: RolloutRecord, rules: Required<RolloutOptions>, hasGate: boolean, now: number) {
+    this.#record = record;
+    this.#rules = rules;
+    this.#hasGate = hasGate;
+    this.#progressAt = now;
+  }
+
+  get record(): RolloutRecord {
+    return this.#record;
+  }
+
+  /** Whether it has come to one of its ends. */
+  get isOver(): boolean {
+    return this.#record.phase === 'done' || this.#record.phase === 'reverted';
+  }
+
+  /** What it waits for, in words; `null` when it is over. */
+  get waitsFor(): string | null {
+    return this.#waitsFor;
+  }
+
+  /** Whether people should look at it: a step is ten minutes late, or the way back cannot go on. */
+  isStuckAt(now: number): boolean {
+    return !this.isOver && (this.#isBlocked || now - this.#progressAt >= STUCK_MS + this.#pauseMs);
+  }
+
+  /** Takes what the gate says of the members that run the new version. */
+  measured(measure: Measure): void {
+    this.#measures = [...this.#measures, measure].slice(-TOO_MANY_ERRORS);
+    if (measure !== 'good') this.#wellSince = null;
+  }
+
+  /** Undoes it. */
+  goBack(reason: string, now: number): void {
+    if (this.isOver || this.#record.phase === 'back') return;
+    this.#record = { ...this.#record, phase: 'back', reason };
+    this.#progressAt = now;
+    this.#pauseMs = 0;
+  }
+
+  /** What to do next, by how the members are now. Nothing: to wait. */
+  next(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
+    const upgraded = members.filter(({ version, isAway }) => version === this.#record.to && !isAway);
+    if (this.#record.phase === 'forward') {
+      const reason = this.#whyBack(upgraded, now);
+      if (reason !== null) this.goBack(reason, now);
+    }
+    const actions = this.isOver
+      ? []
+      : this.#record.phase === 'back'
+        ? this.#back(members, now)
+        : this.#forward(members, upgraded, now);
+    if (this.isOver) this.#waitsFor = null;
+    this.#isBlocked = this.#record.phase === 'back' && actions.length === 0 && this.#isLate(now);
+    if (actions.length === 0) return actions;
+    this.#progressAt = now;
+    this.#pauseMs = 0;
+    this.#measures = [];
+    this.#wellSince = this.#unreadySince = null;
+    return actions;
+  }
+
+  /** Whether those that were changed last have had their time to get ready. */
+  #isLate(now: number): boolean {
+    return now - this.#progressAt >= this.#rules.readyMs;
+  }
+
+  #whyBack(upgraded: readonly RolloutMember[], now: number): string | null {
+    const ended = upgraded.find(({ ends }) => ends > MAX_ENDS);
+    if (ended !== undefined) return `${ended.name} ended ${ended.ends} times in a row`;
+    const unready = upgraded.find(({ isReady }) => !isReady);
+    this.#unreadySince = unready === undefined ? null : (this.#unreadySince ?? now);
+    if (unready !== undefined && now - this.#unreadySince! >= this.#rules.readyMs)
+      return `${unready.name} was not ready within ${this.#rules.readyMs} ms`;
+    if (judge(this.#measures) !== 'back') return null;
+    return this.#measures.includes('bad')
+      ? 'the gate says that it is bad'
+      : `the gate failed ${TOO_MANY_ERRORS} times in a row`;
+  }
+
+  #forward(
+    members: readonly RolloutMember[],
+    upgraded: readonly RolloutMember[],
+    now: number,
+  ): readonly RolloutAction[] {
+    const { to, from } = this.#record;
+    const left = members.filter(({ version }) => version !== to);
+    const running = upgraded.filter(({ isFinished }) => !isFinished);
+    if (running.length > 0 && !this.#isWell(running, left.length === 0, now)) return [];
+    if (left.length === 0) {
+      this.#record = { ...this.#record, phase: 'done' };
+      return [];
+    }
+    const chosen = this.#choose(members, left, now).slice(0, running.length === 0 ? 1 : undefined);
+    // Members that came after the beginning need a way back, too.
+    for (const { name, version } of chosen.filter(({ name }) => !Object.hasOwn(from, name)))
+      this.#record = { ...this.#record, from: { ...this.#record.from, [name]: version } };
+    return chosen.map(({ name }) => ({ name, version: to }));
+  }
+
+  /** Whether the members that are upgraded have run well for long enough. */
+  #isWell(upgraded: readonly RolloutMember[], isLast: boolean, now: number): boolean {
+    const { canaryMs, settleMs, watchMs } = this.#rules;
+    const unready = upgraded.find(({ isReady }) => !isReady);
+    if (unready !== undefined) {
+      this.#wellSince = null;
+      return this.#waits(`${unready.name} to be ready`);
+    }
+    if (this.#hasGate && judge(this.#measures) !== 'on')
+      return this.#waits('the gate, which cannot say yet whether it is good');
+    this.#wellSince ??= now;
+    this.#pauseMs = isLast ? watchMs : upgraded.length === 1 ? canaryMs : settleMs;
+    if (now - this.#wellSince >= this.#pauseMs) return true;
+    return this.#waits(`${upgraded.map(({ name }) => name).join(', ')} to run well for ${this.#pauseMs} ms`);
+  }
+
+  #back(members: readonly RolloutMember[], now: number): readonly RolloutAction[] {
+    const { from } = this.#record;
+    const left = members.filter(({ name, version }) => Object.hasOwn(from, name) && version !== from[name]);
+    if (left.length > 0) return this.#choose(members, left, now).map(({ name }) => ({ name, version: from[name]! }));
+    const unready = members.find(({ isReady, isAway }) => !isReady && !isAway);
+    // The old version may be broken, too: then the next upgrade must be able to begin.
+    if (unready !== undefined && !this.#isLate(now)) this.#waits(`${unready.name} to be ready`);
+    else this.#record = { ...this.#record, phase: 'reverted' };
+    return [];
+  }
+
+  /** The members of the next step: those that do not work come first, and leaders last, in a step without others. */
+  #choose(members: readonly RolloutMember[], left: readonly RolloutMember[], now: number): readonly RolloutMember[] {
+    const most = howManyAtOnce(this.#rules.maxUnavailable, members.length);
+    const rank = ({ isReady, isLeader }: RolloutMember): number => (!isReady ? 0 : isLeader ? 2 : 1);
+    const chosen: RolloutMember[] = [];
+    for (const next of left.toSorted((a, b) => rank(a) - rank(b))) {
+      const [first] = chosen;
+      const unavailable = members.filter((member) => !member.isReady || chosen.includes(member));
+      const isFull = (next.isReady ? unavailable : chosen).length >= most;
+      if (first !== undefined && (isFull || (rank(next) === 2 && rank(first) !== 2))) break;
+      const other = this.#inTheWayOf(next, members, chosen, now);
+      if (other === undefined) chosen.push(next);
+      else if (first === undefined) {
+        this.#waits(`${other.name} to be ready, since ${next.name} must not fail meanwhile`);
+        break;
+      }
+    }
+    return chosen;
+  }
+
+  /**
+   * The member that must be ready before this one may stop. All others should be ready; when one of them has had its time, a majority is enough.
+   *
+   * @param chosen - those that stop in the same step
+   */
+  #inTheWayOf(
+    next: RolloutMember,
+    members: readonly RolloutMember[],
+    chosen: readonly RolloutMember[],
+    now: number,
+  ): RolloutMember | undefined {
+    if (!next.isReady || next.isFinished) return undefined;
+    const unready = members.find((member) => !member.isReady && !member.isAway && !chosen.includes(member));
+    const group = members
+      .filter(({ group, isFinished }) => group === next.group && !isFinished)
+      .map((member) => (chosen.includes(member) ? { ...member, isReady: false } : member));
+    if (moreMayFail(group) === 0) return unready ?? group.find(({ isReady }) => !isReady);
+    return this.#isLate(now) ? undefined : unready;
+  }
+
+  #waits(what: string): false {
+    this.#waitsFor = what;
+    return false;
+  }
+}
+
+/**
+ * How many more members may fail. Groups of one or two have no member to spare; there it is 1 when all are ready, or they could never be
+ * upgraded.
+ */
+export function moreMayFail(members: readonly Pick<RolloutMember, 'isReady'>[]): number {
+  const ready = members.filter(({ isReady }) => isReady).length;
+  const spare = ready - majoritySize(members.length);
+  return members.length < 3 && ready === members.length ? 1 : Math.max(0, spare);
+}
+
+/** How many of so many members are upgraded at a time. A share is rounded down, as in Kubernetes. */
+export function howManyAtOnce(most: Required<RolloutOptions>['maxUnavailable'], members: number): number {
+  return typeof most === 'number' ? most : Math.max(1, Math.floor((Number.parseInt(most, 10) * members) / 100));
+}
+
+/** @throws InvalidOptionError */
+export function checkRollout(options: RolloutOptions = {}): Required<RolloutOptions> {
+  const {
+    canaryMs = 60_000,
+    settleMs = 10_000,
+    watchMs = 600_000,
+    readyMs = 60_000,
+    maxUnavailable = 1,
+  } = checkOptions('rollout', options);
+  checkOptionKeys('rollout', options, ROLLOUT_KEYS);
+  const given = { canaryMs, settleMs, watchMs, readyMs };
+  for (const [name, ms] of Object.entries(given)) checkNumber(`rollout.${name}`, ms, { min: 0 });
+  const isRight =
+    typeof maxUnavailable === 'string'
+      ? /^([1-9]\d?|100)%$/.test(maxUnavailable)
+      : Number.isInteger(maxUnavailable) && maxUnavailable >= 1;
+  if (isRight) return { ...given, maxUnavailable };
+  throw new InvalidOptionError(
+    'rollout.maxUnavailable',
+    maxUnavailable,
+    'a whole number of at least 1, or from "1%" to "100%"',
+  );
+}
+
+/**
+ * What a gate says of a new version: `good`, `bad`, or `unknown` when nothing can be said, for example because there was no traffic. `error`: the
+ * gate itself has failed.
+ */
+export type Measure = 'good' | 'bad' | 'unknown' | 'error';
+
+/** How many failures of a gate in a row are taken for a failure of the version. */
+const TOO_MANY_ERRORS = 5;
+
+/** What follows from measures, in their order: go `on`, go `back`, or `wait` for the next one. */
+export function judge(measures: readonly Measure[]): 'on' | 'back' | 'wait' {
+  const lastErrors = measures.length - 1 - measures.findLastIndex((measure) => measure !== 'error');
+  if (measures.includes('bad') || lastErrors >= TOO_MANY_ERRORS) return 'back';
+  return measures.at(-1) === 'good' ? 'on' : 'wait';
+}

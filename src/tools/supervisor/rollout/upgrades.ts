@@ -1,0 +1,158 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { describeValue, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { Report } from '../../../base/core/report.js';
+import { withLimit } from '../../../base/waiting/index.js';
+import { Rollout, type Measure, type RolloutMember, type RolloutOptions, type RolloutRecord } from './rollout.js';
+
+/** What a gate says of a new version. One that throws has failed itself, and five times in a row count as `bad`. */
+export type Gate = (version: string, signal: AbortSignal) => Measure | Promise<Measure>;
+
+/** Which version each member should run, and the last upgrade. Stored as one value, so that both are always of the same moment. */
+export interface VersionRecord {
+  readonly versions: Readonly<Record<string, string>>;
+  readonly rollout: RolloutRecord | null;
+  /** The version of the last upgrade that is done: members that come later run it. */
+  readonly deployed?: string;
+}
+
+/** How an upgrade is. */
+export interface RolloutStatus extends RolloutRecord {
+  /** What it waits for; `null` when it is over. */
+  readonly waitsFor: string | null;
+  /** Whether people should look at it: a step is ten minutes late, or the way back cannot go on. */
+  readonly stuck: boolean;
+}
+
+/** How upgrades are made. */
+export interface UpgradeRules {
+  readonly rollout: Required<RolloutOptions>;
+  readonly gate: Gate | null;
+  readonly gateMs: number;
+}
+
+/** How long a gate may take, in milliseconds. */
+const GATE_DEADLINE_MS = 30_000;
+
+/**
+ * A record with an upgrade that begins.
+ *
+ * @param members - the version that each member should run now
+ * @param isStuck - whether the last upgrade is: a way back that is stuck gives way, since only another version may help
+ * @throws QuorateError with code `rollout-running`
+ */
+export function withRollout(
+  record: VersionRecord,
+  to: string,
+  members: Readonly<Record<string, string>>,
+  isStuck: boolean,
+): VersionRecord {
+  const { rollout } = record;
+  if (rollout?.phase === 'back' && isStuck)
+    return { ...record, rollout: { to, from: { ...members, ...rollout.from }, phase: 'forward', reason: null } };
+  if (rollout !== null && isUnderWay(rollout)) {
+    if (rollout.to === to && rollout.phase === 'forward') return record; // it was asked for twice
+    const message = `the upgrade to ${rollout.to} is not over; wait for its end, or abort it first`;
+    throw new QuorateError('rollout-running', message);
+  }
+  return { ...record, rollout: { to, from: members, phase: 'forward', reason: null } };
+}
+
+/** A record whose upgrade goes back. @throws QuorateError with code `no-rollout` */
+export function withAbort(record: VersionRecord): VersionRecord {
+  const { rollout } = record;
+  if (rollout === null || !isUnderWay(rollout))
+    throw new QuorateError('no-rollout', 'no upgrade is under way; to go back after its end, deploy the old version');
+  if (rollout.phase === 'back') return record;
+  return { ...record, rollout: { ...rollout, phase: 'back', reason: 'an operator aborted it' } };
+}
+
+function isUnderWay({ phase }: RolloutRecord): boolean {
+  return phase === 'forward' || phase === 'back';
+}
+
+/** Carries out the upgrade of a {@link VersionRecord}. Whoever owns it stores each new record before members follow it. */
+export class Upgrades {
+  readonly #rules: UpgradeRules;
+  readonly #clock: Clock;
+  readonly #closed = new AbortController();
+  readonly #rollout: Rollout | null;
+  readonly #report: Report;
+  #record: VersionRecord;
+  #askAt = 0;
+
+  /** @param report - gets the failures of the gate */
+  constructor(record: VersionRecord, rules: UpgradeRules, clock: Clock, report: Report) {
+    this.#report = report;
+    this.#record = record;
+    this.#rules = rules;
+    this.#clock = clock;
+    const { rollout } = record;
+    this.#rollout = rollout && new Rollout(rollout, rules.rollout, rules.gate !== null, clock.now());
+  }
+
+  /** Goes on, by how members are now. Returns the record that is right from now on: the same as before if nothing changes. */
+  next(members: readonly RolloutMember[]): VersionRecord {
+    const rollout = this.#rollout;
+    if (rollout === null || rollout.isOver) return this.#record;
+    this.#ask(rollout, members);
+    const actions = rollout.next(members, this.#clock.now());
+    if (actions.length === 0 && this.#record.rollout === rollout.record) return this.#record;
+    const { phase, to } = rollout.record;
+    const isDone = phase === 'done';
+    // At the end also those that were taken off the list: they may come again.
+    const changes = isDone ? Object.keys(this.#record.versions).map((name) => ({ name, version: to })) : actions;
+    const versions = { ...this.#record.versions };
+    for (const { name, version } of changes) versions[name] = version;
+    this.#record = { ...this.#record, versions, rollout: rollout.record, ...(isDone && { deployed: to }) };
+    return this.#record;
+  }
+
+  /** What {@link Upgrades.next} has returned last. */
+  get record(): VersionRecord {
+    return this.#record;
+  }
+
+  get status(): RolloutStatus | null {
+    const rollout = this.#rollout;
+    return rollout && { ...rollout.record, waitsFor: rollout.waitsFor, stuck: rollout.isStuckAt(this.#clock.now()) };
+  }
+
+  /** Ends a question to the gate. */
+  close(): void {
+    this.#closed.abort();
+  }
+
+  /** Asks the gate when it is time, as soon as a member runs the new version. */
+  #ask(rollout: Rollout, members: readonly RolloutMember[]): void {
+    const { gate, gateMs } = this.#rules;
+    const { phase, to } = rollout.record;
+    const upgraded = members.filter(({ version, isAway, isFinished }) => version === to && !isAway && !isFinished);
+    const isNew = upgraded.some(({ isReady }) => isReady);
+    if (gate === null || phase !== 'forward' || !isNew || this.#clock.now() < this.#askAt) return;
+    this.#askAt = Infinity;
+    const askedOf = upgraded.every(({ isReady }) => isReady) ? this.#record : null;
+    void this.#measure(gate, to).then((measure) => {
+      // `good` says nothing of members that got ready after the question.
+      rollout.measured(measure === 'good' && askedOf !== this.#record ? 'unknown' : measure);
+      this.#askAt = this.#clock.now() + gateMs;
+    });
+  }
+
+  async #measure(gate: Gate, version: string): Promise<Measure> {
+    const { signal } = this.#closed;
+    const over = new AbortController();
+    const limit = { clock: this.#clock, timeoutMs: GATE_DEADLINE_MS, signal, what: 'it', letsProcessEnd: true };
+    try {
+      const measure = await withLimit(limit, () => gate(version, over.signal));
+      if (['good', 'bad', 'unknown'].includes(measure)) return measure;
+      throw new Error(`it answered ${describeValue(measure)}`);
+    } catch (cause) {
+      const message = `the gate failed for version ${version}: ${reasonOf(cause)}`;
+      if (!signal.aborted) this.#report(new QuorateError('gate-failed', message, { cause }));
+      return 'error';
+    } finally {
+      over.abort();
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { Entry } from '../../../services/coordination/entry.js';
+import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.js';
+import { holds, type ConformanceCase } from './case.js';
+
+/** How {@link storeCases} makes stores. */
+export interface StoreSetup {
+  /** Makes a place for each case, where nothing is stored. */
+  place(): StorePlace | Promise<StorePlace>;
+  /** The TTL of the sessions of the cases, in milliseconds: a short one that the engine grants. @defaultValue 1000 */
+  readonly ttlMs?: number;
+  /** How long after its TTL the engine may take to end the session of a silent owner. @defaultValue 5000 */
+  readonly maxExpiryDelayMs?: number;
+  /** How long a case may take. @defaultValue 30000 */
+  readonly timeoutMs?: number;
+}
+
+/** What the stores of one case share. */
+export interface StorePlace {
+  /**
+   * Connects a client.
+   *
+   * @param clock - what the store must use: the cases stop it to play an owner that has died
+   */
+  open(clock?: Clock): CoordinationStore | Promise<CoordinationStore>;
+  /** Removes the place; its stores are closed. @defaultValue nothing is left */
+  remove?(): void | Promise<void>;
+}
+
+/** A clock that stands still: no session that is opened with it is ever renewed. */
+const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
+
+/** The stores of one case. */
+export class StoreBench {
+  readonly ttlMs: number;
+  readonly maxExpiryDelayMs: number;
+  readonly #place: StorePlace;
+  readonly #stores: CoordinationStore[] = [];
+  readonly #over = new AbortController();
+
+  constructor(place: StorePlace, { ttlMs = 1000, maxExpiryDelayMs = 5000 }: StoreSetup) {
+    this.#place = place;
+    this.ttlMs = ttlMs;
+    this.maxExpiryDelayMs = maxExpiryDelayMs;
+  }
+
+  /** Connects another client. */
+  async open(clock?: Clock): Promise<CoordinationStore> {
+    const store = await this.#place.open(clock);
+    this.#stores.push(store);
+    return store;
+  }
+
+  /** Connects a client whose sessions are never renewed. */
+  openSilent(): Promise<CoordinationStore> {
+    return this.open(stopped);
+  }
+
+  /** Begins to follow a prefix, and resolves once the first listing is there. */
+  async follow(store: CoordinationStore, prefix: string): Promise<Follower> {
+    const follower = new Follower(store.watch(prefix, { signal: this.#over.signal }));
+    await follower.until(() => follower.events.length > 0, 'a watch to begin');
+    return follower;
+  }
+
+  /** Closes everything. */
+  async end(): Promise<void> {
+    this.#over.abort();
+    await Promise.allSettled(this.#stores.map((store) => store.close()));
+    await this.#place.remove?.();
+  }
+}
+
+/** What a watch has told so far. */
+export class Follower {
+  readonly events: WatchEvent[] = [];
+  /** What must be there by what was told: texts by key. */
+  readonly state = new Map<string, string>();
+  /** What the watch threw. */
+  error: unknown = null;
+  #wake: () => void = () => {};
+
+  constructor(events: AsyncIterable<WatchEvent>) {
+    void this.#run(events);
+  }
+
+  async #run(events: AsyncIterable<WatchEvent>): Promise<void> {
+    try {
+      for await (const event of events) {
+        this.events.push(event);
+        this.#take(event);
+        this.#wake();
+      }
+    } catch (error) {
+      this.error = error;
+    }
+    this.#wake();
+  }
+
+  #take(event: WatchEvent): void {
+    if (event.type === 'delete') this.state.delete(event.key);
+    else if (event.type === 'put') this.state.set(event.entry.key, event.entry.text);
+    else {
+      this.state.clear();
+      for (const { key, text } of event.entries) this.state.set(key, text);
+    }
+  }
+
+  /** Waits until it is so. */
+  async until(isSo: () => boolean, expected: string): Promise<void> {
+    while (!isSo()) {
+      holds(this.error === null, expected, this.error);
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+}
+
+/** Makes a case of a function that gets an open store, and its bench. */
+export type StoreTest = (
+  name: string,
+  run: (store: CoordinationStore, bench: StoreBench) => Promise<void>,
+) => ConformanceCase;
+
+/** Entries as texts. */
+export function texts(entries: readonly Entry[]): string[] {
+  return entries.map(({ key, text }) => `${key}=${text}`);
+}

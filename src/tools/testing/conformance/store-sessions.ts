@@ -1,0 +1,72 @@
+import { systemClock } from '../../../base/core/system.js';
+import { holds, rejects, same, type ConformanceCase } from './case.js';
+import type { StoreTest } from './store-bench.js';
+
+/** What lives as long as its owner. */
+export function sessionCases(test: StoreTest): ConformanceCase[] {
+  return [...endings(test), ...lifetimes(test)];
+}
+
+function endings(test: StoreTest): ConformanceCase[] {
+  return [
+    test('deletes the keys of a session with it, and no others', async (store, { ttlMs }) => {
+      const session = await store.openSession({ ttlMs });
+      await store.put('mine', '1', { session });
+      await store.put('free', '1', { session });
+      await store.put('free', '2');
+      await store.put('other', '1');
+      await session.close();
+      same('its key', await store.get('mine'), null);
+      same('a key that was written again without it', (await store.get('free'))?.text, '2');
+      same('a key that never had one', (await store.get('other'))?.text, '1');
+      await rejects('a write with it', 'closed', () => store.put('a', '1', { session }));
+    }),
+    test('ends its sessions when it is closed', async (store, bench) => {
+      const other = await bench.open();
+      await store.put('mine', '1', { session: await store.openSession({ ttlMs: bench.ttlMs }) });
+      const follower = await bench.follow(other, 'mine');
+      await store.close();
+      await follower.until(() => follower.state.size === 0, 'the key to go');
+    }),
+    test('refuses a write with a session that the engine has ended', async (store, bench) => {
+      const silent = await bench.openSilent();
+      const session = await silent.openSession({ ttlMs: bench.ttlMs });
+      await silent.put('mine', '1', { session });
+      const follower = await bench.follow(store, 'mine');
+      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to go');
+      await rejects('a write with it', 'session-lost', () => silent.put('again', '1', { session }));
+    }),
+  ];
+}
+
+function lifetimes(test: StoreTest): ConformanceCase[] {
+  return [
+    test('ends the session of an owner that is silent, and not before its time', async (store, bench) => {
+      const { ttlMs, maxExpiryDelayMs } = bench;
+      const silent = await bench.openSilent();
+      const openedAt = systemClock.now();
+      const session = await silent.openSession({ ttlMs });
+      await silent.put('mine', '1', { session });
+      const follower = await bench.follow(store, 'mine');
+      await follower.until(() => follower.state.size === 0, 'the key of a silent owner to go');
+      const livedMs = systemClock.now() - openedAt;
+      holds(livedMs >= ttlMs * 0.99, `the session to live for ${ttlMs} ms`, livedMs);
+      holds(livedMs <= ttlMs + maxExpiryDelayMs, `the session to end within ${ttlMs + maxExpiryDelayMs} ms`, livedMs);
+    }),
+    test('keeps the session of an owner that is alive', async (store, bench) => {
+      const { ttlMs, maxExpiryDelayMs } = bench;
+      const silent = await bench.openSilent();
+      const session = await store.openSession({ ttlMs });
+      await store.put('alive', '1', { session });
+      const follower = await bench.follow(store, 'clock/');
+      // The sessions of two silent owners, one after the other, outlast what a session without renewals can live.
+      for (const key of ['clock/1', 'clock/2']) {
+        await silent.put(key, '1', { session: await silent.openSession({ ttlMs: ttlMs + maxExpiryDelayMs / 2 }) });
+        await follower.until(() => follower.state.has(key), 'a watch to tell of a key');
+        await follower.until(() => follower.state.size === 0, 'the key of a silent owner to go');
+      }
+      session.requireValid();
+      same('the key of the owner that is alive', (await store.get('alive'))?.text, '1');
+    }),
+  ];
+}

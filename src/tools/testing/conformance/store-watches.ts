@@ -1,0 +1,100 @@
+import { seededRandom } from '../../../base/core/random.js';
+import type { WatchEvent } from '../../../services/coordination/store.js';
+import { holds, rejects, same, type ConformanceCase } from './case.js';
+import type { StoreTest } from './store-bench.js';
+
+/** What watches tell. */
+export function watchCases(test: StoreTest): ConformanceCase[] {
+  return [...changes(test), ...ends(test)];
+}
+
+function changes(test: StoreTest): ConformanceCase[] {
+  return [
+    test('begins a watch with all that is there', async (store, bench) => {
+      await store.put('a/1', 'one');
+      await store.put('b', 'other');
+      const follower = await bench.follow(store, 'a/');
+      same('the first event', follower.events[0]?.type, 'resync');
+      same('what is there', [...follower.state], [['a/1', 'one']]);
+    }),
+    test('tells each change under a prefix, in order', async (store, bench) => {
+      const follower = await bench.follow(store, 'a/');
+      await store.put('a/1', 'one');
+      await follower.until(() => follower.state.get('a/1') === 'one', 'a watch to tell of a new key');
+      await store.put('b', 'other');
+      await store.put('a/1', 'two');
+      await follower.until(() => follower.state.get('a/1') === 'two', 'a watch to tell of a new value');
+      await store.delete('a/1');
+      await follower.until(() => follower.state.size === 0, 'a watch to tell of a deletion');
+      same('the events', follower.events.map(shown), ['resync', 'put a/1=one', 'put a/1=two', 'delete a/1']);
+    }),
+    test('tells what other clients change, until the same is seen everywhere', async (store, bench) => {
+      const clients = [store, await bench.open()];
+      const follower = await bench.follow(store, 'a/');
+      const random = seededRandom(1);
+      for (let round = 0; round < 100; round++) {
+        const client = clients[round % 2]!;
+        const key = `a/${Math.floor(random() * 5)}`;
+        if (random() < 0.3) await client.delete(key);
+        else await client.put(key, `${round}`);
+      }
+      await store.put('a/last', 'done');
+      await follower.until(() => follower.state.has('a/last'), 'a watch to tell of the last change');
+      const { entries } = await store.list('a/');
+      const told = [...follower.state].sort(([a], [b]) => (a < b ? -1 : 1));
+      same(
+        'what the watch told',
+        told,
+        entries.map(({ key, text }) => [key, text]),
+      );
+    }),
+  ];
+}
+
+function ends(test: StoreTest): ConformanceCase[] {
+  return [
+    test('gives a put the revision that the writer got', async (store, bench) => {
+      const follower = await bench.follow(store, 'a');
+      const revision = await store.put('a', '1');
+      await follower.until(() => follower.events.length > 1, 'a watch to tell of a new key');
+      const event = follower.events[1]!;
+      holds(event.type === 'put' && event.entry.revision === revision, `the revision ${revision}`, event);
+    }),
+    test('waits until a key is gone, whatever happens to keys that begin with it', async (store, bench) => {
+      const other = await bench.open();
+      for (const key of ['a', 'a/b', 'ab']) await store.put(key, '');
+      const happened: string[] = [];
+      const gone = store.untilGone('a').then(() => happened.push('it is gone'));
+      for (const key of ['a/b', 'ab']) await other.delete(key);
+      happened.push('others are gone');
+      await other.delete('a');
+      await gone;
+      same('what happened', happened, ['others are gone', 'it is gone']);
+      await store.untilGone('never there');
+      const reason = new Error('enough');
+      await store.put('a', '');
+      const controller = new AbortController();
+      const ended = rejects('a wait that is given up', reason, () => store.untilGone('a', controller));
+      controller.abort(reason);
+      await ended;
+    }),
+    test('ends a watch by its signal and by closing', async (store) => {
+      const controller = new AbortController();
+      const reason = new Error('enough');
+      const watches = [store.watch('a', { signal: controller.signal }), store.watch('a')];
+      const [first, second] = watches.map((watch) => watch[Symbol.asyncIterator]());
+      await Promise.all([first!.next(), second!.next()]);
+      const [aborted, closed] = [first!.next(), second!.next()];
+      controller.abort(reason);
+      await rejects('the watch with a signal', reason, () => aborted);
+      const ended = rejects('the other watch', 'closed', () => closed);
+      await store.close();
+      await ended;
+    }),
+  ];
+}
+
+function shown(event: WatchEvent): string {
+  if (event.type === 'resync') return 'resync';
+  return event.type === 'put' ? `put ${event.entry.key}=${event.entry.text}` : `delete ${event.key}`;
+}

@@ -1,0 +1,132 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { compareValues } from './compare.js';
+
+/**
+ * Parts of a state that are interchangeable: renaming them turns runs into runs and changes no property. Of all states
+ * that differ in their names only, one is explored ("symmetry reduction": Ip and Dill, "Better Verification Through
+ * Symmetry", 1996). With n parts this saves up to n! times the states.
+ *
+ * What you promise: initial states, steps, boundary and properties treat all parts alike. A rule that prefers the first
+ * one breaks it, and states are missed without a word; check a small size with and without symmetry.
+ */
+export interface Symmetry<State> {
+  /** How many parts there are; they are numbered from 0. */
+  readonly size: number;
+  /** The state in which what part `i` was is part `permutation[i]`, everywhere it is mentioned. */
+  permute(state: State, permutation: readonly number[]): State;
+  /**
+   * Something about a part that goes with it when it is renamed, as plain data: its local state, say. Parts are sorted by
+   * it, and only those with equal keys are tried in all orders, so a telling key makes it fast; a key that depends on the
+   * part's number makes it wrong.
+   * @defaultValue none: all n! permutations are tried, which is refused from 11 different parts on
+   */
+  key?(state: State, part: number): unknown;
+}
+
+/** Above that a search would not get on: ten parts that are alike have so many orders. */
+const MOST_ORDERS = 3_628_800;
+/** Among fewer parts it takes less time to try all orders than to find those that are the same. */
+const LEAST_TWINS = 5;
+
+/**
+ * The one member of a state's group that stands for all: the least, by structure, of all renamings that sort the parts by
+ * their keys. Renamed states have the same set of such renamings, so it does not depend on which of them came first or
+ * on how ties are broken. O(product of the factorials of the numbers of parts with equal keys).
+ *
+ * @param goOn - asked before each order; with false it ends, and what it returns is of no use
+ * @throws InvalidOptionError when there are too many orders
+ */
+export function representative<State>(
+  symmetry: Symmetry<State>,
+  state: State,
+  goOn: () => boolean = () => true,
+): State {
+  const keys = Array.from({ length: symmetry.size }, (_, part) => symmetry.key?.(state, part) ?? null);
+  const parts = keys.map((_, part) => part).sort((a, b) => compareValues(keys[a], keys[b]));
+  const twins = twinsOf(symmetry, state, parts, keys);
+  let least: State | undefined;
+  forEachOrder(parts, keys, twins, 0, (order) => {
+    if (!goOn()) return false;
+    const candidate = symmetry.permute(state, inverse(order));
+    if (least === undefined || compareValues(candidate, least) < 0) least = candidate;
+    return true;
+  });
+  return least ?? state;
+}
+
+function inverse(order: readonly number[]): number[] {
+  const permutation = new Array<number>(order.length);
+  for (let place = 0; place < order.length; place++) permutation[order[place]!] = place;
+  return permutation;
+}
+
+/**
+ * For each part the first one, in their order, that it can change places with such that the state stays as it is: all orders of
+ * these are the same. Looks for them only where there are many parts with equal keys.
+ */
+function twinsOf<State>(
+  symmetry: Symmetry<State>,
+  state: State,
+  parts: readonly number[],
+  keys: readonly unknown[],
+): readonly number[] {
+  const twins = keys.map((_, part) => part);
+  let orders = 1;
+  for (let from = 0, to = 1; from < parts.length; from = to++) {
+    while (to < parts.length && compareValues(keys[parts[from]!], keys[parts[to]!]) === 0) to++;
+    const alike = parts.slice(from, to);
+    if (alike.length < LEAST_TWINS) continue;
+    const counts = new Map<number, number>();
+    alike.forEach((part, i) => {
+      const twin = [...counts.keys()].find((first) => areTwins(symmetry, state, first, part)) ?? part;
+      const count = (counts.get(twin) ?? 0) + 1;
+      counts.set(twin, count);
+      twins[part] = twin;
+      orders *= (i + 1) / count;
+    });
+    if (orders <= MOST_ORDERS * 1.001) continue; // it may be rounded
+    const allowed = `a function that tells parts apart: a state has ${alike.length} that are alike, with too many orders`;
+    throw new InvalidOptionError('symmetry.key', 'key' in symmetry ? 'too coarse' : undefined, allowed);
+  }
+  return twins;
+}
+
+function areTwins<State>(symmetry: Symmetry<State>, state: State, one: number, other: number): boolean {
+  const exchange = Array.from({ length: symmetry.size }, (_, part) => part);
+  swap(exchange, one, other);
+  return compareValues(symmetry.permute(state, exchange), state) === 0;
+}
+
+/**
+ * Calls `visit` with each order of the parts in which the keys ascend: those with equal keys change places, but not with their
+ * twins. Ends when `visit` returns false, which it returns, too.
+ */
+function forEachOrder(
+  parts: number[],
+  keys: readonly unknown[],
+  twins: readonly number[],
+  from: number,
+  visit: (order: readonly number[]) => boolean,
+): boolean {
+  if (from >= parts.length - 1) return visit(parts);
+  for (let other = from; other < parts.length; other++) {
+    if (other > from && compareValues(keys[parts[from]!], keys[parts[other]!]) !== 0) break;
+    if (hasTwin(parts, twins, from, other)) continue;
+    swap(parts, from, other);
+    const goesOn = forEachOrder(parts, keys, twins, from + 1, visit);
+    swap(parts, from, other);
+    if (!goesOn) return false;
+  }
+  return true;
+}
+
+/** Whether a part before `to` is a twin of the one there, so that it has been tried in its place. */
+function hasTwin(parts: readonly number[], twins: readonly number[], from: number, to: number): boolean {
+  const twin = twins[parts[to]!];
+  for (let i = from; i < to; i++) if (twins[parts[i]!] === twin) return true;
+  return false;
+}
+
+function swap(list: number[], a: number, b: number): void {
+  [list[a], list[b]] = [list[b]!, list[a]!];
+}

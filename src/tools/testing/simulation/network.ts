@@ -1,0 +1,131 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { NumberRange } from '../../../base/core/options.js';
+import type { Link } from './faults.js';
+import { settingsOver, type Range } from './settings.js';
+
+/** How network, disks and clocks are all the time, apart from faults. */
+export interface Conditions {
+  /** How long a message travels. */
+  readonly latencyMs: Range;
+  /** The share of messages that take `delayMs` longer, so that others overtake them. */
+  readonly delayed: number;
+  readonly delayMs: Range;
+  /** The share of messages that are lost. */
+  readonly loss: number;
+  /** The share of messages that arrive twice. */
+  readonly duplication: number;
+  /** How long a disk operation takes. */
+  readonly diskMs: Range;
+  /** How much faster or slower clocks may run, as a share. */
+  readonly clockDrift: number;
+}
+
+/** Nothing is reliable, and most of it works. */
+export const defaultConditions: Conditions = {
+  latencyMs: [1, 10],
+  delayed: 0.03,
+  delayMs: [20, 300],
+  loss: 0.03,
+  duplication: 0.02,
+  diskMs: [0.1, 10],
+  clockDrift: 0.05,
+};
+
+/** A good network and good disks: what every protocol must work on, and what is left when all heals. */
+export const calmConditions: Conditions = {
+  latencyMs: [1, 10],
+  delayed: 0,
+  delayMs: [0, 0],
+  loss: 0,
+  duplication: 0,
+  diskMs: [0.1, 2],
+  clockDrift: 0,
+};
+
+/** Conditions over others, or the default ones. @throws InvalidOptionError */
+export function conditionsOver(conditions: Partial<Conditions> | undefined, others = defaultConditions): Conditions {
+  return settingsOver('conditions', others, conditions, limitsOfCondition);
+}
+
+/** Shares of all messages; a clock that drifts by its whole rate stands still. */
+function limitsOfCondition(name: string): NumberRange {
+  return { min: 0, max: name === 'clockDrift' ? 0.99 : 1, integer: false };
+}
+
+/** A message on its way. */
+export interface Delivery {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  arrive(): void;
+}
+
+/** Who can reach whom, and what is held up. */
+export class SimulatedNetwork {
+  /** The cuts of each link that is cut. */
+  readonly #cut = new Map<string, Set<readonly Link[]>>();
+  readonly #clogged = new Map<string, Delivery[]>();
+
+  /** Whether messages pass a link now. */
+  connected(from: NodeId, to: NodeId): boolean {
+    return this.#cut.size === 0 || !this.#cut.has(keyOf(from, to));
+  }
+
+  /** Delivers a message that has arrived: now, later when its link is clogged, or never when it is cut. */
+  deliver(delivery: Delivery): void {
+    const { from, to } = delivery;
+    if (!this.connected(from, to)) return;
+    const held = this.#clogged.size === 0 ? undefined : this.#clogged.get(keyOf(from, to));
+    if (held === undefined) delivery.arrive();
+    else held.push(delivery);
+  }
+
+  /** Cuts links; the function that is returned ends this cut. A link stays cut until all its cuts have ended. */
+  cut(links: readonly Link[]): () => void {
+    const cut = [...links];
+    for (const [from, to] of cut) {
+      const key = keyOf(from, to);
+      this.#cut.set(key, (this.#cut.get(key) ?? new Set()).add(cut));
+    }
+    return () => {
+      for (const [from, to] of cut) this.#endCut(keyOf(from, to), cut);
+    };
+  }
+
+  #endCut(key: string, cut: readonly Link[]): void {
+    const cuts = this.#cut.get(key);
+    cuts?.delete(cut);
+    if (cuts?.size === 0) this.#cut.delete(key);
+  }
+
+  /** Holds up what passes links; the function that is returned lets it go. */
+  clog(links: readonly Link[]): () => void {
+    const fresh = links.map(([from, to]) => keyOf(from, to)).filter((key) => !this.#clogged.has(key));
+    const held = fresh.map((key): [string, Delivery[]] => [key, []]);
+    for (const [key, deliveries] of held) this.#clogged.set(key, deliveries);
+    return () => {
+      for (const [key, deliveries] of held) if (this.#clogged.get(key) === deliveries) this.#unclog(key);
+    };
+  }
+
+  #unclog(key: string): void {
+    const held = this.#clogged.get(key) ?? [];
+    this.#clogged.delete(key);
+    for (const delivery of held) this.deliver(delivery);
+  }
+
+  /** Ends all cuts of these links, and lets go what they hold up. */
+  mend(links: readonly Link[]): void {
+    for (const [from, to] of links) this.#cut.delete(keyOf(from, to));
+    for (const [from, to] of links) this.#unclog(keyOf(from, to));
+  }
+
+  /** Mends all links and lets everything go. */
+  heal(): void {
+    this.#cut.clear();
+    for (const key of [...this.#clogged.keys()]) this.#unclog(key);
+  }
+}
+
+function keyOf(from: NodeId, to: NodeId): string {
+  return `${from} ${to}`;
+}

@@ -1,0 +1,138 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { Machine } from '../../../base/core/machine.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkBoolean } from '../../../base/core/options.js';
+import type { ClusterModel, ClusterState } from '../cluster-model.js';
+import type { SimulatedDisk } from './disk.js';
+import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.js';
+import { checkSynchronous } from './settings.js';
+
+/**
+ * What clients ask of simulated nodes, and what must hold. Each may be left out.
+ *
+ * @typeParam Checkpoint - what stands for older records on a disk; `null` for machines without checkpoints
+ */
+export interface ScenarioChecks<Command, Output, Write, State, Checkpoint> {
+  /** What a client asks of a node that is up, or null for nothing. @param random - seeded; in [0, 1) */
+  command?(host: SimulatedHost<Command, Write, State, null, Checkpoint>, random: () => number): Command | null;
+  /** Carries an output out, or takes note of it; answers go back through `host.command`. */
+  deliver?(host: SimulatedHost<Command, Write, State, null, Checkpoint>, output: Output): void;
+  /**
+   * Safety: runs after each step of a node; throws an `InvariantViolation` when something is wrong.
+   *
+   * @param hosts - all nodes, for what must hold between them; one that is down shows the state in which it crashed
+   */
+  check?(
+    host: SimulatedHost<Command, Write, State, null, Checkpoint>,
+    hosts?: readonly SimulatedHost<Command, Write, State, null, Checkpoint>[],
+  ): void;
+  /**
+   * Liveness: runs once at the end, when all faults were healed and time has passed; throws when what had to come about
+   * has not. The nodes are all up; those that lost their disks are not among them.
+   */
+  healed?(hosts: readonly SimulatedHost<Command, Write, State, null, Checkpoint>[]): void;
+}
+
+/**
+ * What `simulate` runs and what must hold: one object for each run, so that what it remembers in a closure (what was
+ * acknowledged, who led) begins anew with each seed. Everything but `start` may be left out.
+ */
+export interface Scenario<Message, Command, Output, Write, State, Checkpoint> extends ScenarioChecks<
+  Command,
+  Output,
+  Write,
+  State,
+  Checkpoint
+> {
+  /** A machine for a node that starts, for the first time or again, on what its disk holds. */
+  start(id: NodeId, disk: SimulatedDisk<Write, Checkpoint>): Machine<Message, Command, Output, Write, State>;
+}
+
+/** A {@link Scenario} whose types follow from the model that `simulate` is given, or else from what `start` returns. */
+export interface InferredScenario<Message, Command, Output, Write, State> extends ScenarioChecks<
+  Command,
+  Output,
+  Write,
+  State,
+  any // eslint-disable-line @typescript-eslint/no-explicit-any -- as in start
+> {
+  /* eslint-disable @typescript-eslint/no-explicit-any -- as in start */
+  /** As in {@link ScenarioChecks}. */
+  check?(
+    host: SimulatedHost<Command, Write, State, null, any>,
+    hosts: readonly SimulatedHost<Command, Write, State, null, any>[],
+  ): void;
+  /* eslint-enable */
+  /** A machine for a node that starts, as in {@link Scenario}. @defaultValue what the model creates */
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- a type that followed from the result could not be used for it
+  start?(id: NodeId, disk: SimulatedDisk<any, any>): Machine<Message, Command, Output, Write, State>;
+}
+
+/**
+ * A scenario as `Simulation` takes it.
+ *
+ * @param hosts - all nodes, once the simulation has made them
+ * @throws InvalidOptionError for functions that are async: nobody would hear what they throw; and when nothing can start a node
+ */
+export function protocolOf<Message, Command, Output, Write, State, Checkpoint>(
+  scenario: ScenarioChecks<Command, Output, Write, State, Checkpoint> &
+    Partial<Scenario<Message, Command, Output, Write, State, Checkpoint>>,
+  model: Partial<ClusterModel<Message, Command, Output, Write, State>>,
+  hosts: readonly SimulatedHost<Command, Write, State, null, Checkpoint>[],
+): SimulatedProtocol<Message, Command, Output, Write, State, null, Checkpoint> {
+  const functions = scenario as Partial<Record<'deliver' | 'check' | 'healed', unknown>>;
+  for (const name of ['deliver', 'check', 'healed'] as const)
+    if (functions[name] !== undefined) checkSynchronous(name, functions[name]);
+  const always = Object.entries(model.always ?? {});
+  return {
+    start: (id, disk) => ({ machine: scenario.start?.(id, disk) ?? start(model, id, disk), application: null }),
+    deliver: (host, output) => scenario.deliver?.(host, output),
+    check(host) {
+      scenario.check?.(host, hosts);
+      if (always.length === 0) return;
+      const state = clusterState(hosts);
+      for (const [name, holds] of always) {
+        if (!checkBoolean(`what ${name} returned`, holds(state)))
+          throw new InvariantViolation(`"${name}" does not hold`);
+      }
+    },
+  };
+}
+
+/** A machine of a protocol, on what the disk holds. */
+function start<Message, Command, Output, Write, State, Checkpoint>(
+  protocol: Partial<ClusterModel<Message, Command, Output, Write, State>>,
+  id: NodeId,
+  disk: SimulatedDisk<Write, Checkpoint>,
+): Machine<Message, Command, Output, Write, State> {
+  if (protocol.initialState === undefined || protocol.create === undefined) {
+    throw new InvalidOptionError(
+      'start',
+      undefined,
+      'a function; or give simulate the initialState and create of a protocol',
+    );
+  }
+  const state = protocol.initialState(id);
+  for (const record of disk.records) protocol.replay?.(state, record);
+  return protocol.create(id, state);
+}
+
+/** What a client asks of a node next; `null` for nothing. @param given - how many commands the run has had */
+export function drawCommand<Command, Write, State, Checkpoint>(
+  scenario: Pick<ScenarioChecks<Command, never, Write, State, Checkpoint>, 'command'>,
+  model: Pick<Partial<ClusterModel<never, Command, never, never, State>>, 'commands'>,
+  host: SimulatedHost<Command, Write, State, null, Checkpoint>,
+  random: () => number,
+  given: number,
+): Command | null {
+  if (scenario.command !== undefined) return scenario.command(host, random);
+  const commands = model.commands?.(host.id, host.state(), given) ?? [];
+  return commands.length === 0 ? null : commands[Math.floor(random() * commands.length)]!;
+}
+
+function clusterState<State>(
+  hosts: readonly Pick<SimulatedHost<never, never, State, null, never>, 'id' | 'up' | 'state'>[],
+): ClusterState<State> {
+  const up = hosts.filter((host) => host.up);
+  return { nodes: Object.fromEntries(up.map((host) => [host.id, { state: host.state() }])) };
+}

@@ -1,0 +1,107 @@
+import { EventQueue } from '../../base/collections/event-queue.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { checkNumber } from '../../base/core/options.js';
+import { checkDelay } from './simulation/settings.js';
+
+interface Timer {
+  callback: (() => void) | null;
+}
+
+const ANY_TIME = { min: -Number.MAX_SAFE_INTEGER, integer: false };
+const DURATION = { min: 0, integer: false };
+
+/**
+ * A clock whose time moves only when told to. Timers fire in the order of their time, those of equal time in the order
+ * in which they were armed. For tests of code that takes a {@link Clock}; not for anything that waits on real I/O.
+ */
+export class VirtualClock implements Clock {
+  #now: number;
+  readonly #timers = new EventQueue<Timer>();
+  readonly #soon = new EventQueue<Timer>();
+  readonly #wallOffset: number;
+
+  /**
+   * @param startMs - what `now()` says first
+   * @param wallMs - what `wall()` says first
+   * @throws InvalidOptionError
+   */
+  constructor(startMs = 0, wallMs = 0) {
+    this.#now = checkNumber('startMs', startMs, ANY_TIME);
+    this.#wallOffset = checkNumber('wallMs', wallMs, ANY_TIME) - startMs;
+  }
+
+  now(): number {
+    return this.#now;
+  }
+
+  wall(): number {
+    return this.#now + this.#wallOffset;
+  }
+
+  /** Calls `callback` when the time has been moved by `ms`; never with `Infinity`. @throws InvalidOptionError */
+  after(ms: number, callback: () => void): Cancel {
+    const timer: Timer = { callback };
+    this.#timers.add(this.#now + Math.max(checkDelay('ms', ms), 0), timer);
+    return () => {
+      timer.callback = null;
+    };
+  }
+
+  /** Calls `callback` in a microtask, or sooner if the time is moved: always before any time has passed. */
+  soon(callback: () => void): void {
+    const call: Timer = { callback };
+    this.#soon.add(0, call);
+    queueMicrotask(() => call.callback !== null && this.#callSoon());
+  }
+
+  /**
+   * Moves time forward by `ms` and fires every timer that comes due on the way, each with what it gives to `soon`.
+   *
+   * @throws InvalidOptionError
+   */
+  advance(ms: number): void {
+    const end = this.#now + checkNumber('ms', ms, DURATION);
+    this.#endTurn();
+    while (this.#timers.nextAt <= end) this.#fireNext();
+    this.#now = Math.max(this.#now, end); // a callback may have moved it further
+  }
+
+  /**
+   * Moves time forward by `ms` and lets promises settle before the first timer, between timers and at the end, so that
+   * code that awaits goes on as it would in real time.
+   *
+   * @throws InvalidOptionError
+   */
+  async run(ms: number): Promise<void> {
+    const end = this.#now + checkNumber('ms', ms, DURATION);
+    for (;;) {
+      await settle();
+      this.#endTurn();
+      if (this.#timers.nextAt > end) break;
+      this.#fireNext();
+    }
+    this.#now = Math.max(this.#now, end);
+  }
+
+  #fireNext(): void {
+    this.#now = Math.max(this.#now, this.#timers.nextAt);
+    this.#timers.take()!.callback?.();
+    this.#endTurn();
+  }
+
+  #endTurn(): void {
+    while (this.#soon.size > 0) this.#callSoon();
+  }
+
+  #callSoon(): void {
+    const call = this.#soon.take()!;
+    const callback = call.callback!;
+    call.callback = null;
+    callback();
+  }
+}
+
+/** Enough microtask turns for chains of promises to come to rest. */
+async function settle(): Promise<void> {
+  for (let turn = 0; turn < 32; turn++) await Promise.resolve();
+}

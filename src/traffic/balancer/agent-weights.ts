@@ -1,0 +1,184 @@
+import { MalformedError } from '../../base/core/errors.js';
+import type { Balancer, NodeState } from './balancer.js';
+import { checkBalancer, checkNode } from './checks.js';
+
+/** What an agent reported. What it did not mention is left out. */
+export interface AgentReport {
+  /** The part of the configured weight that it wants: 0.75 for `75%` and `weight:75%`. It can be above 1. */
+  readonly weight?: number;
+  /** The weight that it wants whatever is configured, from 0 to 256: for `weight:50`. */
+  readonly absoluteWeight?: number;
+  /** How many requests it wants at a time. */
+  readonly maxInFlight?: number;
+  /** Whether its operator lets it have requests: false for `drain` and `maint`, true for `ready`. */
+  readonly admitted?: boolean;
+  /** Set for `drain`: it keeps its sessions and wants no new ones. */
+  readonly keepsSessions?: true;
+  /** Whether it works: false for `down`, `fail` and `stopped`. */
+  readonly up?: boolean;
+}
+
+/** More than any agent has to say. */
+const MAX_LENGTH = 1024;
+/** As in HAProxy. */
+const MAX_ABSOLUTE_WEIGHT = 256;
+
+/**
+ * Reads a report of HAProxy's agent-check: one line of words such as `75%`, `weight:50`, `up`, `ready`, `drain`, `maint`,
+ * `down`, `maxconn:30`, separated by spaces, tabs or commas; text after `#` is ignored. Of contradicting words the last one
+ * counts. Unknown words are ignored.
+ *
+ * @throws MalformedError when it is too long, or a number is invalid
+ */
+export function parseAgentReport(text: string): AgentReport {
+  if (typeof text !== 'string' || text.length > MAX_LENGTH)
+    throw new MalformedError(`the report of an agent must be a text of at most ${MAX_LENGTH} characters`);
+  const [line] = text.split(/[\r\n#]/, 1) as [string];
+  const { weight, state, ...rest }: Words = line
+    .toLowerCase()
+    .split(/[\s,]+/) // a byte-order mark is a space, too
+    .reduce((words, word) => ({ ...words, ...meaningOf(word) }), {});
+  return { ...rest, ...weight, ...state };
+}
+
+/** Parts of a report of which a later word replaces the whole. */
+interface Words extends Pick<AgentReport, 'maxInFlight' | 'up'> {
+  readonly weight?: Pick<AgentReport, 'weight' | 'absoluteWeight'>;
+  readonly state?: Pick<AgentReport, 'admitted' | 'keepsSessions'>;
+}
+
+function meaningOf(word: string): Words {
+  const [, name = '', value = ''] = /^(weight:|maxconn:|)(.*)$/s.exec(word)!;
+  if (name === 'maxconn:') return { maxInFlight: number(value, word) };
+  if (value.endsWith('%')) return { weight: { weight: number(value.slice(0, -1), word) / 100 } };
+  if (name === 'weight:') return { weight: { absoluteWeight: number(value, word, MAX_ABSOLUTE_WEIGHT) } };
+  if (word === 'ready') return { state: { admitted: true } };
+  if (word === 'drain') return { state: { admitted: false, keepsSessions: true } };
+  if (word === 'maint') return { state: { admitted: false } };
+  if (word === 'up') return { up: true };
+  return ['down', 'fail', 'failed', 'stopped'].includes(word) ? { up: false } : {};
+}
+
+function number(digits: string, word: string, max = Infinity): number {
+  if (/^\d{1,9}$/.test(digits) && Number(digits) <= max) return Number(digits);
+  const limit = max === Infinity ? '' : ` up to ${max}`;
+  throw new MalformedError(`an agent reported ${JSON.stringify(word)}; it must have a whole number${limit}`);
+}
+
+/** What the agent of a node has said. */
+interface Wishes {
+  /** The part of its weight that it wants, or another weight in place of it. */
+  readonly part: number | undefined;
+  readonly absoluteWeight: number | undefined;
+  readonly admitted: boolean;
+  readonly keepsSessions: boolean;
+  readonly up: boolean;
+}
+
+/** A node as it was configured, and the wishes of its agent. */
+interface Agent extends NodeState, Wishes {
+  /** The weight that came of both. */
+  readonly told: number;
+}
+
+const NONE: Wishes = { part: 1, absoluteWeight: undefined, admitted: true, keepsSessions: false, up: true };
+
+/** The largest part of its weight that an agent gets: a node of weight 1 then has the largest weight of HAProxy. */
+const MAX_PART = 256;
+/** Of so many removed nodes the wishes are remembered. */
+const MAX_REMOVED = 10_000;
+
+/**
+ * Lets agents of servers set weights and drain them, as HAProxy's agent-check.
+ * `75%` is that part of the configured weight. After `drain` a server keeps its sessions and gets no new ones; after
+ * `maint` or `down` it gets nothing, until `ready` or `up`.
+ *
+ * Give your list of servers to this object and not to the balancer, or the list overwrites what agents said:
+ * `followEndpoints(agents, source)`, `replaceNodes`, `setAvailable`. Ask the agents yourself, every few seconds.
+ */
+export class AgentWeights {
+  readonly #balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;
+  readonly #agents = new Map<string, Agent>();
+  readonly #removed = new Map<string, Wishes>();
+
+  /** @throws InvalidOptionError */
+  constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
+    this.#balancer = checkBalancer('balancer', balancer);
+  }
+
+  /** All servers, in the order in which they were added. O(servers). */
+  get nodes(): readonly string[] {
+    return [...this.#agents.keys()];
+  }
+
+  /** {@inheritDoc Balancer.stateOf} */
+  stateOf(node: string): NodeState | undefined {
+    return this.#agents.get(node);
+  }
+
+  /** Adds a server to the balancer, or changes its configured weight. @throws InvalidOptionError */
+  add(node: string, weight = 1): void {
+    checkNode(node, weight);
+    const before = this.#agents.get(node) ?? { ...(this.#removed.get(node) ?? NONE), available: true };
+    const agent = weighed({ ...before, weight });
+    this.#balancer.add(node, agent.told);
+    this.#agents.set(node, agent);
+    this.#removed.delete(node);
+    if (!isAvailable(agent)) this.#balancer.setAvailable(node, false);
+  }
+
+  /** Removes a server, from the balancer too. */
+  remove(node: string): void {
+    const agent = this.#agents.get(node);
+    if (agent === undefined) return;
+    this.#agents.delete(node);
+    this.#removed.set(node, agent);
+    if (this.#removed.size > MAX_REMOVED) this.#removed.delete(this.#removed.keys().next().value!);
+    this.#balancer.remove?.(node);
+  }
+
+  /** Says whether a server may get requests, if its agent agrees. Ignored for unknown servers. */
+  setAvailable(node: string, available: boolean): void {
+    const agent = this.#agents.get(node);
+    if (agent !== undefined) this.#change(node, agent, { ...agent, available });
+  }
+
+  /**
+   * Takes the report of a server's agent; see `parseAgentReport`. Ignored for unknown servers.
+   *
+   * @throws MalformedError
+   */
+  report(node: string, text: string): void {
+    const agent = this.#agents.get(node);
+    if (agent === undefined) return;
+    const { weight: part, absoluteWeight, admitted, keepsSessions = false, up = agent.up } = parseAgentReport(text);
+    const saysWeight = part !== undefined || absoluteWeight !== undefined;
+    this.#change(node, agent, {
+      ...agent,
+      ...(saysWeight ? { part, absoluteWeight } : {}),
+      ...(admitted === undefined ? {} : { admitted, keepsSessions }),
+      up,
+    });
+  }
+
+  #change(node: string, before: Agent, changed: Agent): void {
+    const { weight = before.told } = this.#balancer.stateOf?.(node) ?? {};
+    // Another weight there was configured past this object.
+    const agent = weighed(weight === before.told ? changed : { ...changed, weight });
+    this.#agents.set(node, agent);
+    if (this.#balancer.stateOf !== undefined && !this.#balancer.stateOf(node)) return; // so was its removal
+    const available = isAvailable(agent);
+    if (!available || !isAvailable(before)) this.#balancer.setAvailable(node, available);
+    this.#balancer.add(node, agent.told);
+  }
+}
+
+function weighed(agent: Omit<Agent, 'told'>): Agent {
+  const { weight, part = 1, absoluteWeight = weight * Math.min(part, MAX_PART), admitted, keepsSessions } = agent;
+  const drains = weight === 0 || (!admitted && keepsSessions);
+  return { ...agent, told: drains ? 0 : absoluteWeight };
+}
+
+function isAvailable({ available, admitted, keepsSessions, up }: Agent): boolean {
+  return available && up && (admitted || keepsSessions);
+}

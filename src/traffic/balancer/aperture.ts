@@ -1,0 +1,50 @@
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+
+/** Options of {@link deterministicAperture}. */
+export interface ApertureOptions {
+  /** The number of this client, from 0. Each client needs its own. */
+  readonly client: number;
+  /** How many clients there are. */
+  readonly clients: number;
+  /**
+   * How many servers a client uses at least.
+   *
+   * @defaultValue 12, as in Finagle
+   */
+  readonly minNodes?: number;
+}
+
+/**
+ * A part of a large fleet for one client, such that all clients together load all servers equally (the deterministic
+ * aperture of Finagle). Instead of clients times servers there are about clients times `minNodes` connections.
+ *
+ * For any balancer with weights, and clients that make equally many requests. When a server or client comes or goes, some
+ * connections change. O(servers log servers).
+ *
+ * @param nodes - the same for all clients, in any order
+ * @returns servers with weights above 0 and at most 1; see {@link replaceNodes}
+ * @throws InvalidOptionError
+ */
+export function deterministicAperture(
+  nodes: Iterable<string>,
+  options: ApertureOptions,
+): [node: string, weight: number][] {
+  checkOptionKeys('deterministicAperture', options, 'client clients minNodes');
+  const { client, clients, minNodes = 12 } = checkOptions('options', options, 'an object with client and clients');
+  checkNumber('clients', clients, { min: 1 });
+  checkNumber('client', client, { min: 0, max: clients - 1 });
+  checkNumber('minNodes', minNodes, { min: 1 });
+  const all = [...new Set(checkList('nodes', nodes, 'names'))].sort();
+  const count = all.length;
+  const weights = new Map<string, number>();
+  // In units of 1 / (clients x nodes) of the circle all arcs are whole numbers, so that nothing is rounded before the end.
+  const arcs = count === 0 ? 0 : Math.min(clients, Math.ceil((minNodes * clients) / count));
+  const from = client * count;
+  const to = from + arcs * count;
+  for (let at = Math.floor(from / clients); at * clients < to; at++) {
+    const node = all[at % count]!;
+    const covered = Math.min(to, (at + 1) * clients) - Math.max(from, at * clients);
+    weights.set(node, (weights.get(node) ?? 0) + covered / clients); // the first may be the last as well
+  }
+  return [...weights];
+}

@@ -1,0 +1,53 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkList } from '../../base/core/options.js';
+import type { Balancer, Nodes } from './balancer.js';
+
+export { checkFunction } from '../../base/core/options.js';
+
+/** Larger weights count as this one, so that sums of weights, and what they are multiplied with, stay finite numbers. */
+export const MAX_WEIGHT = 1e150;
+
+/** @throws InvalidOptionError unless it is a name with a weight */
+export function checkNode(node: string, weight: number): void {
+  if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
+  if (!(typeof weight === 'number' && weight >= 0 && weight < Infinity))
+    throw new InvalidOptionError(`weight of ${node}`, weight, 'a number from 0');
+}
+
+/** The nodes of a list, to be passed to `add`, which checks each. @throws InvalidOptionError for another shape */
+export function checkNodes(nodes: Nodes): (readonly [node: string, weight: number])[] {
+  return Array.from(checkList('nodes', nodes, 'names'), (node: unknown, i) => {
+    const [name, weight = 1] = (Array.isArray(node) ? node : [node]) as [string, number?];
+    if (typeof name === 'string') return [name, weight];
+    throw new InvalidOptionError(`nodes[${i}]`, node, 'a name, or a pair such as [name, weight]');
+  });
+}
+
+/** @throws InvalidOptionError unless it has the method of a balancer that is needed */
+export function checkBalancer<B extends object>(option: string, value: B, method: 'add' | 'pick' = 'add'): B {
+  if (typeof (value as Partial<Balancer> | undefined)?.[method] === 'function') return value;
+  throw new InvalidOptionError(option, value, 'a balancer');
+}
+
+/** @throws InvalidOptionError unless it is a balancer without nodes, which gets those of the one around it */
+export function checkEmpty<B extends Pick<Balancer<never>, 'nodes'>>(option: string, value: B, allowed: string): B {
+  if (isEmpty(value)) return value;
+  throw new InvalidOptionError(option, value, allowed);
+}
+
+/** O(1), unless the balancer has no `stateOf`. */
+export function hasNode(balancer: Pick<Balancer<never>, 'nodes' | 'stateOf'>, node: string): boolean {
+  return balancer.stateOf === undefined ? balancer.nodes.includes(node) : balancer.stateOf(node) !== undefined;
+}
+
+/** Whether it is a balancer, and without nodes. */
+export function isEmpty(value: Pick<Balancer<never>, 'nodes'>): boolean {
+  return (value as Partial<typeof value> | undefined)?.nodes?.length === 0;
+}
+
+/** Draws a number that a function of the user's gives. @throws InvalidOptionError unless it is in [0, 1) */
+export function draw(random: () => number): number {
+  const drawn = random();
+  if (drawn >= 0 && drawn < 1) return drawn;
+  throw new InvalidOptionError('what random returned', drawn, 'a number from 0 to below 1, as Math.random gives it');
+}

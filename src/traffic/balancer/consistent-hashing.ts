@@ -1,0 +1,199 @@
+import { InvalidOptionError, OverloadedError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.js';
+import type { Key } from '../../base/hashing/key.js';
+import { HashRing } from '../../base/hashing/ring.js';
+import { heardLease, type Balancer, type Lease, type Nodes } from './balancer.js';
+import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.js';
+import { UncountedMembers, type UncountedMember } from './members.js';
+import { RoundRobin } from './round-robin.js';
+
+/** Options of {@link ConsistentHashing}. */
+export interface ConsistentHashingOptions<Context> {
+  /**
+   * The key of a request; undefined or empty when it has none. `uriKey`, `urlParameter`, `headerKey` and `cookieKey` make
+   * such functions; `clientAddress` finds the source address.
+   */
+  readonly key: (context: Context) => Key | undefined;
+  /**
+   * Makes the algorithm that places keys.
+   *
+   * @defaultValue `(nodes) => new HashRing(nodes)`: O(1), any weights, and only keys of a changed server move
+   */
+  readonly hash?: (nodes: readonly WeightedNode[]) => ConsistentHash;
+  /**
+   * How many requests a server may have at a time. A full one is passed over.
+   *
+   * @defaultValue none
+   */
+  readonly maxInFlight?: number;
+  /**
+   * Chooses for requests without a key. Give it without servers: it gets those of this balancer.
+   *
+   * @defaultValue a `RoundRobin`, as in HAProxy
+   */
+  readonly fallback?: Balancer<Context>;
+}
+
+/**
+ * Picks the same server for the same key, by any consistent hash of `quorate/hashing`: for caches and sessions.
+ *
+ * When the server of a key is down, full or has weight 0, the key goes to the next server that it prefers, and returns
+ * later. Other keys stay. When all available servers are full `pick` throws an `OverloadedError`.
+ *
+ * It does not even out load: a popular key is on one server, up to `maxInFlight`. `BoundedLoads` of `quorate/hashing`
+ * limits servers to a share instead.
+ *
+ * A lookup of the hash; more while servers are down.
+ *
+ * @typeParam Context - what the key is taken from
+ */
+export class ConsistentHashing<Context> extends UncountedMembers<Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'ConsistentHashing';
+  }
+
+  /** {@inheritDoc Balancer.weighting} */
+  readonly weighting = 'placed';
+  readonly #key: (context: Context) => Key | undefined;
+  readonly #hash: ConsistentHash;
+  readonly #maxInFlight: number;
+  readonly #fallback: Balancer<Context>;
+  /** How many of the nodes that can be picked have fewer requests than `maxInFlight`. */
+  #free = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes, options: ConsistentHashingOptions<Context>) {
+    super();
+    checkOptionKeys('ConsistentHashing', options, 'key hash maxInFlight fallback');
+    checkOptions('options', options, 'an object with a key');
+    const { key, hash = (list) => new HashRing(list), maxInFlight, fallback = new RoundRobin() } = options;
+    this.#key = checkFunction('key', key, 'a function that returns the key of a request');
+    this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
+    this.#fallback = checkEmpty('fallback', fallback, 'an empty balancer: it gets the servers of this one');
+    const list = checkNodes(nodes);
+    // All at once, since some algorithms place by the order in which nodes come.
+    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, placed(weight)]));
+    const made = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
+    if (typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add !== 'function')
+      throw new InvalidOptionError('what hash returned', this.#hash, made);
+    for (const [node, weight] of list) this.add(node, weight);
+    if (this.#hash.nodes.length !== this.nodes.length)
+      throw new InvalidOptionError('what hash returned', this.#hash, made);
+  }
+
+  /** {@inheritDoc Balancer.add} */
+  override add(node: string, weight = 1): void {
+    checkNode(node, weight);
+    const before = this.memberOf(node)?.weight;
+    this.#fallback.add(node, weight);
+    try {
+      // Adding what is already so would still make the hash rebuild.
+      if (before === undefined || placed(before) !== placed(weight)) this.#hash.add(node, placed(weight));
+    } catch (error) {
+      if (before === undefined) this.#fallback.remove(node);
+      else this.#fallback.add(node, before);
+      throw error;
+    }
+    super.add(node, weight);
+    this.#tellFallback(this.memberOf(node)!); // it may be back, and still full
+  }
+
+  /** {@inheritDoc Balancer.remove} */
+  override remove(node: string): boolean {
+    this.#hash.remove(node);
+    this.#fallback.remove(node);
+    return super.remove(node);
+  }
+
+  /** {@inheritDoc Balancer.setAvailable} */
+  override setAvailable(node: string, available: boolean): void {
+    super.setAvailable(node, available);
+    const member = this.memberOf(node);
+    if (member !== undefined) this.#tellFallback(member);
+  }
+
+  /**
+   * The node of the key, or the first that the key prefers and that can be picked; that of the fallback without a key.
+   *
+   * @throws NoNodeError, OverloadedError when all nodes that are available have `maxInFlight` requests
+   */
+  pick(context: Context): Lease {
+    const key = this.#key(context);
+    this.active(); // counts the free ones after a change
+    if (this.#free === 0) throw new OverloadedError('every available server', this.#maxInFlight);
+    const member = key === undefined || key.length === 0 ? undefined : this.#preferred(key);
+    if (member !== undefined) return this.#given(member);
+    const lease = this.#fallback.pick(context);
+    return this.#given(this.memberOf(lease.node)!, lease);
+  }
+
+  /** {@inheritDoc Balancer.pickNode} */
+  override pickNode(node: string): Lease | undefined {
+    const member = this.#usable(node);
+    return member && this.#given(member);
+  }
+
+  /** @internal */
+  protected override changed(active: readonly UncountedMember[]): void {
+    this.#free = active.filter((member) => this.#isFree(member)).length;
+  }
+
+  /** The first node that a key prefers of those that can have it. */
+  #preferred(key: Key): UncountedMember | undefined {
+    const first = this.#hash.get(key);
+    const member = first === undefined ? undefined : this.#admitting(first);
+    if (member !== undefined) return member;
+    // Twice as many at a time, since fewer preferences are the beginning of more.
+    for (let seen = 1, count = 2; ; seen = count, count *= 2) {
+      const preferred = this.#hash.getN(key, count);
+      for (let i = seen; i < preferred.length; i++) {
+        const next = this.#admitting(preferred[i]!);
+        if (next !== undefined) return next;
+      }
+      if (preferred.length < count) return undefined;
+    }
+  }
+
+  /** One that can be given what does not ask for it. */
+  #admitting(node: string): UncountedMember | undefined {
+    const member = this.#usable(node);
+    return member !== undefined && member.weight > 0 ? member : undefined;
+  }
+
+  #usable(node: string): UncountedMember | undefined {
+    const member = this.memberOf(node);
+    return member?.available && this.#isFree(member) ? member : undefined;
+  }
+
+  #isFree({ inFlight }: UncountedMember): boolean {
+    return inFlight < this.#maxInFlight;
+  }
+
+  /** Counts a request, if there is a limit. */
+  #given(member: UncountedMember, lease = member.lease()): Lease {
+    if (this.#maxInFlight === Infinity) return lease;
+    if (++member.inFlight === this.#maxInFlight) this.#filled(member, -1);
+    return heardLease(lease, () => {
+      member.ended();
+      if (member.inFlight === this.#maxInFlight - 1) this.#filled(member, 1);
+    });
+  }
+
+  /** A node has become full, or is so no more. */
+  #filled(member: UncountedMember, free: 1 | -1): void {
+    if (this.memberOf(member.node) !== member) return; // removed
+    if (member.available && member.weight > 0) this.#free += free;
+    this.#tellFallback(member);
+  }
+
+  #tellFallback(member: UncountedMember): void {
+    this.#fallback.setAvailable(member.node, member.available && this.#isFree(member));
+  }
+}
+
+/** The weight of a node's place in the hash. Of nodes with none it is the same for all, whatever they had before. */
+function placed(weight: number): number {
+  return weight === 0 ? 1 : weight;
+}

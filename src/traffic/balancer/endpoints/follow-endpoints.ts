@@ -1,0 +1,195 @@
+import { describeValue, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { reporter, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkSignal, unlessAborted } from '../../../base/waiting/index.js';
+import type { Endpoint } from '../../health/endpoint.js';
+import type { Balancer } from '../balancer.js';
+import { checkBalancer } from '../checks.js';
+import { replaceValidNodes } from '../replace-nodes.js';
+
+/** Options of {@link followEndpoints}. */
+export interface FollowEndpointsOptions extends LogOptions {
+  /** Stops following, and ends the source. The servers stay. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * Called with each list before its servers are in the balancer: tell health checks and layers of groups here. If it
+   * throws the list is not used.
+   *
+   * @defaultValue none
+   */
+  readonly onEndpoints?: (endpoints: readonly Endpoint[]) => void;
+  /**
+   * Called for each list that is not used ({@link EndpointsRefusedError}, or the error of the balancer). The servers stay
+   * as they are. Also called for each entry that is left out of a source with `skipInvalid`. If it throws, following ends.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: ((error: unknown) => void) | undefined;
+  /**
+   * Whether a list without servers is used.
+   *
+   * @defaultValue false: a discovery more often fails than a whole fleet
+   */
+  readonly allowEmpty?: boolean;
+  /** How many servers a list may have; longer ones are not used. @defaultValue 65536 */
+  readonly maxNodes?: number;
+}
+
+/**
+ * Keeps the servers of a balancer as a source lists them: `dnsEndpoints` of `quorate/health/node`, or any async iterable
+ * that yields the whole list each time, as names or {@link Endpoint}s. New servers are added, missing ones removed, weights
+ * set.
+ *
+ * The last good list stays when the source fails, or yields an empty or invalid list. If the source has the property
+ * `skipInvalid: true`, as those of registries and of `memberEndpoints` have, only the invalid entries are left out.
+ *
+ * Resolves when the source ends. It is work in the background, and does not keep the process alive. O(servers) a list.
+ *
+ * @throws InvalidOptionError, the reason of the signal, and what the source throws
+ */
+export async function followEndpoints(
+  balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },
+  source: AsyncIterable<readonly Endpoint[] | readonly string[]>,
+  options: FollowEndpointsOptions = {},
+): Promise<void> {
+  checkOptions('options', options);
+  checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes');
+  checkBalancer('balancer', balancer);
+  const { signal, onEndpoints, onError = sourceReporter(options, source), allowEmpty = false } = options;
+  const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 65_536, { min: 1 });
+  for await (const list of untilAborted(source, signal)) {
+    const errors: unknown[] = [];
+    const skipped = skipsInvalid(source) ? errors : undefined;
+    try {
+      const endpoints = checkEndpoints(list, maxNodes, skipped);
+      if (endpoints.length === 0 && errors.length > 0) throw errors.pop();
+      if (endpoints.length === 0 && !allowEmpty) throw new EndpointsRefusedError(IS_EMPTY);
+      onEndpoints?.(endpoints);
+      replaceValidNodes(
+        balancer,
+        endpoints.map(({ node, weight = 1 }) => [node, weight] as const),
+        skipped,
+      );
+    } catch (error) {
+      errors.push(error);
+    }
+    for (const error of errors) onError(error);
+  }
+}
+
+/**
+ * Reports the failures of a source of servers. Only `onError` hears of what healthy programs meet, too: a registry in
+ * which nobody is registered at the moment, and a source that was closed.
+ */
+export function sourceReporter(options: ReportOptions, source: object): Report {
+  const report = reporter(options, 'the list of servers was not updated');
+  if (options.onError !== undefined) return report;
+  return (error) => {
+    const isOver = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';
+    if (!isOver && !(skipsInvalid(source) && reasonForNone(error) === undefined)) report(error);
+  };
+}
+
+/** The same values; throws the reason of the signal as soon as that aborts, even while the source does not answer. */
+async function* untilAborted<T>(source: AsyncIterable<T>, signal: AbortSignal | undefined): AsyncGenerator<T, void> {
+  checkSignal(signal);
+  const iterator = source[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      const result = await unlessAborted(Promise.resolve(iterator.next()), signal);
+      checkSignal(signal);
+      if (result.done === true) return;
+      yield result.value;
+    }
+  } finally {
+    void end(iterator); // not waited for: a generator that is stuck ends when it goes on
+  }
+}
+
+async function end(iterator: AsyncIterator<unknown>): Promise<void> {
+  try {
+    await iterator.return?.();
+  } catch {
+    // it is over, however that went
+  }
+}
+
+/**
+ * A list of servers is invalid and was not used; the last good one stays. Of a source with `skipInvalid`: one entry was left out. Code
+ * `endpoints-refused`.
+ */
+export class EndpointsRefusedError extends QuorateError {
+  static override get name(): string {
+    return 'EndpointsRefusedError';
+  }
+
+  constructor(message: string, options: { readonly cause?: unknown; readonly isEntry?: boolean } = {}) {
+    const what = options.isEntry ? 'an entry of a list of endpoints was left out' : 'a list of endpoints was refused';
+    super('endpoints-refused', `${what}: ${message}`, options);
+  }
+}
+
+const NAME = /^[\x21-\x7e]{1,512}$/;
+
+/** Why a list without servers is refused. */
+const IS_EMPTY = 'it is empty; set allowEmpty to take such lists';
+
+/** The remedy for a list of instances in place of servers. */
+export const USE_ENDPOINTS = '; of a registry pass endpoints(), not watch() or list()';
+
+/** Whether the entries of a source come from different processes, so that an invalid one says nothing about the others. */
+export function skipsInvalid(source: object): boolean {
+  return (source as { readonly skipInvalid?: unknown }).skipInvalid === true;
+}
+
+/** What the last error of a source adds to "there are no servers"; `undefined` for none, and for an empty list. */
+export function reasonForNone(error: unknown): string | undefined {
+  const reason = error === undefined ? IS_EMPTY : reasonOf(error);
+  return reason.endsWith(IS_EMPTY) ? undefined : reason;
+}
+
+/**
+ * What comes from outside, as endpoints without what else is in it.
+ *
+ * @param skipped - when it is given, invalid entries are left out and their errors are put here
+ * @throws EndpointsRefusedError when any of it is wrong: half a list would look as if the other half were gone
+ */
+function checkEndpoints(list: unknown, maxNodes: number, skipped?: unknown[]): readonly Endpoint[] {
+  if (!Array.isArray(list)) throw new EndpointsRefusedError(`it must be an array, and is ${describeValue(list)}`);
+  if (list.length > maxNodes)
+    throw new EndpointsRefusedError(`it has ${list.length} servers, more than maxNodes, which is ${maxNodes}`);
+  const endpoints: Endpoint[] = [];
+  for (const [index, value] of list.entries()) {
+    const read = readEndpoint(value, index);
+    if (typeof read !== 'string') endpoints.push(read);
+    else if (skipped === undefined) throw new EndpointsRefusedError(read);
+    else skipped.push(new EndpointsRefusedError(read, { isEntry: true }));
+  }
+  return endpoints;
+}
+
+/** The endpoint, or what is wrong with it. */
+function readEndpoint(value: unknown, index: number): Endpoint | string {
+  const fields = typeof value === 'string' ? { node: value } : value;
+  const { node, weight, priority, zone } = (fields ?? {}) as { readonly [Field in keyof Endpoint]?: unknown };
+  if (typeof node !== 'string' || !NAME.test(node)) {
+    const remedy = 'address' in Object(value) ? USE_ENDPOINTS : '';
+    return `number ${index} must have a name of 1 to 512 printable ASCII characters without spaces${remedy}`;
+  }
+  if (weight !== undefined && !(isNumber(weight) && weight >= 0))
+    return `the weight of ${node} must be a number from 0`;
+  if (priority !== undefined && !(isNumber(priority) && priority >= 0 && priority % 1 === 0))
+    return `the priority of ${node} must be a whole number from 0`;
+  if (zone !== undefined && !(typeof zone === 'string' && NAME.test(zone))) return `the zone of ${node} must be a name`;
+  return {
+    node,
+    ...(weight === undefined ? {} : { weight }),
+    ...(priority === undefined ? {} : { priority }),
+    ...(zone === undefined ? {} : { zone }),
+  };
+}
+
+function isNumber(value: unknown): value is number {
+  return typeof value === 'number' && Number.isFinite(value);
+}

@@ -1,0 +1,211 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { canonicalIp } from '../../../base/id/ip.js';
+import { checkFunction } from '../checks.js';
+import { fieldValue, type HeaderFields } from './http-request.js';
+import type { ProxyHeader } from './proxy-header.js';
+
+/** What is known about the sender of a request. */
+export interface ClientConnection {
+  /** The other end of the connection: `request.socket.remoteAddress`. */
+  readonly remoteAddress?: string | undefined;
+  /** The header fields of the request, if it is HTTP. */
+  readonly headers?: HeaderFields | undefined;
+  /** The PROXY protocol header of the connection, from `parseProxyHeader`. */
+  readonly proxyHeader?: ProxyHeader | undefined;
+}
+
+/** Options of {@link clientAddress}. */
+export interface ClientAddressOptions {
+  /** Which addresses are your own proxies: `trustedProxies(['10.0.0.0/8'])`. */
+  readonly trusted: (address: string) => boolean;
+  /**
+   * The header field in which your proxies write where a request came from. They must write this one: clients can send any
+   * other.
+   *
+   * @defaultValue `'x-forwarded-for'`, which most proxies write
+   */
+  readonly header?: 'x-forwarded-for' | 'forwarded';
+}
+
+/** Proxies in a row that are believed: far more than there ever are, and few enough for a field full of them. */
+const MAX_HOPS = 64;
+
+/**
+ * The address of the client, through your proxies. Begins with the address of the connection; while that is a trusted
+ * proxy, it takes the address that this proxy reported. So clients cannot claim another address.
+ *
+ * Returns canonical addresses without ports, IPv4-mapped ones as IPv4; undefined when the connection has no address, as on
+ * a UNIX socket: pass `'127.0.0.1'` if only your proxies can reach it. Looks at 64 proxies at most, and does not throw for
+ * anything that clients send.
+ *
+ * @throws InvalidOptionError when `trusted` is not a function
+ */
+export function clientAddress(connection: ClientConnection, options: ClientAddressOptions): string | undefined {
+  const { remoteAddress = '', headers, proxyHeader } = connection;
+  checkOptionKeys('clientAddress', options, 'trusted header');
+  const { trusted, header = 'x-forwarded-for' } = checkOptions('options', options, 'an object with trusted');
+  checkFunction('trusted', trusted, "a function such as trustedProxies(['10.0.0.0/8'])");
+  // Node.js appends the interface to link-local addresses.
+  let address = canonicalIp(remoteAddress.split('%', 1)[0]!) ?? undefined;
+  if (address === undefined || !trusted(address)) return address;
+  const source = proxyHeader?.source;
+  if (source && 'address' in source) {
+    address = source.address;
+    if (!trusted(address)) return address;
+  }
+  const value = headers === undefined ? '' : (fieldValue(headers, header) ?? '');
+  const [startOf, addressOf] =
+    header === 'forwarded' ? [forwardedStart, forwardedAddress] : [forwardedForStart, forwardedForAddress];
+  for (let end = value.length, hops = 0; end >= 0 && hops < MAX_HOPS; hops++) {
+    const start = startOf(value, end);
+    const next = addressOf(value.slice(start, end));
+    if (next === null) break;
+    address = next;
+    if (!trusted(address)) break;
+    end = start - 1;
+  }
+  return address;
+}
+
+/** An address with or without a port, which `Forwarded` may obfuscate; IPv6 in brackets. */
+const NODE = /^(?:([\d.]+)|\[([\da-f.]*:[\da-f.:]*)\])(?::(?:\d{1,5}|_[\w.-]+))?$/i;
+
+/**
+ * A parameter of an element of `Forwarded`, or none, up to the semicolon or the end. RFC 7239 wants quotes around values with
+ * colons or brackets, which many proxies leave out.
+ */
+const PARAMETER = /[ \t]*(?:([!#$%&'*+.^_`|~\w-]+)=(?:([^\s",;\\]+)|"([^"\\]*(?:\\[^][^"\\]*)*)")[ \t]*)?(?:;|$)/y;
+
+/** The longest element that is looked at: what a client sends may be as long as the server lets it. */
+const MAX_LENGTH = 4096;
+
+/** The address in an element of `X-Forwarded-For`, canonical: plain, or with a port. `null` when it has none. */
+function forwardedForAddress(element: string): string | null {
+  return element.length > MAX_LENGTH ? null : nodeAddress(element.trim());
+}
+
+/** The address in the `for` of an element of `Forwarded`, canonical; `null` for `unknown`, `_hidden`, and invalid elements. */
+function forwardedAddress(element: string): string | null {
+  if (element.length > MAX_LENGTH) return null;
+  let node: string | undefined;
+  PARAMETER.lastIndex = 0;
+  while (PARAMETER.lastIndex < element.length) {
+    const match = PARAMETER.exec(element);
+    if (match === null) return null;
+    const [, name, token, quoted] = match;
+    if (name?.toLowerCase() !== 'for') continue;
+    if (node !== undefined) return null;
+    node = token ?? quoted!.replace(/\\([^])/g, '$1');
+  }
+  return node === undefined ? null : nodeAddress(node);
+}
+
+function nodeAddress(text: string): string | null {
+  const [, ipv4, ipv6] = NODE.exec(text) ?? [];
+  return canonicalIp(ipv4 ?? ipv6 ?? text);
+}
+
+/** Where the element of `X-Forwarded-For` begins that ends at `end`. */
+function forwardedForStart(value: string, end: number): number {
+  return end === 0 ? 0 : value.lastIndexOf(',', end - 1) + 1;
+}
+
+/**
+ * Where the element of `Forwarded` begins that ends at `end`. Read backwards, so that what proxies have appended is found
+ * whatever the client sent, as a quote that is never closed. What has no beginning begins with the value.
+ */
+function forwardedStart(value: string, end: number): number {
+  let at = end;
+  while (at > 0 && value[at - 1] !== ',') {
+    at--;
+    if (value[at] === '"') at = openingQuote(value, at);
+  }
+  return Math.max(at, 0);
+}
+
+/** The quote before this one: within, quotes have a backslash before them. -1 if there is none. */
+function openingQuote(value: string, closing: number): number {
+  let at = closing - 1;
+  while (at >= 0 && (value[at] !== '"' || value[at - 1] === '\\')) at--;
+  return at;
+}
+
+/** The addresses that begin with the same bits. */
+interface Prefix {
+  readonly bytes: Uint8Array;
+  readonly bits: number;
+}
+
+const MAPPED_BITS = 96;
+
+/**
+ * Makes the `trusted` function of `clientAddress` from addresses and prefixes:
+ * `trustedProxies(['10.0.0.0/8', 'fd00::/8'])`. List only your own proxies: they can claim to be any client.
+ *
+ * IPv4-mapped addresses count as IPv4.
+ *
+ * @throws InvalidOptionError naming the entry, also for a prefix such as `10.1.0.0/8`, which may be a typing error
+ */
+export function trustedProxies(entries: Iterable<string>): (address: string) => boolean {
+  const prefixes = Array.from(checkList('trustedProxies', entries, 'addresses'), parsePrefix);
+  return (address) => {
+    const bytes = ipBytes(address);
+    return bytes !== undefined && prefixes.some((prefix) => begins(bytes, prefix));
+  };
+}
+
+function parsePrefix(entry: string, i: number): Prefix {
+  const [, address = '', length] = /^([^/]*)(?:\/(0|[1-9]\d{0,2}))?$/.exec(entry) ?? [];
+  const bytes = ipBytes(address);
+  if (bytes === undefined) throw invalid(i, entry, 'an IP address, or a prefix such as 10.0.0.0/8');
+  const mapped = address.includes(':') && bytes.length === 4 ? MAPPED_BITS : 0;
+  const width = 8 * bytes.length;
+  const bits = length === undefined ? width : Number(length) - mapped;
+  if (bits < 0 || bits > width) throw invalid(i, entry, `a prefix with a length from ${mapped} to ${mapped + width}`);
+  if (bytes.some((byte, i) => byte & ~mask(bits, i)))
+    throw invalid(i, entry, 'a prefix whose bits after its length are zero, such as 10.0.0.0/8');
+  return { bytes, bits };
+}
+
+/** Which bits of byte `i` are in a prefix. */
+function mask(bits: number, i: number): number {
+  return 0xff & ~(0xff >> Math.min(8, Math.max(0, bits - 8 * i)));
+}
+
+function begins(address: Uint8Array, { bytes, bits }: Prefix): boolean {
+  return bytes.length === address.length && bytes.every((byte, i) => ((byte ^ address[i]!) & mask(bits, i)) === 0);
+}
+
+function invalid(i: number, entry: string, allowed: string): InvalidOptionError {
+  return new InvalidOptionError(`trustedProxies[${i}]`, entry, allowed);
+}
+
+/** What one customer of a provider has at least: the first 64 bits. */
+const IPV6_BYTES = 8;
+
+/**
+ * The key for limits by client: an IPv4 address as it is, and of an IPv6 address the first 64 bits, since a client has all
+ * addresses that begin with them, and could take another one for each request. Undefined for what is not an address.
+ *
+ * Pass what `clientAddress` returns: clients can send any `X-Forwarded-For`.
+ */
+export function clientNetwork(address: string): string | undefined {
+  const bytes = ipBytes(address);
+  if (bytes === undefined) return undefined;
+  if (bytes.length === 4) return bytes.join('.');
+  return `${Array.from(bytes.subarray(0, IPV6_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('')}/64`;
+}
+
+/** The 4 or 16 bytes of an IP address; of an IPv4-mapped one the 4 of the IPv4 address. Undefined when it is none. */
+export function ipBytes(text: string): Uint8Array | undefined {
+  const canonical = canonicalIp(text);
+  if (canonical === null) return undefined;
+  if (!canonical.includes(':')) return Uint8Array.from(canonical.split('.'), Number);
+  const [head = [], tail = []] = canonical.split('::').map((half) => (half === '' ? [] : half.split(':')));
+  const bytes = new Uint8Array(16);
+  const view = new DataView(bytes.buffer);
+  head.forEach((group, i) => view.setUint16(2 * i, parseInt(group, 16)));
+  tail.forEach((group, i) => view.setUint16(16 - 2 * (tail.length - i), parseInt(group, 16)));
+  return bytes;
+}

@@ -1,0 +1,190 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
+
+/** Header fields: `request.headers` of Node.js, the `Headers` of fetch, or an object of names and values. */
+export type HeaderFields =
+  | {
+      /** The value of a field, whatever the case of its name. */
+      get(name: string): string | null | undefined;
+    }
+  | Readonly<Record<string, string | readonly string[] | undefined>>;
+
+/** A request: the `IncomingMessage` of Node.js and the `Request` of fetch fit. */
+export interface HttpRequest {
+  /** The path with the query, or an absolute URL. */
+  readonly url?: string | undefined;
+  readonly headers: HeaderFields;
+}
+
+/** The names of header fields, of cookies and of parameters of `Forwarded`: a token of RFC 9110. */
+const TOKEN = /^[!#$%&'*+.^_`|~\w-]+$/;
+
+/** @throws InvalidOptionError when it cannot be the name of a header field or a cookie */
+export function checkToken(option: string, name: string): string {
+  if (typeof name === 'string' && TOKEN.test(name)) return name;
+  throw new InvalidOptionError(option, name, "a name of letters, digits and !#$%&'*+-.^_`|~");
+}
+
+/**
+ * The value of a header field; several values are joined. Undefined when it is missing.
+ *
+ * @param name - in lower case
+ */
+export function fieldValue(fields: HeaderFields, name: string, separator = ', '): string | undefined {
+  if (isLookup(fields)) return fields.get(name) ?? undefined;
+  // Node.js has names in lower case. Others are searched only if that fails.
+  const key = Object.hasOwn(fields, name) ? name : Object.keys(fields).find((other) => other.toLowerCase() === name);
+  const value = key === undefined ? undefined : fields[key];
+  return typeof value === 'object' ? value.join(separator) : value;
+}
+
+/** A record may have a field of that name, but no function. */
+function isLookup(fields: HeaderFields): fields is { get(name: string): string | null | undefined } {
+  return typeof fields.get === 'function';
+}
+
+/** Options of {@link headerKey}. */
+export interface HeaderKeyOptions {
+  /**
+   * For host names: takes only the label before the last dot, `example` of `www.Example.com:8080`, as
+   * `use_domain_only` of HAProxy. Not for IP addresses or domains such as `co.uk`.
+   *
+   * @defaultValue false
+   */
+  readonly domainOnly?: boolean;
+}
+
+/**
+ * Uses the value of a header field as the key, as HAProxy's `balance hdr(name)`. Several values are joined to one key.
+ * Without the field there is no key.
+ *
+ * @throws InvalidOptionError for an invalid name; the function that it returns never throws
+ */
+export function headerKey(
+  name: string,
+  options: HeaderKeyOptions = {},
+): (request: Pick<HttpRequest, 'headers'>) => string | undefined {
+  const { domainOnly = false } = checkOptionKeys('headerKey', options, 'domainOnly');
+  const field = checkToken('header', name).toLowerCase();
+  return ({ headers }) => {
+    const value = fieldValue(headers, field) ?? '';
+    return (domainOnly ? domainOf(value) : value) || undefined;
+  };
+}
+
+function domainOf(host: string): string {
+  const labels = host.toLowerCase();
+  const end = labels.lastIndexOf('.');
+  if (end === -1) return labels;
+  return labels.slice(0, end).slice(labels.slice(0, end).lastIndexOf('.') + 1);
+}
+
+/**
+ * Uses the value of a cookie as the key: `cookieKey('session')`. Of several cookies of that name it takes the first.
+ * Without the cookie there is no key.
+ *
+ * Clients can send any cookie, and so choose their server.
+ *
+ * @throws InvalidOptionError for an invalid name; the function that it returns never throws
+ */
+export function cookieKey(name: string): (request: Pick<HttpRequest, 'headers'>) => string | undefined {
+  checkToken('cookie', name);
+  return ({ headers }) => {
+    const pairs = cookiePairs(fieldValue(headers, 'cookie', '; ') ?? '');
+    return pairs.find((pair) => pair.name === name)?.value || undefined;
+  };
+}
+
+/** A part of a `Cookie` field between semicolons. */
+export interface CookiePair {
+  /** Without the white space around it. Empty for what has no equals sign. */
+  readonly name: string;
+  /** Without the white space around it, but with its quotes. */
+  readonly value: string;
+  /** All of it, as it came. */
+  readonly text: string;
+}
+
+/** The pairs of a `Cookie` field, in order, as RFC 6265 has user agents write them. O(length). Never throws. */
+export function cookiePairs(field: string): CookiePair[] {
+  return field.split(';').map((text) => {
+    const equals = text.indexOf('=');
+    return { name: text.slice(0, Math.max(0, equals)).trim(), value: text.slice(equals + 1).trim(), text };
+  });
+}
+
+/** Options of {@link uriKey}. */
+export interface UriKeyOptions {
+  /** Includes the query. @defaultValue false */
+  readonly whole?: boolean;
+  /** Takes only so many characters from the beginning. @defaultValue none */
+  readonly len?: number;
+  /**
+   * Takes only so many directories: 2 takes `/a/b` of `/a/b/c`.
+   *
+   * @defaultValue none
+   */
+  readonly depth?: number;
+}
+
+const SCHEME_AND_AUTHORITY = /^[a-z][a-z\d+.-]*:\/\/[^/?#]*/i;
+
+/**
+ * Uses the path of a request as the key, as HAProxy's `balance uri`: each object is in one cache. Nothing is decoded:
+ * `/%61` and `/a` are two keys.
+ *
+ * @throws InvalidOptionError; the function that it returns never throws
+ */
+export function uriKey(options: UriKeyOptions = {}): (request: Pick<HttpRequest, 'url'>) => string | undefined {
+  checkOptionKeys('uriKey', options, 'whole len depth');
+  const { whole = false, len, depth } = options;
+  if (len !== undefined) checkNumber('len', len, { min: 1 });
+  if (depth !== undefined) checkNumber('depth', depth, { min: 1 });
+  return ({ url }) => {
+    const all = originForm(url ?? '');
+    let end = Math.min(len ?? Infinity, indexOrEnd(all, '#'));
+    if (!whole) end = Math.min(end, indexOrEnd(all, '?'));
+    if (depth !== undefined) end = Math.min(end, levels(all, depth));
+    return all.slice(0, end) || undefined;
+  };
+}
+
+/** Path, query and fragment. */
+function originForm(url: string): string {
+  const authority = url.startsWith('/') ? null : SCHEME_AND_AUTHORITY.exec(url);
+  if (authority === null) return url;
+  const rest = url.slice(authority[0].length);
+  return rest.startsWith('/') ? rest : `/${rest}`;
+}
+
+function indexOrEnd(text: string, character: string): number {
+  const at = text.indexOf(character);
+  return at === -1 ? text.length : at;
+}
+
+/** Where the slash is that begins one level too many. */
+function levels(text: string, depth: number): number {
+  let at = -1;
+  for (let slashes = 0; slashes <= depth; slashes++) {
+    at = text.indexOf('/', at + 1);
+    if (at === -1) return text.length;
+  }
+  return at;
+}
+
+/**
+ * Uses a parameter of the query as the key, as HAProxy's `balance url_param`. Names and values are decoded, so
+ * `a%20b` and `a+b` are one key. Of several parameters of that name it takes the first. Without the parameter there is no
+ * key.
+ *
+ * @throws InvalidOptionError when the name is not a text; the function that it returns never throws
+ */
+export function urlParameter(name: string): (request: Pick<HttpRequest, 'url'>) => string | undefined {
+  if (typeof name !== 'string') throw new InvalidOptionError('parameter', name, 'a name');
+  return ({ url = '' }) => {
+    const [target = ''] = url.split('#', 1);
+    const question = target.indexOf('?');
+    if (question === -1) return undefined;
+    return new URLSearchParams(target.slice(question + 1)).get(name) || undefined;
+  };
+}

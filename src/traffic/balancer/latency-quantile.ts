@@ -1,0 +1,78 @@
+import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import type { Nodes } from './balancer.js';
+import { LatencyChoices, LatencyMember, type LatencyOptions } from './latency-choices.js';
+
+/** Options of {@link LatencyQuantile}. */
+export interface LatencyQuantileOptions extends LatencyOptions {
+  /**
+   * Which quantile counts, from 0.01 to 0.9999.
+   *
+   * @defaultValue 0.95: the slow requests that users notice. Each further nine needs ten times as many requests
+   */
+  readonly quantile?: number;
+}
+
+class QuantileMember extends LatencyMember implements QuantileEstimate {
+  requests = 0;
+}
+
+/**
+ * Draws two servers and picks the one with the lower cost: a quantile of its latency times its requests in flight and one
+ * more, by its weight. A slow server is tried again when its cost has fallen (`decayMs`).
+ *
+ * For servers that differ in their slowest requests, such as one that pauses now and then, which an average hides. To leave
+ * a server after a single slow answer use `PeakEwma`. Not for a few requests a minute.
+ *
+ * The estimate remembers 20 / (1 - `quantile`) requests, or those within about `decayMs`, and is about a tenth off. It
+ * follows a rise to ten times within 60 requests, a fall to a tenth within 1000 (Robbins & Monro 1951; Ma, Muthukrishnan &
+ * Sandler 2013).
+ *
+ * A new server is tried first, with a single request. O(1); reads the clock at each pick and at each end.
+ */
+export class LatencyQuantile extends LatencyChoices<QuantileMember> {
+  readonly #quantile: number;
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes = [], options: LatencyQuantileOptions = {}) {
+    super(options);
+    checkOptionKeys('LatencyQuantile', options, 'quantile random now decayMs failureLatencyMs');
+    const { quantile = 0.95 } = options;
+    this.#quantile = checkNumber('quantile', quantile, { min: 0.01, max: 0.9999, integer: false });
+    this.addAll(nodes);
+  }
+
+  /** @internal */
+  protected member(node: string, order: number): QuantileMember {
+    return new QuantileMember(node, order, this);
+  }
+
+  /** @internal */
+  protected learn(member: QuantileMember, latency: number, remembered: number): void {
+    learnQuantile(member, latency, remembered, this.#quantile);
+  }
+}
+
+/** A quantile as it is known so far. */
+export interface QuantileEstimate {
+  /** 0 before the first. */
+  latency: number;
+  /** How many requests it is of, of late: what the next one weighs. */
+  requests: number;
+}
+
+/**
+ * Learns one latency more: raises the estimate when it is below, lowers it when it is not, by such factors that both balance
+ * where a part of `quantile` is below; never beyond that latency. They are the larger the fewer requests are remembered, and
+ * no more than the last 20 / (1 - quantile) are: then an estimate swings by about a tenth.
+ *
+ * @param remembered - how much of what is known still counts, from 1 to 0
+ */
+export function learnQuantile(estimate: QuantileEstimate, latency: number, remembered: number, quantile: number): void {
+  const requests = estimate.requests * remembered;
+  const odds = quantile / (1 - quantile);
+  const before = estimate.latency;
+  if (requests === 0) estimate.latency = latency;
+  else if (latency > before) estimate.latency = Math.min(latency, before * Math.exp(odds / requests));
+  else estimate.latency = Math.max(latency, before * Math.exp(-1 / requests));
+  estimate.requests = Math.min(requests + 1, 20 / (1 - quantile));
+}

@@ -1,0 +1,301 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { backOffMs, checkSignal, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
+import { RetryBudget } from '../../resilience/retry-budget.js';
+import { isOutOfTime, isOwnFault } from '../../resilience/verdict.js';
+import type { Balancer, Lease, RequestResult } from '../balancer.js';
+import { checkBalancer } from '../checks.js';
+import { withAllInside, type Layer } from './layer.js';
+import type { OutlierEjection } from './outlier-ejection.js';
+import { pickExcept } from './pick-except.js';
+import type { CookiePick } from './sessions/cookie-sessions.js';
+
+/** One attempt to send a request. */
+export interface Attempt {
+  /** Its number, from 1. */
+  readonly attempt: number;
+  /** Aborts when the caller gives up, or another attempt was quicker. Pass it on, for instance to `fetch`. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Sends a request to a server. It should reject when the server is at fault. Limits and refusals of this side
+ * (`OverloadedError`, `too-large`, `not-encodable`, `invalid-option`) are not counted against the server.
+ */
+export type Send<T> = (node: string, attempt: Attempt) => T | Promise<T>;
+
+/**
+ * The same for `CookieSessions`: `forward` is the `Cookie` field for the server, and `respond` returns the `Set-Cookie`
+ * fields for the client.
+ */
+export type CookieSend<T> = (
+  node: string,
+  attempt: Attempt & Pick<CookiePick, 'forward' | 'respond'>,
+) => T | Promise<T>;
+
+/** The arguments of a call behind the balancer: the context comes first, and may be left out. */
+export function withContext(call: readonly unknown[]): readonly unknown[] {
+  return typeof call[0] === 'function' && typeof call[1] !== 'function' ? [undefined, ...call] : call;
+}
+
+/** What an attempt is told: which it is, and what `CookieSessions` say of the request beside its lease. */
+export function attemptOf(lease: Lease, attempt: number, signal: AbortSignal): Attempt {
+  const { node: _, done: __, ...more } = lease;
+  return { ...more, attempt, signal };
+}
+
+/** The budgets of balancers for which no other one was given. */
+const budgets = /* @__PURE__ */ new WeakMap<object, RetryBudget>();
+
+/**
+ * The budget of an option, by default that of the balancer, on the clock of the first call.
+ *
+ * @throws InvalidOptionError
+ */
+export function budgetOf(balancer: object, clock: Clock, budget?: RetryBudget): RetryBudget {
+  const found = budget ?? budgets.get(balancer) ?? new RetryBudget({ now: () => clock.now() });
+  if (typeof (found as Partial<RetryBudget>).withdraw !== 'function')
+    throw new InvalidOptionError('budget', budget, 'a RetryBudget, one for all requests to the same servers');
+  if (budget === undefined) budgets.set(balancer, found);
+  return found;
+}
+
+/** Checks what `retrying` and `hedged` have in common, and pays the request into the budget. */
+export function beginAttempts<Context>(
+  balancer: object,
+  context: Context,
+  send: Send<unknown>,
+  options: Partial<AttemptRules>,
+  defaultAttempts: number,
+): AttemptNodes<Context> {
+  const clock = checkClock(options.clock);
+  const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
+  checkBalancer('balancer', balancer, 'pick');
+  checkFunction('send', send);
+  const budget = budgetOf(balancer, clock, options.budget);
+  const signal = checkSignal(options.signal);
+  budget.deposit();
+  return new AttemptNodes(balancer as Balancer<Context>, context, { budget, maxAttempts, clock, signal });
+}
+
+export const ANSWERED: RequestResult = { failed: false, aborted: false };
+export const FAILED: RequestResult = { failed: true, aborted: false };
+export const ABORTED: RequestResult = { failed: false, aborted: true };
+
+/**
+ * What the balancer learns from an attempt that ended with an error. A caller that gives up says nothing about the
+ * server, unless its time was up, as with `AbortSignal.timeout`.
+ *
+ * @param hadAllTime - whether it was the first attempt; later ones have only the time that is left
+ */
+export function resultOf(error: unknown, signal: AbortSignal | undefined, hadAllTime: boolean): RequestResult {
+  if (signal?.aborted === true) return hadAllTime && isOutOfTime(signal) ? FAILED : ABORTED;
+  return isOwnFault(error) ? ABORTED : FAILED;
+}
+
+/** What limits the attempts of one request. */
+export interface AttemptRules {
+  readonly budget: RetryBudget;
+  readonly maxAttempts: number;
+  readonly clock: Clock;
+  readonly signal?: AbortSignal | undefined;
+  /** When no further attempt may begin, by the clock. @defaultValue `Infinity` */
+  readonly deadline?: number;
+  /** Whether an error is the answer of a healthy server, such as "sold out". @defaultValue none is */
+  readonly isAnswer?: (error: unknown) => boolean;
+  /**
+   * Whether no server began the work. Such an attempt does not count, and the next one is free.
+   *
+   * @defaultValue all count
+   */
+  readonly wasNotTaken?: (error: unknown) => boolean;
+}
+
+/** How {@link AttemptNodes.run} sends and repeats. */
+export interface Repeating<T> extends BackOff {
+  readonly send: (lease: Lease, attempt: number) => T | Promise<T>;
+  /** Whether it is safe and useful to send the request again. */
+  readonly mayRepeat: (error: unknown) => boolean;
+  readonly random?: (() => number) | undefined;
+  readonly onRetry?: ((node: string, error: unknown, attempt: number) => void) | undefined;
+  /**
+   * With it, an untried server is asked at once. When there is none, it is called, and the request pauses and goes
+   * round all servers again, until the deadline. Without it, each retry follows a pause.
+   */
+  readonly onNoneLeft?: () => void;
+}
+
+/**
+ * The attempts of one request: whether there may be another, on which server, and what the balancer learns. `retrying`,
+ * `hedged`, HTTP and RPC all go through it. Code with promises calls {@link run}; code that is driven by events takes
+ * its steps.
+ */
+export class AttemptNodes<Context> {
+  readonly rules: AttemptRules;
+  readonly #balancer: Balancer<Context>;
+  readonly #context: Context;
+  readonly #tried = new Set<string>();
+  #lastNode = '';
+  #begun = 0;
+  /** Those attempts that count towards `maxAttempts`. */
+  #counted = 0;
+  #pauses = 0;
+
+  constructor(balancer: Balancer<Context>, context: Context, rules: AttemptRules) {
+    this.#balancer = balancer;
+    this.#context = context;
+    this.rules = rules;
+  }
+
+  /** How much time is left for further attempts. */
+  get leftMs(): number {
+    return Math.max(0, (this.rules.deadline ?? Infinity) - this.rules.clock.now());
+  }
+
+  /**
+   * Sends the request to one server after another, until one answers or it may not be repeated.
+   *
+   * @param failure - of the attempts that were made before, if any
+   * @throws the error of the last attempt; what the balancer throws for the first; the reason of the signal
+   */
+  async run<T>(repeating: Repeating<T>, failure?: { readonly error: unknown }): Promise<T> {
+    const { signal } = this.rules;
+    for (;;) {
+      const lease = await (failure === undefined ? this.acquireNext() : this.#after(failure.error, repeating));
+      this.dropIfAborted(lease);
+      let value: T;
+      try {
+        value = await repeating.send(lease, this.#begun);
+      } catch (error) {
+        this.failed(lease, error);
+        failure = { error };
+        continue;
+      }
+      if (failure !== undefined) noteError(signal);
+      lease.done(signal?.aborted === true ? ABORTED : ANSWERED);
+      return value;
+    }
+  }
+
+  /** The server for the attempt after an error. @throws that error when there is to be none */
+  async #after(error: unknown, repeating: Repeating<unknown>): Promise<Lease> {
+    const { signal, budget, wasNotTaken } = this.rules;
+    const { mayRepeat, onRetry, onNoneLeft } = repeating;
+    signal?.throwIfAborted();
+    const isFree = wasNotTaken?.(error) === true;
+    if (!(isFree ? this.leftMs > 0 : this.#mayTryAgain()) || !mayRepeat(error)) throw error;
+    if (!isFree) budget.withdraw();
+    onRetry?.(this.#lastNode, error, this.#begun);
+    noteError(signal, error);
+    for (;;) {
+      if (onNoneLeft !== undefined) {
+        const other = this.#tried.size === 0 ? undefined : this.tryOther();
+        if (other !== undefined) return other;
+        onNoneLeft();
+        this.#tried.clear();
+      }
+      if (!(await this.#pause(repeating))) throw error;
+      try {
+        return await this.acquireNext();
+      } catch (none) {
+        signal?.throwIfAborted();
+        // What an attempt met with says more than that there is no server.
+        if (onNoneLeft === undefined || !isQuorateError(none, 'no-node')) throw error;
+      }
+    }
+  }
+
+  /** Resolves with whether time is left afterwards. */
+  async #pause(repeating: Repeating<unknown>): Promise<boolean> {
+    if (repeating.backoffMs === 0) return true;
+    const ms = backOffMs(repeating, ++this.#pauses, repeating.random);
+    if (ms >= this.leftMs) return false;
+    await pause(this.rules.clock, ms, this.rules.signal);
+    return this.leftMs > 0;
+  }
+
+  /** Gives back a server that came just as the caller gave up. @throws the reason of the signal */
+  dropIfAborted(lease: Lease): void {
+    const { signal } = this.rules;
+    if (signal?.aborted !== true) return;
+    lease.done(ABORTED);
+    throw signal.reason;
+  }
+
+  /** Counts an attempt on this server. Needed only for one that was not picked here. */
+  note(node: string): void {
+    this.#tried.add((this.#lastNode = node));
+    this.#begun++;
+    this.#counted++;
+  }
+
+  /** Tells the balancer that an attempt ended with an error. */
+  failed(lease: Lease, error: unknown, isFirst = this.#begun === 1): void {
+    const { signal, isAnswer, wasNotTaken } = this.rules;
+    if (wasNotTaken?.(error) === true) this.#counted--;
+    const result = resultOf(error, signal, isFirst);
+    lease.done(result === FAILED && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
+  }
+
+  /** A server for a further attempt, if the rules allow one and `pick` finds it. Pays only then. */
+  another(pick: () => Lease | undefined): Lease | undefined {
+    const lease = this.#mayTryAgain() ? pick() : undefined;
+    if (lease !== undefined) this.rules.budget.withdraw();
+    return lease;
+  }
+
+  #mayTryAgain(): boolean {
+    const { maxAttempts, budget } = this.rules;
+    return this.#counted < maxAttempts && this.leftMs > 0 && budget.balance >= 1;
+  }
+
+  /** A server that was not tried; one that was tried when there is no other. Waits where there is a queue. */
+  async acquireNext(): Promise<Lease> {
+    const other = this.#tried.size === 0 ? undefined : this.tryOther();
+    if (other !== undefined) return other;
+    const { signal, deadline } = this.rules;
+    const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.leftMs)) }) };
+    const lease = await (this.#balancer.acquire?.(this.#context, limit) ?? this.#balancer.pick(this.#context));
+    this.note(lease.node);
+    return lease;
+  }
+
+  /** A server that was not tried, or none of these, if there is one at once. Never throws. */
+  tryUntried(except: ReadonlySet<string> = this.#tried): Lease | undefined {
+    return this.#try(() => pickExcept(this.#balancer, this.#context, except));
+  }
+
+  /**
+   * The same. When all others have failed, an ejected server comes back before its time: it may be the only healthy
+   * one.
+   */
+  tryOther(except: ReadonlySet<string> = this.#tried): Lease | undefined {
+    const other = this.tryUntried(except);
+    if (other !== undefined) return other;
+    const within = [...withAllInside(this.#balancer)] as Partial<Pick<OutlierEjection, 'endOther'>>[];
+    return within.some((layer) => layer.endOther?.(except)) ? this.tryUntried(except) : undefined;
+  }
+
+  /** A server that was not tried, else one that was, if there is one at once. Never throws. */
+  tryAny(): Lease | undefined {
+    return this.tryUntried() ?? this.#try(() => this.#balancer.pick(this.#context));
+  }
+
+  /** Whatever a balancer says against a further attempt: the request has had one already, and goes on without. */
+  #try(pick: () => Lease): Lease | undefined {
+    const within = [...withAllInside(this.#balancer)] as Partial<Layer<Context>>[];
+    const sessions = within.filter(({ remembersNodes }) => remembersNodes);
+    for (const layer of sessions) layer.isFurtherAttempt = true; // a session moves once the other server has answered
+    try {
+      const lease = pick();
+      this.note(lease.node);
+      return lease;
+    } catch {
+      return undefined;
+    } finally {
+      for (const layer of sessions) layer.isFurtherAttempt = false;
+    }
+  }
+}

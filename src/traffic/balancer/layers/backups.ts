@@ -1,0 +1,74 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Lease } from '../balancer.js';
+import { checkFunction } from '../checks.js';
+import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
+
+/** Options of {@link Backups}. */
+export interface BackupsOptions<Context = void> extends GroupedOptions<Context> {
+  /** Whether a server is a backup. Called when it is added. */
+  readonly isBackup: (node: string) => boolean;
+  /**
+   * Whether all backups share the requests, as `allbackups` of HAProxy, or the first one gets all.
+   *
+   * @defaultValue false, as in HAProxy
+   */
+  readonly all?: boolean;
+}
+
+/**
+ * Uses backup servers only while no other server can be picked, as `backup` of HAProxy: the first available one, in the
+ * order in which they were added.
+ *
+ * A session that was moved to a backup can end there. Nothing moves before all others are down or full; if another fleet
+ * should help earlier use `PriorityLevels`.
+ *
+ * A pick costs that of the balancer inside.
+ */
+export class Backups<Context = void> extends Grouped<boolean, Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'Backups';
+  }
+
+  readonly #isBackup: (node: string) => boolean;
+  readonly #all: boolean;
+
+  /** @throws InvalidOptionError, LayerOrderError */
+  constructor(options: BackupsOptions<Context>) {
+    checkOptionKeys('Backups', options, 'make isBackup all');
+    const { make, isBackup, all = false } = checkOptions('options', options, 'an object with make and isBackup');
+    super(make);
+    this.#isBackup = checkFunction('isBackup', isBackup);
+    this.#all = all;
+  }
+
+  /**
+   * Picks a server that is not a backup, or else a backup. @throws NoNodeError, OverloadedError when servers are full
+   */
+  pick(context: Context): Lease {
+    const found = this.attempt(this.group(false), context);
+    if (isLease(found)) return found;
+    const backups = this.group(true);
+    const lease = backups && !this.#all ? firstLease(backups) : undefined;
+    return lease ?? this.firstOf([backups, this.group(false)], context);
+  }
+
+  /** @internal */
+  protected keyOf(node: string): boolean {
+    const backup = this.#isBackup(node);
+    if (typeof backup !== 'boolean') throw new InvalidOptionError(`isBackup of ${node}`, backup, 'true or false');
+    return backup;
+  }
+
+  /** Nothing is derived. @internal */
+  protected changed(): void {}
+}
+
+function firstLease<Context>(group: Group<boolean, Context>): Lease | undefined {
+  for (const node of group.pickable()) {
+    const lease = group.balancer.pickNode(node);
+    if (lease !== undefined) return lease;
+  }
+  return undefined;
+}

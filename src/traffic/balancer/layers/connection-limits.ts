@@ -1,0 +1,211 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import type { WaitOptions } from '../../resilience/policy.js';
+import { WaitingQueue } from '../../resilience/waiting-queue.js';
+import { heardLease, type Balancer, type Lease } from '../balancer.js';
+import { Layer, refuseInside, withAllInside } from './layer.js';
+import { pickExcept } from './pick-except.js';
+import { PriorityLevels } from './priority-levels.js';
+import { SlowStart } from './slow-start.js';
+
+/**
+ * How often servers are tried while requests wait, in milliseconds: that an ejection is over, for instance, only a pick notices.
+ */
+const TRY_EVERY_MS = 100;
+
+/** Options of {@link ConnectionLimits}. */
+export interface ConnectionLimitsOptions {
+  /** How many requests a server may have at a time. */
+  readonly maxPerNode: number;
+  /** How many requests may wait. @defaultValue 1000 */
+  readonly maxQueued?: number;
+  /** How long a request waits at most. @defaultValue 5000: users seldom wait longer */
+  readonly queueTimeoutMs?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/**
+ * Gives no server more than
+ * `maxPerNode` requests at a time. Full servers are passed over, also by hashing. When all are full `acquire` waits, and
+ * `pick` throws.
+ *
+ * Make it the outermost layer, or put it right inside sessions: only this layer has
+ * `acquire`. To limit all servers together, or by priority, use `RequestScheduler`.
+ *
+ * O(1) a request; when a server becomes full or free, O(servers) for most strategies. So choose a limit that is seldom
+ * reached.
+ */
+export class ConnectionLimits<Context = void> extends Layer<Context> implements AsyncDisposable {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'ConnectionLimits';
+  }
+
+  readonly #maxPerNode: number;
+  readonly #clock: Clock;
+  /** Whether what is inside may panic, and then gives requests to nodes of which it was told that they are not available. */
+  readonly #mayPanic: boolean;
+  readonly #queue: WaitingQueue<Context, Lease>;
+  /** Requests of nodes, 0 or more; of those that were removed while they have any. */
+  readonly #inFlight = new Map<string, { count: number }>();
+  /** Nodes that have as many as they may. */
+  readonly #full = new Set<string>();
+  #willServe = false;
+  #stopTrying: Cancel | undefined;
+
+  /** @throws InvalidOptionError, LayerOrderError */
+  constructor(inner: Balancer<Context>, options: ConnectionLimitsOptions) {
+    super(inner);
+    checkOptionKeys('ConnectionLimits', options, 'maxPerNode maxQueued queueTimeoutMs clock');
+    checkOptions('options', options, 'an object with maxPerNode');
+    const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
+    const clock = checkClock(options.clock);
+    refuseInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would count; use one of them');
+    const harm = 'a server that was full for a moment would start slowly';
+    refuseInside(ConnectionLimits, inner, SlowStart, `${harm}; use SlowStart around ConnectionLimits`);
+    const within = [...withAllInside(inner)];
+    this.#mayPanic = within.some((inside) => inside instanceof PriorityLevels);
+    for (const inside of within) if (inside instanceof Layer) inside.onTold = () => this.#serveSoon();
+    this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
+    checkNumber('maxQueued', maxQueued, { min: 0 });
+    checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
+    this.#clock = clock;
+    this.#queue = new WaitingQueue('the queue of the balancer', maxQueued, queueTimeoutMs, clock);
+  }
+
+  /** How many requests wait. */
+  get queued(): number {
+    return this.#queue.length;
+  }
+
+  /** How many requests a server has. */
+  inFlight(node: string): number {
+    return this.#inFlight.get(node)?.count ?? 0;
+  }
+
+  /** @throws NoNodeError; OverloadedError when all available servers are full */
+  override pick(context: Context): Lease {
+    try {
+      if (!this.#mayPanic || this.#full.size === 0) return super.pick(context);
+      return this.given(pickExcept(this.inner, context, this.#full));
+    } catch (error) {
+      if (isQuorateError(error, 'no-node') && this.#isAnyFull())
+        throw new OverloadedError('every server', this.#maxPerNode, { cause: error });
+      throw error;
+    }
+  }
+
+  /**
+   * Picks a server as soon as there is one, after the requests that wait already.
+   *
+   * @throws NoNodeError when all are down; OverloadedError when the queue is full, or a more important request took the
+   * place; TimeoutError with outcome `failed`; ClosedError; the reason of the signal
+   */
+  async acquire(context: Context, options: WaitOptions = {}): Promise<Lease> {
+    checkSignal(checkOptionKeys('acquire', options, 'signal timeoutMs priority').signal);
+    const free = this.#queue.length === 0 ? this.#pickIfFree(context) : undefined;
+    if (free) return free;
+    const waiting = this.#queue.wait(context, options);
+    this.#keepTrying();
+    return await waiting;
+  }
+
+  override add(node: string, weight?: number): void {
+    super.add(node, weight);
+    this.#serveSoon();
+  }
+
+  override remove(node: string): boolean {
+    const removed = super.remove(node);
+    this.#serveSoon();
+    return removed;
+  }
+
+  override setAvailable(node: string, available: boolean): void {
+    super.setAvailable(node, available);
+    this.#serveSoon();
+  }
+
+  /** Refuses all requests that wait. Open requests go on. May be called twice. */
+  close(): Promise<void> {
+    this.#queue.close();
+    this.#stopTrying?.();
+    return Promise.resolve();
+  }
+
+  /** The same as {@link ConnectionLimits.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  protected override added(node: string): void {
+    if (!this.#inFlight.has(node)) this.#inFlight.set(node, { count: 0 });
+  }
+
+  protected override removed(node: string): void {
+    if (this.inFlight(node) === 0) this.#inFlight.delete(node);
+  }
+
+  protected override allows(node: string): boolean {
+    return !this.#full.has(node);
+  }
+
+  protected override given(lease: Lease): Lease {
+    const { node } = lease;
+    const requests = this.#inFlight.get(node)!;
+    if (++requests.count === this.#maxPerNode) {
+      this.#full.add(node);
+      this.tell(node);
+    }
+    return heardLease(lease, () => {
+      if (requests.count-- === this.#maxPerNode) {
+        this.#full.delete(node);
+        this.tell(node);
+      }
+      if (requests.count === 0 && !this.has(node)) this.#inFlight.delete(node);
+      this.#serve();
+    });
+  }
+
+  /** When all has been said: a list of nodes comes as many changes, and is taken back if one of them is refused. */
+  #serveSoon(): void {
+    if (this.#willServe || this.#queue.length === 0) return;
+    this.#willServe = true;
+    queueMicrotask(() => {
+      this.#willServe = false;
+      this.#serve();
+    });
+  }
+
+  #keepTrying(): void {
+    this.#stopTrying ??= this.#clock.after(TRY_EVERY_MS, () => {
+      this.#stopTrying = undefined;
+      this.#serve();
+      if (this.#queue.length > 0) this.#keepTrying();
+    });
+  }
+
+  #serve(): void {
+    this.#queue.serve((context) => this.#pickIfFree(context));
+  }
+
+  /** Undefined when there is no node for anybody, null when what is inside refuses this request only. */
+  #pickIfFree(context: Context): Lease | undefined | null {
+    try {
+      return this.pick(context);
+    } catch (error) {
+      if (!isQuorateError(error, 'overloaded')) throw error;
+      return isQuorateError(error.cause, 'no-node') ? undefined : null;
+    }
+  }
+
+  /** Whether there is a node for which to wait. */
+  #isAnyFull(): boolean {
+    for (const node of this.#full) if (this.wasToldAvailable(node)) return true;
+    return false;
+  }
+}

@@ -1,0 +1,277 @@
+import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { NoNodeError, type Balancer, type Lease, type NodeState } from '../balancer.js';
+import { checkFunction, checkNode, isEmpty, MAX_WEIGHT } from '../checks.js';
+import { LayerOrderError, withAllInside, type Layer } from './layer.js';
+
+/**
+ * How many groups are chosen for a request by their weight or load. Each choice may look at all groups; when so many have no node
+ * to give, most are full, and the rest is tried one after the other.
+ */
+export const MAX_CHOICES = 8;
+
+/** Options of all layers that divide servers into groups. */
+export interface GroupedOptions<Context> {
+  /**
+   * Returns a new balancer without servers for each group. Called when the first server of the group comes, and once at
+   * construction as a test. The balancer must not need a `close`.
+   */
+  readonly make: () => Balancer<Context>;
+}
+
+/**
+ * What layers share that divide nodes into groups, each with a balancer of its own: which node is in which, what was told of
+ * it, and how many of a group can be picked. Around it, it is a balancer like any other.
+ */
+export abstract class Grouped<Key, Context> implements Balancer<Context> {
+  readonly #make: () => Balancer<Context>;
+  /** Stands for those of groups while there are none. */
+  readonly #sample: Balancer<Context>;
+  readonly #groups = new Map<Key, Group<Key, Context>>();
+  /** In the order in which nodes came. */
+  readonly #groupOf = new Map<string, Group<Key, Context>>();
+  /** What part of its weight a node has while it starts slowly: `SlowStart` around says it. @internal */
+  partOf: (node: string) => number = () => 1;
+  /** Grows whenever a node comes or goes. @internal */
+  revision = 0;
+
+  constructor(make: () => Balancer<Context>) {
+    this.#make = make;
+    this.#sample = this.#made();
+    for (const inside of withAllInside(this.#sample)) {
+      const { judgesHealth, remembersNodes } = inside as Partial<Layer>;
+      if (!judgesHealth && !remembersNodes) continue;
+      const [outer, inner] = [new.target.name, inside.constructor.name];
+      const harm = judgesHealth
+        ? `${outer} would not know which servers are out`
+        : 'it would know the sessions of one group only';
+      throw new LayerOrderError(outer, inner, `${harm}; use ${inner} around ${outer}`);
+    }
+  }
+
+  /** Chooses a group, and a server in it. @throws NoNodeError, or an error that servers are full */
+  abstract pick(context: Context): Lease;
+  /** The group of a node. @throws InvalidOptionError if it is none @internal */
+  protected abstract keyOf(node: string): Key;
+  /** Nodes of a group, their weights, or which of them are available have changed. An empty one is gone. @internal */
+  protected abstract changed(group: Group<Key, Context>): void;
+
+  /** In the order in which the first nodes of each came. @internal */
+  protected get groups(): Iterable<Group<Key, Context>> {
+    return this.#groups.values();
+  }
+
+  /** @internal */
+  protected group(key: Key): Group<Key, Context> | undefined {
+    return this.#groups.get(key);
+  }
+
+  /** @internal */
+  protected groupOfNode(node: string): Group<Key, Context> | undefined {
+    return this.#groupOf.get(node);
+  }
+
+  /** A request for a node of this group; or that it is full; or undefined when none can be picked. @internal */
+  protected attempt(group: Group<Key, Context> | undefined, context: Context): Lease | QuorateError | undefined {
+    if (group === undefined || (group.available === 0 && !group.panics)) return undefined;
+    try {
+      return group.balancer.pick(context);
+    } catch (error) {
+      if (isQuorateError(error, 'no-node')) return undefined;
+      if (isQuorateError(error, 'overloaded')) return error;
+      throw error;
+    }
+  }
+
+  /**
+   * A request for a node of the first group that has one.
+   *
+   * @throws NoNodeError, or that one is full if one is
+   * @internal
+   */
+  protected firstOf(groups: Iterable<Group<Key, Context> | undefined>, context: Context): Lease {
+    let full: QuorateError | undefined;
+    for (const group of groups) {
+      const found = this.attempt(group, context);
+      if (isLease(found)) return found;
+      full ??= found;
+    }
+    throw full ?? new NoNodeError(this.#groupOf.size);
+  }
+
+  get nodes(): readonly string[] {
+    return [...this.#groupOf.keys()];
+  }
+
+  stateOf(node: string): NodeState | undefined {
+    return this.#groupOf.get(node)?.stateOf(node);
+  }
+
+  /** The balancers directly inside. @internal */
+  get inside(): readonly Balancer<Context>[] {
+    return [this.#sample, ...Array.from(this.#groups.values(), ({ balancer }) => balancer)];
+  }
+
+  /**
+   * Adds a server, or changes its weight. It moves to another group when the answer to which group it is in has changed.
+   *
+   * @param weight - its share relative to others, from 0. @defaultValue 1
+   * @throws InvalidOptionError
+   */
+  add(node: string, weight = 1): void {
+    checkNode(node, weight);
+    const key = this.keyOf(node);
+    const before = this.#groupOf.get(node);
+    const group = this.#groups.get(key) ?? new Group(key, this.#made());
+    group.add(node, weight, before?.isAvailable(node) ?? true, this.partOf(node));
+    this.#groups.set(key, group);
+    this.#groupOf.set(node, group);
+    if (before === undefined) this.revision++;
+    else if (before !== group) this.#leave(before, node);
+    this.changed(group);
+  }
+
+  remove(node: string): boolean {
+    const group = this.#groupOf.get(node);
+    if (group === undefined) return false;
+    this.#groupOf.delete(node);
+    this.revision++;
+    this.#leave(group, node);
+    return true;
+  }
+
+  setAvailable(node: string, available: boolean): void {
+    const group = this.#groupOf.get(node);
+    if (group?.setAvailable(node, available)) this.changed(group);
+  }
+
+  /** Picks this server if it is available, in whatever group, also with weight 0. */
+  pickNode(node: string): Lease | undefined {
+    const group = this.#groupOf.get(node);
+    return group?.isAvailable(node) ? group.balancer.pickNode(node) : undefined;
+  }
+
+  #leave(group: Group<Key, Context>, node: string): void {
+    group.remove(node);
+    if (group.empty) this.#groups.delete(group.key);
+    this.changed(group);
+  }
+
+  #made(): Balancer<Context> {
+    const balancer = checkFunction('make', this.#make)();
+    if (isEmpty(balancer)) return balancer;
+    const allowed = 'a function that returns a new balancer without servers';
+    throw new InvalidOptionError('make', this.#make, allowed);
+  }
+}
+
+/** Whether something that was found is a request. */
+export function isLease(found: Lease | Error | undefined): found is Lease {
+  return found !== undefined && 'done' in found;
+}
+
+/** What a group was told of a node. */
+interface Told {
+  weight: number;
+  available: boolean;
+  /** How much of a node it is, from 0 to 1, while it starts slowly: in whole 128ths, so that sums are exact. */
+  part: number;
+}
+
+/** Nodes that belong together, the balancer that chooses among them, and how many can be picked. */
+export class Group<Key, Context> {
+  readonly key: Key;
+  readonly balancer: Balancer<Context>;
+  /** Nodes that have a weight. */
+  hosts = 0;
+  /** Those of them that are available. */
+  available = 0;
+  /** How many nodes that is, when those that start slowly count in part. */
+  ready = 0;
+  #panics = false;
+  readonly #told = new Map<string, Told>();
+
+  constructor(key: Key, balancer: Balancer<Context>) {
+    this.key = key;
+    this.balancer = balancer;
+  }
+
+  /** Whether nodes that are not available may be picked as well. */
+  get panics(): boolean {
+    return this.#panics;
+  }
+
+  set panics(panics: boolean) {
+    if (this.#panics === panics) return;
+    this.#panics = panics;
+    for (const [node, { available }] of this.#told) this.balancer.setAvailable(node, available || panics);
+  }
+
+  /** Without any node, whether these have weights or not. */
+  get empty(): boolean {
+    return this.#told.size === 0;
+  }
+
+  /** The nodes that are available and have a weight, in the order in which they came. */
+  *pickable(): Generator<string> {
+    for (const [node, { weight, available }] of this.#told) if (available && weight > 0) yield node;
+  }
+
+  /** Whether no node can be picked, but some with a weight of 0 finish what they have. O(nodes). */
+  get drains(): boolean {
+    return this.available === 0 && [...this.#told.values()].some(({ available }) => available);
+  }
+
+  /** Of the nodes that are available, together. O(nodes): a sum that is kept up to date would drift. */
+  get availableWeight(): number {
+    let sum = 0;
+    for (const { weight, available } of this.#told.values()) if (available) sum += weight;
+    return Math.min(sum, MAX_WEIGHT);
+  }
+
+  /** Whether a node of the group is available. */
+  isAvailable(node: string): boolean {
+    return this.#told.get(node)?.available === true;
+  }
+
+  stateOf(node: string): NodeState | undefined {
+    return this.#told.get(node);
+  }
+
+  /** Adds a node, or changes its weight. Nothing has changed when that is refused. @throws InvalidOptionError */
+  add(node: string, weight: number, available: boolean, part = 1): void {
+    this.balancer.add(node, weight);
+    const before = this.#told.get(node);
+    if (before !== undefined) this.#count(before, -1);
+    const told = { weight, available, part: Math.ceil(128 * part) / 128 };
+    this.#told.set(node, told);
+    this.#count(told, 1);
+    this.balancer.setAvailable(node, available || this.#panics);
+  }
+
+  remove(node: string): void {
+    const told = this.#told.get(node);
+    if (told === undefined) return;
+    this.#count(told, -1);
+    this.#told.delete(node);
+    this.balancer.remove(node);
+  }
+
+  /** Returns whether that is news. */
+  setAvailable(node: string, available: boolean): boolean {
+    const told = this.#told.get(node);
+    if (told === undefined || told.available === available) return false;
+    this.#count(told, -1);
+    told.available = available;
+    this.#count(told, 1);
+    this.balancer.setAvailable(node, available || this.#panics);
+    return true;
+  }
+
+  #count({ weight, available, part }: Told, by: 1 | -1): void {
+    if (weight === 0) return;
+    this.hosts += by;
+    if (!available) return;
+    this.available += by;
+    this.ready += by * part;
+  }
+}

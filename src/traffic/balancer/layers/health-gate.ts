@@ -1,0 +1,93 @@
+import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { HealthSource } from '../../health/health-source.js';
+import type { Balancer } from '../balancer.js';
+import { Layer, withAllInside } from './layer.js';
+import type { OutlierEjection } from './outlier-ejection.js';
+
+/** Options of {@link HealthGate}. */
+export interface HealthGateOptions {
+  /** Says which servers are healthy, such as `HealthChecks`. @defaultValue none: call `setHealthy` */
+  readonly source?: HealthSource;
+  /**
+   * Whether a server that is found healthy again after a failure returns at once, although `OutlierEjection` has taken it
+   * out.
+   *
+   * @defaultValue true: its requests failed while it was down
+   */
+  readonly endsEjections?: boolean;
+}
+
+/**
+ * Gives no requests to unhealthy servers. A `source` such as `HealthChecks` says which these are, or you do by
+ * `setHealthy`. A server that you have drained by `setAvailable` stays drained when it is found healthy.
+ *
+ * Put it around groups (`PriorityLevels` and others). For failures of requests use `OutlierEjection`.
+ */
+export class HealthGate<Context = void> extends Layer<Context> implements Disposable {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'HealthGate';
+  }
+
+  /** @internal */
+  override readonly judgesHealth = true;
+  readonly #unhealthy = new Set<string>();
+  readonly #source: HealthSource | undefined;
+  readonly #endsEjections: boolean;
+  readonly #unsubscribe: readonly ((() => void) | undefined)[];
+
+  /** @throws InvalidOptionError */
+  constructor(inner: Balancer<Context>, options: HealthGateOptions = {}) {
+    super(inner);
+    checkOptionKeys('HealthGate', options, 'source endsEjections');
+    const { source, endsEjections = true } = checkOptions('options', options);
+    this.#source = source;
+    this.#endsEjections = checkBoolean('endsEjections', endsEjections);
+    this.#unsubscribe = [
+      source?.subscribe((node, healthy) => this.setHealthy(node, healthy)),
+      source?.onRecovery?.((node) => this.#endEjection(node)),
+    ];
+  }
+
+  /** Says whether a server is healthy. Ignored for unknown servers. */
+  setHealthy(node: string, healthy: boolean): void {
+    const recovers = healthy && this.#unhealthy.delete(node);
+    if (!healthy && this.has(node)) this.#unhealthy.add(node);
+    this.tell(node);
+    if (recovers) this.#endEjection(node);
+  }
+
+  /** Whether a server is healthy. Unknown ones are. */
+  isHealthy(node: string): boolean {
+    return !this.#unhealthy.has(node);
+  }
+
+  /** Stops following the source. The last state stays. May be called twice. */
+  close(): void {
+    for (const unsubscribe of this.#unsubscribe) unsubscribe?.();
+  }
+
+  /** The same as {@link HealthGate.close}. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Whether the layer that ejects is inside this one or around it. */
+  #endEjection(node: string): void {
+    if (!this.#endsEjections) return;
+    this.onRecovery?.(node);
+    for (const inside of withAllInside(this.inner)) (inside as Partial<OutlierEjection>).endEjection?.(node);
+  }
+
+  protected override added(node: string): void {
+    if (this.#source?.isHealthy(node) === false) this.#unhealthy.add(node);
+  }
+
+  protected override removed(node: string): void {
+    this.#unhealthy.delete(node);
+  }
+
+  protected override allows(node: string): boolean {
+    return !this.#unhealthy.has(node);
+  }
+}

@@ -1,0 +1,166 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { deferred, watchLimit } from '../../../base/waiting/index.js';
+import type { RetryBudget } from '../../resilience/retry-budget.js';
+import { isSameEverywhere } from '../../resilience/verdict.js';
+import type { Balancer, Lease } from '../balancer.js';
+import type { HttpRequest } from '../keys/http-request.js';
+import {
+  ABORTED,
+  ANSWERED,
+  attemptOf,
+  beginAttempts,
+  withContext,
+  type AttemptNodes,
+  type CookieSend,
+  type Send,
+} from './attempts.js';
+import type { CookieSessions } from './sessions/cookie-sessions.js';
+
+/** Options of {@link hedged}. */
+export interface HedgeOptions {
+  /** Confirms that it does no harm to send the request twice. */
+  readonly idempotent: true;
+  /**
+   * Limits hedges and retries, for all requests to the same servers together.
+   *
+   * @defaultValue one for each balancer, with the defaults of `RetryBudget`
+   */
+  readonly budget?: RetryBudget;
+  /**
+   * When a second attempt is made if there is no answer yet. Choose what 95 % of the requests do not reach, so that one in
+   * twenty is hedged.
+   */
+  readonly delayMs: number;
+  /** How often a request is sent at most. @defaultValue 2 */
+  readonly maxAttempts?: number;
+  /** Ends all attempts when it aborts. */
+  readonly signal?: AbortSignal | undefined;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/**
+ * Sends a request to a server, and to another one when the first has not answered after `delayMs`, or has failed. The first
+ * answer counts, and the other attempts are aborted (Dean & Barroso 2013, "The Tail at Scale"). It makes the slowest
+ * requests quicker for little more load.
+ *
+ * Only for idempotent requests, and while not all servers are slow. Takes the same arguments as `retrying`.
+ *
+ * @param send - rejects when the server is at fault
+ * @throws what the last attempt rejects with when all do; NoNodeError; the reason of the signal; InvalidOptionError
+ */
+export function hedged<Context, T>(
+  balancer: Balancer<Context>,
+  context: Context,
+  send: Send<T>,
+  options: HedgeOptions,
+): Promise<T>;
+export function hedged<T>(balancer: Balancer, send: Send<T>, options: HedgeOptions): Promise<T>;
+export function hedged<Context, T>(
+  sessions: CookieSessions<Context>,
+  request: Context | Pick<HttpRequest, 'headers'>,
+  send: CookieSend<T>,
+  options: HedgeOptions,
+): Promise<T>;
+export async function hedged<Context, T>(
+  balancer: Balancer<Context> | CookieSessions<Context>,
+  ...call: readonly unknown[]
+): Promise<T> {
+  const [context, send, options] = withContext(call) as [Context, Send<T>, HedgeOptions];
+  checkOptions('options', options, 'an object with a delayMs');
+  checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts signal clock');
+  const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
+  const nodes = beginAttempts(balancer, context, send, options, 2);
+  const { maxAttempts } = nodes.rules;
+  return new Hedge(nodes, { send, delayMs, maxAttempts, mayRepeat: (error) => !isSameEverywhere(error) }).run();
+}
+
+/** How a {@link Hedge} sends. */
+interface Hedging<T> {
+  readonly send: Send<T>;
+  readonly delayMs: number;
+  /** How many attempts it makes, also of those that do not count. */
+  readonly maxAttempts: number;
+  /** Whether it is useful to send the request again after this error. */
+  readonly mayRepeat: (error: unknown) => boolean;
+}
+
+/** One request whose attempts overlap. */
+export class Hedge<Context, T> {
+  readonly #nodes: AttemptNodes<Context>;
+  readonly #hedging: Hedging<T>;
+  readonly #underWay = new Set<AbortController>();
+  readonly #answer = deferred<T>();
+  #attempts = 0;
+  #ended = false;
+  #stopTimer: Cancel = () => {};
+
+  constructor(nodes: AttemptNodes<Context>, hedging: Hedging<T>) {
+    this.#nodes = nodes;
+    this.#hedging = hedging;
+  }
+
+  async run(): Promise<T> {
+    const { clock, signal } = this.#nodes.rules;
+    const first = await this.#nodes.acquireNext();
+    this.#nodes.dropIfAborted(first);
+    const unwatch = watchLimit(
+      { clock, signal },
+      () => {},
+      (reason) => this.#fail(reason),
+    );
+    this.#begin(first);
+    return this.#answer.promise.finally(unwatch);
+  }
+
+  /** The delay counts from here: what waits for a node is not helped by waiting twice. */
+  #begin(lease: Lease): void {
+    this.#stopTimer();
+    const hedge = (): void => void this.#beginAnother(() => this.#nodes.tryUntried());
+    this.#stopTimer = this.#nodes.rules.clock.after(this.#hedging.delayMs, hedge);
+    this.#attempt(lease, ++this.#attempts).catch((error: unknown) => this.#fail(error)); // of the balancer
+  }
+
+  #beginAnother(pick: () => Lease | undefined): boolean {
+    const lease = this.#attempts < this.#hedging.maxAttempts ? this.#nodes.another(pick) : undefined;
+    if (lease !== undefined) this.#begin(lease);
+    return lease !== undefined;
+  }
+
+  async #attempt(lease: Lease, attempt: number): Promise<void> {
+    const controller = new AbortController();
+    this.#underWay.add(controller);
+    let value: T;
+    try {
+      value = await this.#hedging.send(lease.node, attemptOf(lease, attempt, controller.signal));
+    } catch (error) {
+      this.#underWay.delete(controller);
+      return this.#failed(lease, error, attempt === 1);
+    }
+    this.#underWay.delete(controller);
+    lease.done(this.#ended ? ABORTED : ANSWERED);
+    this.#answer.resolve(value);
+    this.#end();
+  }
+
+  #failed(lease: Lease, error: unknown, isFirst: boolean): void {
+    const { signal, isAnswer } = this.#nodes.rules;
+    if (this.#ended && signal?.aborted !== true) return lease.done(ABORTED); // another attempt was quicker
+    this.#nodes.failed(lease, error, isFirst);
+    if (this.#ended || (this.#hedging.mayRepeat(error) && this.#beginAnother(() => this.#nodes.tryAny()))) return;
+    if (this.#underWay.size === 0 || isAnswer?.(error) === true) this.#fail(error);
+  }
+
+  #fail(error: unknown): void {
+    this.#answer.reject(error);
+    this.#end();
+  }
+
+  #end(): void {
+    this.#ended = true;
+    this.#stopTimer();
+    for (const controller of this.#underWay)
+      controller.abort(new Error('another attempt has answered, or the caller gave up'));
+  }
+}

@@ -1,0 +1,187 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { Balancer, Lease, NodeState } from '../balancer.js';
+import { checkEmpty, checkNode } from '../checks.js';
+
+/** What a layer was told of a node. */
+interface Told {
+  weight: number;
+  available: boolean;
+  /** The weight that was passed on. */
+  passedOn: number;
+}
+
+/**
+ * A balancer around another one. It passes on what it is told about servers, except what it knows better: a server can be
+ * picked when every layer allows it, and its weight is multiplied by the factor of each. Add servers to the outermost
+ * layer.
+ *
+ * Extend it for layers of your own: override the `protected` methods, and call `tell` when their answers change.
+ *
+ * @typeParam Context - as of the balancer inside
+ */
+export abstract class Layer<Context = void> implements Balancer<Context> {
+  /** The balancer inside. */
+  protected readonly inner: Balancer<Context>;
+  /** Whether a node that this layer lets be picked again has been unwell meanwhile, not only full, or not wanted. @internal */
+  readonly judgesHealth: boolean = false;
+  /** Whether it remembers which node a request belongs to, of all that there are. @internal */
+  readonly remembersNodes: boolean = false;
+  /**
+   * Set while a node is picked for a further attempt of a request, which may be given up for an earlier one: what is remembered of
+   * the request changes when the attempt is answered, not now. Only in layers that remember nodes. @internal
+   */
+  isFurtherAttempt = false;
+  /** Called when it has passed on something of a node. @internal */
+  onTold: (() => void) | undefined;
+  /** Called when a server has proved that it is healthy again, if the layer knows that. @internal */
+  onRecovery: ((node: string) => void) | undefined;
+  readonly #told = new Map<string, Told>();
+
+  /** @param inner - without servers: add them to the outermost layer @throws InvalidOptionError */
+  constructor(inner: Balancer<Context>) {
+    const allowed = 'an empty balancer: create it without servers, and add them to the outermost layer';
+    this.inner = checkEmpty('inner', inner, allowed);
+  }
+
+  /** Whether this layer lets the server be picked. @defaultValue `true` */
+  protected allows(_node: string): boolean {
+    return true;
+  }
+
+  /** The factor by which this layer multiplies the weight of the server, from 0. @defaultValue 1 */
+  protected factor(_node: string): number {
+    return 1;
+  }
+
+  /** A server was added. Its weight and availability follow. */
+  protected added(_node: string): void {}
+
+  /** A server was removed. */
+  protected removed(_node: string): void {}
+
+  /** A server became available or unavailable; this is passed on afterwards. */
+  protected availabilityChanged(_node: string, _available: boolean): void {}
+
+  /** Does what is due by now; called before each request. @internal */
+  update(): void {}
+
+  /** Changes a lease before the caller gets it, for instance to learn how it ends. */
+  protected given(lease: Lease): Lease {
+    return lease;
+  }
+
+  /** Whether a server is there. */
+  protected has(node: string): boolean {
+    return this.#told.has(node);
+  }
+
+  /** Whether a server is available and has a weight, as this layer was told. */
+  protected wasToldAvailable(node: string): boolean {
+    const told = this.#told.get(node);
+    return told !== undefined && told.available && told.weight > 0;
+  }
+
+  /** Passes on weight and availability of a server. Ignored for unknown servers. */
+  protected tell(node: string): void {
+    const told = this.#told.get(node);
+    if (told === undefined) return;
+    const weight = told.weight * this.factor(node);
+    if (weight !== told.passedOn) this.#passOn(node, told, weight);
+    this.inner.setAvailable(node, told.available && this.allows(node));
+    this.onTold?.();
+  }
+
+  #passOn(node: string, told: Told, weight: number): void {
+    this.inner.add(node, weight);
+    told.passedOn = weight;
+  }
+
+  get nodes(): readonly string[] {
+    return [...this.#told.keys()];
+  }
+
+  stateOf(node: string): NodeState | undefined {
+    return this.#told.get(node);
+  }
+
+  /** Grows whenever a node comes or goes; undefined when the balancer inside does not say it. @internal */
+  get revision(): number | undefined {
+    return (this.inner as Partial<Layer>).revision;
+  }
+
+  /** The balancers directly inside. @internal */
+  get inside(): readonly Balancer<Context>[] {
+    return [this.inner];
+  }
+
+  add(node: string, weight = 1): void {
+    checkNode(node, weight);
+    const told = this.#told.get(node);
+    if (told !== undefined) {
+      this.#passOn(node, told, weight * this.factor(node));
+      told.weight = weight;
+      return;
+    }
+    this.inner.add(node, weight);
+    this.#told.set(node, { weight, available: true, passedOn: weight });
+    this.added(node);
+    this.tell(node);
+  }
+
+  remove(node: string): boolean {
+    if (!this.#told.delete(node)) return false;
+    this.inner.remove(node);
+    this.removed(node);
+    return true;
+  }
+
+  setAvailable(node: string, available: boolean): void {
+    const told = this.#told.get(node);
+    if (told === undefined || told.available === available) return;
+    told.available = available;
+    this.availabilityChanged(node, available);
+    this.tell(node);
+  }
+
+  pick(context: Context): Lease {
+    this.update();
+    return this.given(this.inner.pick(context));
+  }
+
+  pickNode(node: string): Lease | undefined {
+    this.update();
+    const lease = this.inner.pickNode(node);
+    return lease && this.given(lease);
+  }
+}
+
+/** A balancer and all that are within it, from outside to inside. */
+export function* withAllInside<Context>(balancer: Balancer<Context>): Generator<Balancer<Context>> {
+  yield balancer;
+  const inside = (balancer as Partial<Layer<Context>>).inside ?? [];
+  for (const inner of inside) yield* withAllInside(inner);
+}
+
+/** A layer is inside the wrong one. Code `layer-order`: the message says what to do. */
+export class LayerOrderError extends QuorateError {
+  static override get name(): string {
+    return 'LayerOrderError';
+  }
+
+  constructor(outer: string, inner: string, reason: string) {
+    super('layer-order', `${inner} cannot be inside ${outer}: ${reason}`);
+  }
+}
+
+/** A class, also an abstract one. */
+type Class = abstract new (...values: never[]) => Balancer<never>;
+
+/**
+ * Refuses a balancer of some kind within a layer.
+ *
+ * @throws LayerOrderError
+ */
+export function refuseInside(outer: Class, balancer: Balancer<never>, refused: Class, reason: string): void {
+  for (const inside of withAllInside(balancer))
+    if (inside instanceof refused) throw new LayerOrderError(outer.name, inside.constructor.name, reason);
+}

@@ -1,0 +1,36 @@
+import { checkList } from '../../../base/core/options.js';
+import type { Balancer, Lease } from '../balancer.js';
+import { checkBalancer } from '../checks.js';
+import { Members, type Member } from '../members.js';
+import { withAllInside, type Layer } from './layer.js';
+
+/**
+ * Picks a server other than these, for a request that failed there. Hashing goes on to the next preferred server.
+ * O(servers), so not for every request.
+ *
+ * @throws NoNodeError when there is no other
+ */
+export function pickExcept<Context>(balancer: Balancer<Context>, context: Context, except: Iterable<string>): Lease;
+export function pickExcept(balancer: Balancer, except: Iterable<string>): Lease;
+export function pickExcept<Context>(
+  balancer: Balancer<Context>,
+  ...call: [Iterable<string>] | [Context, Iterable<string>]
+): Lease {
+  const [context, except] = (call.length === 1 ? [undefined, call[0]] : call) as [Context, Iterable<string>];
+  const closing = checkList('except', except, 'names');
+  const within = [...withAllInside(checkBalancer('balancer', balancer, 'pick'))];
+  // Layers do what is due first, for instance take back who was ejected: done in the pick, that would open what is closed now.
+  for (const inside of within) (inside as Partial<Layer>).update?.();
+  const closed: [Balancer<Context>, string][] = [];
+  for (const inside of within) {
+    if (!(inside instanceof Members)) continue;
+    for (const node of closing)
+      if ((inside as Members<Member, Context>).memberOf(node)?.available) closed.push([inside, node]);
+  }
+  for (const [strategy, node] of closed) strategy.setAvailable(node, false);
+  try {
+    return balancer.pick(context);
+  } finally {
+    for (const [strategy, node] of closed) strategy.setAvailable(node, true);
+  }
+}

@@ -1,0 +1,151 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { systemRandom } from '../../../base/core/system.js';
+import type { Lease } from '../balancer.js';
+import { checkFunction, draw } from '../checks.js';
+import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
+import { checkOverprovisioning } from './priority-loads.js';
+
+/** Options of {@link PreferLocal}. */
+export interface PreferLocalOptions<Context = void> extends GroupedOptions<Context> {
+  /** The zone of this client. */
+  readonly zone: string;
+  /** The zone of a server. Called when it is added. */
+  readonly zoneOf: (node: string) => string;
+  /**
+   * How much more load a zone can take than its own, from 1. All requests stay in the zone while at least 1 /
+   * `overprovisioning` of it is available.
+   *
+   * @defaultValue 1.4, as in Envoy
+   */
+  readonly overprovisioning?: number;
+  /**
+   * The part of all clients that is in this zone, from 0 to 1. Set it when zones have unequal numbers of clients, so that
+   * none is overloaded.
+   *
+   * @defaultValue none: each zone can take the requests of its own clients
+   */
+  readonly localShareOfClients?: number;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+}
+
+/**
+ * Prefers servers of the client's own zone while enough of them are available. This part of the requests stays there, and
+ * the rest goes to other zones by available weight:
+ *
+ *     min(1, overprovisioning * available servers of the zone / its servers,
+ *            weight available in the zone / weight available anywhere / localShareOfClients)
+ *
+ * So of 4 local servers 3 are enough for all requests; 2 keep 70 % and one 35 %.
+ *
+ * Not for zones with very few servers, where one that is down is much of the zone. When the chosen zone has no free server
+ * others are tried.
+ *
+ * One random number and a look at the zones; O(servers) at the first pick after a change.
+ */
+export class PreferLocal<Context = void> extends Grouped<string, Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'PreferLocal';
+  }
+
+  readonly #zone: string;
+  readonly #zoneOf: (node: string) => string;
+  readonly #overprovisioning: number;
+  readonly #localShareOfClients: number;
+  readonly #random: () => number;
+  #stale = true;
+  #localShare = 0;
+  /** With the weights that are available there. */
+  #others = new Map<Group<string, Context>, number>();
+
+  /** @throws InvalidOptionError, LayerOrderError */
+  constructor(options: PreferLocalOptions<Context>) {
+    checkOptionKeys('PreferLocal', options, 'make zone zoneOf overprovisioning localShareOfClients random');
+    checkOptions('options', options, 'an object with make, zone and zoneOf');
+    const { make, zone, zoneOf, overprovisioning, localShareOfClients = 0, random = systemRandom } = options;
+    super(make);
+    if (typeof zone !== 'string') throw new InvalidOptionError('zone', zone, 'a name');
+    this.#zone = zone;
+    this.#zoneOf = checkFunction('zoneOf', zoneOf);
+    this.#overprovisioning = checkOverprovisioning(overprovisioning);
+    const range = { min: 0, max: 1, integer: false };
+    this.#localShareOfClients = checkNumber('localShareOfClients', localShareOfClients, range);
+    this.#random = checkFunction('random', random);
+  }
+
+  /** The part of the requests that stays in the zone, from 0 to 1. */
+  get localShare(): number {
+    this.#refresh();
+    return this.#localShare;
+  }
+
+  /** Chooses a zone, and a server in it. @throws NoNodeError, OverloadedError when servers are full */
+  pick(context: Context): Lease {
+    this.#refresh();
+    const drawn = draw(this.#random);
+    const share = this.#localShare;
+    const zone = drawn < share ? this.group(this.#zone) : byWeight(this.#others, (drawn - share) / (1 - share));
+    const found = this.attempt(zone, context);
+    return isLease(found) ? found : this.firstOf(this.#inTurn(), context);
+  }
+
+  /** @internal */
+  protected keyOf(node: string): string {
+    const zone = this.#zoneOf(node);
+    if (typeof zone !== 'string') throw new InvalidOptionError(`zone of ${node}`, zone, 'a name');
+    return zone;
+  }
+
+  /** @internal */
+  protected changed(): void {
+    this.#stale = true;
+  }
+
+  #refresh(): void {
+    if (!this.#stale) return;
+    this.#stale = false;
+    this.#others = new Map();
+    for (const group of this.groups)
+      if (group.key !== this.#zone && group.available > 0) this.#others.set(group, group.availableWeight);
+    this.#localShare = this.#localShareOf(this.group(this.#zone));
+  }
+
+  #localShareOf(local: Group<string, Context> | undefined): number {
+    if (local === undefined || local.available === 0) return 0;
+    if (this.#others.size === 0) return 1;
+    const weight = local.availableWeight;
+    let total = weight;
+    for (const other of this.#others.values()) total += other;
+    const healthy = (this.#overprovisioning * local.ready) / local.hosts;
+    // Without a share of clients the last one is infinite.
+    return Math.min(1, healthy, weight / total / this.#localShareOfClients);
+  }
+
+  /** The local zone, then others as they are drawn, then the rest. */
+  *#inTurn(): Generator<Group<string, Context> | undefined> {
+    yield this.group(this.#zone);
+    const left = new Map(this.#others);
+    for (let drawn = 0; drawn < MAX_CHOICES && left.size > 0; drawn++) {
+      const zone = byWeight(left, draw(this.#random))!;
+      left.delete(zone);
+      yield zone;
+    }
+    yield* left.keys();
+  }
+}
+
+/** Who is at a place from 0 to 1 when each is as wide as its weight; of those with a weight. */
+function byWeight<T>(weights: ReadonlyMap<T, number>, place: number): T | undefined {
+  let total = 0;
+  for (const weight of weights.values()) total += weight;
+  let at = place * total;
+  let last: T | undefined;
+  for (const [item, weight] of weights) {
+    last = item;
+    at -= weight;
+    if (at < 0) return item;
+  }
+  return last; // by rounding
+}

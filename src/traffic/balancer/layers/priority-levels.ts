@@ -1,0 +1,115 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { systemRandom } from '../../../base/core/system.js';
+import type { Lease } from '../balancer.js';
+import { checkFunction, draw } from '../checks.js';
+import { Grouped, isLease, type Group, type GroupedOptions } from './grouped.js';
+import { refuseInside } from './layer.js';
+import { checkOverprovisioning, divideLoad, type LoadDivision, type PriorityLoadsOptions } from './priority-loads.js';
+
+/** Options of {@link PriorityLevels}. */
+export interface PriorityLevelsOptions<Context = void> extends GroupedOptions<Context>, PriorityLoadsOptions {
+  /** The level of a server, from 0, which is preferred most. There may be gaps. Called when the server is added. */
+  readonly priorityOf: (node: string) => number;
+  /**
+   * A level of which a smaller part than this is available uses all its servers, if all levels together cannot take the
+   * load. 0 for never.
+   *
+   * @defaultValue 0.5, as in Envoy: the other half would get twice its load, and fail as well
+   */
+  readonly panicThreshold?: number;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+}
+
+/** The state of a level. */
+export interface PriorityLevel {
+  /** As `priorityOf` has it. */
+  readonly priority: number;
+  /** How many servers have a weight. */
+  readonly hosts: number;
+  /** How many of these are available. */
+  readonly available: number;
+  /** The percentage of the requests that it gets, a whole number. */
+  readonly load: number;
+  /** Whether it uses all its servers. */
+  readonly panics: boolean;
+}
+
+/**
+ * Servers in levels, such as regions: the next level helps when the ones before it have too few healthy servers, as in
+ * Envoy. A level gets all requests while 1 / 1.4 of it is available, and 70 % with a half; `priorityLoads` has the formula.
+ *
+ * When all levels together cannot take the load, a level of which less than half is available **panics**: it uses all its
+ * servers, since the health checks may be wrong. In panic `setAvailable(node, false)` does not keep requests away: use
+ * weight 0, which also keeps sessions, or remove the server.
+ *
+ * Each level must be able to take the load of another. For a few spare servers use `Backups`. Put `HealthGate` and other
+ * layers of health around it.
+ *
+ * One random number and the pick of the level; O(levels log levels) a change.
+ */
+export class PriorityLevels<Context = void> extends Grouped<number, Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'PriorityLevels';
+  }
+
+  readonly #priorityOf: (node: string) => number;
+  readonly #overprovisioning: number;
+  readonly #panicThreshold: number;
+  readonly #random: () => number;
+  /** Those with hosts, in order of priority. */
+  #levels: readonly Group<number, Context>[] = [];
+  #division: LoadDivision = { loads: [], panics: [] };
+
+  /** @throws InvalidOptionError, LayerOrderError */
+  constructor(options: PriorityLevelsOptions<Context>) {
+    checkOptionKeys('PriorityLevels', options, 'make priorityOf overprovisioning panicThreshold random');
+    checkOptions('options', options, 'an object with make and priorityOf');
+    const { make, priorityOf, overprovisioning, panicThreshold = 0.5, random = systemRandom } = options;
+    super(make);
+    this.#priorityOf = checkFunction('priorityOf', priorityOf);
+    this.#overprovisioning = checkOverprovisioning(overprovisioning);
+    this.#panicThreshold = checkNumber('panicThreshold', panicThreshold, { min: 0, max: 1, integer: false });
+    this.#random = checkFunction('random', random);
+    for (const made of this.inside)
+      refuseInside(PriorityLevels, made, PriorityLevels, 'one of them can have all levels; number them by priorityOf');
+  }
+
+  /** All levels that have servers, the most preferred first. O(levels). */
+  get levels(): readonly PriorityLevel[] {
+    return this.#levels.map(({ key, hosts, available, panics }, i) => {
+      return { priority: key, hosts, available, load: this.#division.loads[i]!, panics };
+    });
+  }
+
+  /** Chooses a level, and a server in it. @throws NoNodeError, OverloadedError when servers are full */
+  pick(context: Context): Lease {
+    const found = this.attempt(this.#draw(), context);
+    return isLease(found) ? found : this.firstOf(this.#levels, context);
+  }
+
+  /** @internal */
+  protected keyOf(node: string): number {
+    return checkNumber(`priority of ${node}`, this.#priorityOf(node), { min: 0 });
+  }
+
+  // At once and not with the next pick: panic makes nodes available that `pickExcept` may have closed for that pick.
+  /** @internal */
+  protected changed(): void {
+    this.#levels = Array.from(this.groups)
+      .filter(({ hosts }) => hosts > 0)
+      .sort((a, b) => a.key - b.key);
+    this.#division = divideLoad(this.#levels, this.#overprovisioning, this.#panicThreshold);
+    this.#levels.forEach((level, i) => (level.panics = this.#division.panics[i]!));
+  }
+
+  #draw(): Group<number, Context> | undefined {
+    let at = 100 * draw(this.#random);
+    for (let i = 0; i < this.#levels.length; i++) {
+      at -= this.#division.loads[i]!;
+      if (at < 0) return this.#levels[i];
+    }
+    return undefined;
+  }
+}

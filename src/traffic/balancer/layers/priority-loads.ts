@@ -1,0 +1,90 @@
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
+import type { Group } from './grouped.js';
+
+/** Options of {@link priorityLoads}. */
+export interface PriorityLoadsOptions {
+  /**
+   * How much more load a level can take than its own, from 1. It gets its full load while at least 1 / `overprovisioning`
+   * of it is healthy.
+   *
+   * @defaultValue 1.4, as in Envoy: a level bears the loss of 28 % of its servers
+   */
+  readonly overprovisioning?: number;
+}
+
+/** How load is divided among levels, in their order. */
+export interface LoadDivision {
+  /** Whole percentages that are 100 together; all 0 if nothing is healthy. */
+  readonly loads: readonly number[];
+  /** Which levels use all of their nodes. */
+  readonly panics: readonly boolean[];
+}
+
+/**
+ * The percentage of the requests that each priority level gets, the most preferred first, as Envoy documents it ("Priority
+ * levels"): a level can take 100 `overprovisioning` times its healthy part, up to 100; the next levels take the rest. All
+ * are 0 when no level is healthy.
+ *
+ * Shows what `PriorityLevels` would do. O(levels).
+ *
+ * @param healthShares - the healthy part of each level, from 0 to 1
+ * @throws InvalidOptionError
+ */
+export function priorityLoads(healthShares: readonly number[], options: PriorityLoadsOptions = {}): readonly number[] {
+  checkOptionKeys('priorityLoads', options, 'overprovisioning');
+  const overprovisioning = checkOverprovisioning(options.overprovisioning);
+  healthShares.forEach((share, level) =>
+    checkNumber(`healthShares[${level}]`, share, { min: 0, max: 1, integer: false }),
+  );
+  const healths = healthShares.map((share) => healthOf(share, overprovisioning));
+  return percentages(healths, Math.min(100, sum(healths)));
+}
+
+/**
+ * The loads of levels and who panics: with less than `panicThreshold` of it available a level uses all of its nodes, as long
+ * as the healths of all levels together are below 100. When all panic they share by numbers of nodes.
+ */
+export function divideLoad(
+  levels: readonly Pick<Group<number, never>, 'hosts' | 'available' | 'ready'>[],
+  overprovisioning: number,
+  panicThreshold: number,
+): LoadDivision {
+  const healthsOf = (which: 'available' | 'ready'): number[] =>
+    levels.map(({ [which]: count, hosts }) => healthOf(count / hosts, overprovisioning));
+  const isHealthy = sum(healthsOf('available')) >= 100;
+  const panics = levels.map(({ available, hosts }) => !isHealthy && available / hosts < panicThreshold);
+  const healths = healthsOf('ready');
+  const health = Math.min(100, sum(healths));
+  if (!panics.every(Boolean)) return { loads: percentages(healths, health), panics };
+  const hosts = levels.map((level) => level.hosts);
+  return { loads: percentages(hosts, sum(hosts)), panics };
+}
+
+/** @throws InvalidOptionError */
+export function checkOverprovisioning(overprovisioning = 1.4): number {
+  return checkNumber('overprovisioning', overprovisioning, { min: 1, integer: false });
+}
+
+/** A whole number from 0 to 100. */
+function healthOf(share: number, overprovisioning: number): number {
+  // A little more, lest what is whole falls below by the rounding of numbers; with fewer than a billion nodes nothing else is
+  // that close.
+  return Math.min(100, Math.floor(100 * overprovisioning * share + 1e-9));
+}
+
+/** Divides 100 among levels in order: each gets the part that it has of the total, as long as something is left. */
+function percentages(parts: readonly number[], total: number): number[] {
+  let left = 100;
+  const loads = parts.map((part) => {
+    const load = part === 0 ? 0 : Math.min(left, Math.round((100 * part) / total));
+    left -= load;
+    return load;
+  });
+  const first = parts.findIndex((part) => part > 0);
+  if (first !== -1) loads[first]! += left;
+  return loads;
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b, 0);
+}

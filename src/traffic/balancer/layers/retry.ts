@@ -1,0 +1,87 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { whileHeld } from '../../../base/waiting/index.js';
+import { isSafeToRepeat, type RepeatRules } from '../../resilience/calls/repeating.js';
+import type { RetryBudget } from '../../resilience/retry-budget.js';
+import type { Balancer } from '../balancer.js';
+import type { HttpRequest } from '../keys/http-request.js';
+import { attemptOf, beginAttempts, withContext, type CookieSend, type Send } from './attempts.js';
+import type { CookieSessions } from './sessions/cookie-sessions.js';
+
+/** Options of {@link retrying}. */
+export interface RetryOptions extends RepeatRules {
+  /**
+   * Limits retries, for all requests to the same servers together.
+   *
+   * @defaultValue one for each balancer, with the defaults of `RetryBudget`
+   */
+  readonly budget?: RetryBudget;
+  /** How often a request is sent at most. @defaultValue 3 */
+  readonly maxAttempts?: number;
+  /** Returns false for errors that other servers would give, too. @defaultValue always true */
+  readonly isRetryable?: (error: unknown) => boolean;
+  /**
+   * Waits from half to all of this before the second attempt, and twice as long before each further one.
+   *
+   * @defaultValue 0
+   */
+  readonly backoffMs?: number;
+  /** The longest such wait. @defaultValue 1000 */
+  readonly maxBackoffMs?: number;
+  /** Called for each attempt that failed and is followed by another one. */
+  readonly onRetry?: (node: string, error: unknown, attempt: number) => void;
+  /** Gives up when it aborts, once the current attempt has ended. */
+  readonly signal?: AbortSignal | undefined;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+const KEYS = 'idempotent wasNotDone budget maxAttempts isRetryable backoffMs maxBackoffMs onRetry signal random clock';
+
+/**
+ * Sends a request to a server, and when that fails to others, if it is safe and the budget allows it. The balancer learns
+ * how each attempt ended.
+ *
+ * `retrying(balancer, send)`, with a context for strategies that need one: `retrying(balancer, key, send)`. With
+ * `CookieSessions` pass the request: `retrying(sessions, request, (node, { forward, respond }) =>
+ * ...)`. When servers are slow rather than broken use `hedged`.
+ *
+ * @param send - rejects when the server is at fault
+ * @throws what the last attempt rejects with; NoNodeError; the reason of the signal; InvalidOptionError
+ */
+export function retrying<Context, T>(
+  balancer: Balancer<Context>,
+  context: Context,
+  send: Send<T>,
+  options?: RetryOptions,
+): Promise<T>;
+export function retrying<T>(balancer: Balancer, send: Send<T>, options?: RetryOptions): Promise<T>;
+export function retrying<Context, T>(
+  sessions: CookieSessions<Context>,
+  request: Context | Pick<HttpRequest, 'headers'>,
+  send: CookieSend<T>,
+  options?: RetryOptions,
+): Promise<T>;
+export async function retrying<Context, T>(
+  balancer: Balancer<Context> | CookieSessions<Context>,
+  ...call: readonly unknown[]
+): Promise<T> {
+  const [context, send, options = {}] = withContext(call) as [Context, Send<T>, RetryOptions?];
+  checkOptionKeys('retrying', checkOptions('options', options), KEYS);
+  const { onRetry, random, isRetryable = () => true } = options;
+  const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
+  const maxBackoffMs = checkNumber('maxBackoffMs', options.maxBackoffMs ?? 1000, { min: 0, integer: false });
+  const nodes = beginAttempts(balancer, context, send, options, 3);
+  const { clock, signal } = nodes.rules;
+  const answer = nodes.run({
+    send: (lease, attempt) => send(lease.node, attemptOf(lease, attempt, signal ?? new AbortController().signal)),
+    mayRepeat: (error) => isSafeToRepeat(error, options) && isRetryable(error),
+    backoffMs,
+    maxBackoffMs,
+    random,
+    onRetry,
+  });
+  return whileHeld(clock, answer);
+}

@@ -1,0 +1,129 @@
+import { InvalidOptionError } from '../../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { checkToken } from '../../keys/http-request.js';
+import type { Signer } from './cookie-token.js';
+import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.js';
+
+/**
+ * Who sets the cookie, as in HAProxy. `insert`: the balancer sets its own. `rewrite`: the application sets one, and the
+ * balancer replaces its value. `prefix`: the balancer puts its value before that of the application, which does not see it.
+ */
+export type CookieMode = 'insert' | 'rewrite' | 'prefix';
+
+/** Options of `CookieSessions`. Some are for mode `insert` only, and throw in others. */
+export interface CookieSessionsOptions {
+  /** The name of the cookie; in modes `rewrite` and `prefix` that of the application's cookie. */
+  readonly name: string;
+  /** @defaultValue `'insert'`, which needs nothing of the application */
+  readonly mode?: CookieMode;
+  /**
+   * Signs the cookie: `hmacSigner` of `quorate/balancer/node`.
+   *
+   * @defaultValue none: clients can choose their server by writing another value
+   */
+  readonly signer?: Signer;
+  /**
+   * How long a session lasts without a request, in milliseconds, from 1000. Responses then set the cookie again, once a
+   * second at most. Mode `insert` only.
+   *
+   * @defaultValue none: as long as the browser keeps the cookie
+   */
+  readonly maxIdleMs?: number;
+  /** How long a session lasts in all, in milliseconds, from 1000. Mode `insert` only. @defaultValue none */
+  readonly maxLifeMs?: number;
+  /**
+   * The text that stands for a server in the cookie: different for each, and the same in all balancers. To hide addresses
+   * use a signer with a secret of its own: `hmacSigner(idSecret).sign`. A hash without a secret is easy to guess.
+   *
+   * @defaultValue the name of the server
+   */
+  readonly idOf?: (node: string) => string;
+  /**
+   * What happens when the server of a session is down or full: the session moves to another one, or a
+   * `SessionUnavailableError` is thrown. If the server was removed the session always moves.
+   *
+   * @defaultValue `'another'`, as `option redispatch` of HAProxy
+   */
+  readonly whenUnavailable?: WhenUnavailable;
+  /**
+   * Whether the cookie is removed before the request goes to the server. Mode `insert` only.
+   *
+   * @defaultValue true, as `indirect` of HAProxy
+   */
+  readonly indirect?: boolean;
+  /**
+   * Whether a cookie of this name that the application sets goes to the client, so that it can end a session:
+   * `preserve` of HAProxy. Mode `insert` only.
+   *
+   * @defaultValue false: it is removed
+   */
+  readonly preserve?: boolean;
+  /** The `Path` of the cookie. Mode `insert` only. @defaultValue `'/'` */
+  readonly path?: string;
+  /** The `Domain` of the cookie. Mode `insert` only. @defaultValue none: this host alone */
+  readonly domain?: string;
+  /** Whether the cookie is sent by HTTPS only. Set it if you use HTTPS. Mode `insert` only. @defaultValue false */
+  readonly secure?: boolean;
+  /** Whether scripts cannot read the cookie. Mode `insert` only. @defaultValue true */
+  readonly httpOnly?: boolean;
+  /**
+   * Whether the cookie is sent with requests from other sites. Mode `insert` only.
+   *
+   * @defaultValue none: the browser decides
+   */
+  readonly sameSite?: 'Strict' | 'Lax' | 'None';
+  /** Milliseconds since 1970. @defaultValue `Date.now` */
+  readonly wall?: () => number;
+}
+
+const KEYS = `name mode signer maxIdleMs maxLifeMs idOf whenUnavailable indirect preserve path domain secure httpOnly
+  sameSite wall`;
+
+const INSERT_ONLY = [
+  ...(['maxIdleMs', 'maxLifeMs', 'indirect', 'preserve'] as const),
+  ...(['path', 'domain', 'secure', 'httpOnly', 'sameSite'] as const),
+];
+
+/** @throws InvalidOptionError */
+export function checkCookieOptions(options: CookieSessionsOptions): void {
+  checkOptionKeys('CookieSessions', options, KEYS);
+  checkOptions('options', options, 'an object with a name');
+  const { name, mode = 'insert', signer, maxIdleMs, maxLifeMs, whenUnavailable = 'another' } = options;
+  checkToken('name', name);
+  if (signer !== undefined && (typeof signer?.sign !== 'function' || typeof signer.verify !== 'function'))
+    throw new InvalidOptionError('signer', signer, 'an object with sign and verify, such as hmacSigner(secret)');
+  if (!['insert', 'rewrite', 'prefix'].includes(mode))
+    throw new InvalidOptionError('mode', mode, "'insert', 'rewrite' or 'prefix'");
+  if (maxIdleMs !== undefined) checkNumber('maxIdleMs', maxIdleMs, { min: 1000, integer: false });
+  if (maxLifeMs !== undefined) checkNumber('maxLifeMs', maxLifeMs, { min: 1000, integer: false });
+  checkWhenUnavailable(whenUnavailable);
+  const given = INSERT_ONLY.find((option) => options[option] !== undefined);
+  if (mode !== 'insert' && given !== undefined)
+    throw new InvalidOptionError(
+      given,
+      options[given],
+      `left out in mode ${mode}, in which the application sets the cookie`,
+    );
+}
+
+/** What follows the value of a cookie. @throws InvalidOptionError */
+export function cookieAttributes(options: CookieSessionsOptions): string {
+  const { name, path = '/', domain, secure = false, httpOnly = true, sameSite } = options;
+  if (!/^\/[ -:<-~]*$/.test(path))
+    throw new InvalidOptionError('path', path, 'a path that begins with /, in ASCII and without semicolons');
+  if (domain !== undefined && !/^[\w.-]+$/.test(domain)) throw new InvalidOptionError('domain', domain, 'a domain');
+  if (sameSite !== undefined && !['Strict', 'Lax', 'None'].includes(sameSite))
+    throw new InvalidOptionError('sameSite', sameSite, "'Strict', 'Lax' or 'None'");
+  if (!secure && (sameSite === 'None' || /^__(Secure|Host|Http)-/i.test(name)))
+    throw new InvalidOptionError('secure', secure, 'true: browsers drop such a cookie otherwise');
+  if (!httpOnly && /^__(Host-)?Http-/i.test(name))
+    throw new InvalidOptionError('httpOnly', httpOnly, 'true: browsers drop a cookie of that name otherwise');
+  if (/^__Host-/i.test(name) && (domain !== undefined || path !== '/'))
+    throw new InvalidOptionError('name', name, 'without __Host- when the cookie has a domain, or a path other than /');
+  const attributes = [`; Path=${path}`];
+  if (domain !== undefined) attributes.push(`; Domain=${domain}`);
+  if (secure) attributes.push('; Secure');
+  if (httpOnly) attributes.push('; HttpOnly');
+  if (sameSite !== undefined) attributes.push(`; SameSite=${sameSite}`);
+  return attributes.join('');
+}

@@ -1,0 +1,272 @@
+import { InvalidOptionError } from '../../../../base/core/errors.js';
+import { checkList } from '../../../../base/core/options.js';
+import { systemClock } from '../../../../base/core/system.js';
+import { checkSignal } from '../../../../base/waiting/index.js';
+import type { WaitOptions } from '../../../resilience/policy.js';
+import type { Balancer, Lease } from '../../balancer.js';
+import { checkBalancer, checkFunction, hasNode } from '../../checks.js';
+import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.js';
+import {
+  checkCookieOptions,
+  cookieAttributes,
+  type CookieMode,
+  type CookieSessionsOptions,
+} from './cookie-sessions-options.js';
+import { CookieTokens, nameAsId, NodeIds, splitPrefix, withPrefix, type CookieToken } from './cookie-token.js';
+import { SessionUnavailableError } from './when-unavailable.js';
+
+/** A server for a request, and what becomes of its cookies. */
+export interface CookiePick extends Lease {
+  /** `node` and `done` once more. */
+  readonly lease: Lease;
+  /** The `Cookie` field for the server: `headers: { cookie: forward }`. Empty when there are no cookies. */
+  readonly forward: string;
+  /**
+   * The
+   * `Set-Cookie` fields for the client. Call it once, when the server has answered. If the answer could be cached, send `Cache-Control:
+   * private` with a new cookie.
+   *
+   * @param setCookies - those of the server, one element each: `getSetCookie()` of fetch, `headers['set-cookie']` of
+   * Node.js
+   * @param node - the server that has answered. @defaultValue the one that was picked
+   */
+  respond(setCookies?: readonly string[], node?: string): string[];
+}
+
+/** What {@link CookieSessions} have counted. */
+export interface CookieSessionsStatus {
+  /** Requests that went to the server of their session. */
+  readonly kept: number;
+  /** Requests without a valid session. */
+  readonly started: number;
+  /** Requests that went to another server, since that of their session was down or full. */
+  readonly moved: number;
+  /** Cookies of sessions that had expired. */
+  readonly expired: number;
+  /** Cookies of servers that are not there. */
+  readonly unknown: number;
+  /** Cookies with another form, or a wrong signature. */
+  readonly invalid: number;
+}
+
+/** What a cookie was found to say. */
+interface Found extends CookieToken {
+  readonly node: string;
+}
+
+/** What a request says of its session. */
+interface Visit {
+  readonly field: string;
+  readonly pairs: readonly CookiePair[];
+  readonly found: Found | undefined;
+}
+
+/** Cookies of one name that are looked at in a request: those of several paths, not a field full of them. */
+const MAX_COOKIES = 8;
+
+/**
+ * Keeps clients on the same server by a cookie that names it. The balancer remembers nothing: any balancer with the same
+ * options knows the session, also after a restart. It reads and returns header fields, and sends nothing itself.
+ *
+ * `const { node, done, forward, respond } = sessions.pick(request)`, or `retrying(sessions, request, ...)`.
+ *
+ * When the server of a session is down or full the session moves, in mode `insert` for good. Weight 0 drains a server: it
+ * keeps its sessions and gets no new ones (as in HAProxy). Without a signer clients can choose their server. A signed
+ * cookie does not prove who sends it.
+ *
+ * Without cookies use `SessionTable`; if sessions may move when servers come and go, `ConsistentHashing` with `cookieKey`.
+ *
+ * O(length of the fields), and a signature; O(servers) after servers came or went.
+ *
+ * @typeParam Context - as of the balancer
+ */
+export class CookieSessions<Context = void> {
+  readonly #balancer: Balancer<Context>;
+  readonly #name: string;
+  readonly #mode: CookieMode;
+  readonly #refuse: boolean;
+  readonly #indirect: boolean;
+  readonly #preserve: boolean;
+  readonly #maxIdleMs: number;
+  readonly #maxLifeMs: number;
+  readonly #attributes: string;
+  readonly #wall: () => number;
+  readonly #ids: NodeIds;
+  readonly #tokens: CookieTokens;
+  readonly #counters = { kept: 0, started: 0, moved: 0, expired: 0, unknown: 0, invalid: 0 };
+
+  /** @param balancer - with all its layers @throws InvalidOptionError */
+  constructor(balancer: Balancer<Context>, options: CookieSessionsOptions) {
+    checkCookieOptions(options);
+    const { name, mode = 'insert', signer, maxIdleMs = Infinity, maxLifeMs = Infinity } = options;
+    this.#balancer = checkBalancer('balancer', balancer);
+    this.#name = name;
+    this.#mode = mode;
+    this.#refuse = options.whenUnavailable === 'refuse';
+    this.#indirect = options.indirect ?? true;
+    this.#preserve = options.preserve ?? false;
+    this.#maxIdleMs = maxIdleMs;
+    this.#maxLifeMs = maxLifeMs;
+    this.#attributes = mode === 'insert' ? cookieAttributes(options) : '';
+    this.#wall = options.wall ?? (() => systemClock.wall());
+    this.#ids = new NodeIds(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
+    const dated = maxIdleMs < Infinity || maxLifeMs < Infinity;
+    this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, dated, signer);
+  }
+
+  /** The balancers directly inside. @internal */
+  get inside(): readonly Balancer<Context>[] {
+    return [this.#balancer];
+  }
+
+  /**
+   * The server of the session that the cookies name, or one for a new session: `sessions.pick(request)`.
+   *
+   * @param context - a request with its `headers`, or what the balancer inside needs
+   * @param cookies - the `Cookie` field of the request, whatever it holds; null for none. @defaultValue that of `context.headers`
+   * @throws NoNodeError, SessionUnavailableError; InvalidOptionError when `idOf` makes what it must not, or `cookies` is not a text
+   */
+  pick(context: Context, cookies?: string | null): CookiePick;
+  pick(request: Pick<HttpRequest, 'headers'>): CookiePick;
+  pick(context: Context | Pick<HttpRequest, 'headers'>, cookies?: string | null): CookiePick {
+    const visit = this.#visit(context, cookies);
+    return this.#picked(visit, this.#again(visit.found) ?? this.#balancer.pick(context as Context));
+  }
+
+  /** As {@link CookieSessions.pick}, but waits while all servers are full, if the balancer inside does. */
+  async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
+    checkSignal(options?.signal);
+    const visit = this.#visit(context);
+    const balancer = this.#balancer;
+    const next = async (): Promise<Lease> =>
+      (await balancer.acquire?.(context as Context, options)) ?? balancer.pick(context as Context);
+    return this.#picked(visit, this.#again(visit.found) ?? (await next()));
+  }
+
+  #visit(context: unknown, cookies: string | null = cookiesOf(context)): Visit {
+    if (typeof cookies !== 'string' && cookies !== null)
+      throw new InvalidOptionError('cookies', cookies, 'the text of the Cookie field');
+    const field = cookies ?? '';
+    const pairs = cookiePairs(field);
+    return { field, pairs, found: this.#find(pairs) };
+  }
+
+  #picked({ field, pairs, found }: Visit, lease: Lease): CookiePick {
+    if (found === undefined) this.#counters.started++;
+    else this.#counters[found.node === lease.node ? 'kept' : 'moved']++;
+    return {
+      node: lease.node,
+      done: lease.done,
+      lease,
+      forward: this.#forward(field, pairs),
+      respond: (setCookies = [], node = lease.node) => [
+        ...this.#respond(checkList('setCookies', setCookies, 'fields'), node, found),
+      ],
+    };
+  }
+
+  /** What was counted so far. Each attempt of a retried request counts. */
+  status(): CookieSessionsStatus {
+    return { ...this.#counters };
+  }
+
+  /** What the first cookie says that is valid. */
+  #find(pairs: readonly CookiePair[]): Found | undefined {
+    let looked = 0;
+    for (const { name, value } of pairs) {
+      if (name !== this.#name) continue;
+      if (looked++ === MAX_COOKIES) return undefined;
+      const text = this.#mode === 'prefix' ? splitPrefix(value)?.token : value;
+      const found = text === undefined ? undefined : this.#read(text);
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
+  #read(text: string): Found | undefined {
+    const token = this.#tokens.parse(text);
+    if (token === undefined) return this.#none('invalid');
+    if (this.#isOver(token)) return this.#none('expired');
+    const node = this.#ids.nodeOf(token.id);
+    return node === undefined ? this.#none('unknown') : { ...token, node };
+  }
+
+  #none(why: 'expired' | 'unknown' | 'invalid'): undefined {
+    this.#counters[why]++;
+  }
+
+  /** Whichever way the clock is set meanwhile: what is as far in the future is over as well. */
+  #isOver({ lastUsed, began }: CookieToken): boolean {
+    const now = this.#wall();
+    return Math.abs(now - lastUsed * 1000) > this.#maxIdleMs || Math.abs(now - began * 1000) > this.#maxLifeMs;
+  }
+
+  /** A request for the session's node, if it can be given one. */
+  #again(found: Found | undefined): Lease | undefined {
+    if (found === undefined) return undefined;
+    const lease = this.#balancer.pickNode(found.node);
+    if (lease === undefined && this.#refuse && hasNode(this.#balancer, found.node))
+      throw new SessionUnavailableError(found.node);
+    return lease;
+  }
+
+  /** The field without what is the balancer's. As it came when nothing of it is. */
+  #forward(cookies: string, pairs: readonly CookiePair[]): string {
+    const taken = this.#mode === 'prefix' || (this.#mode === 'insert' && this.#indirect);
+    if (!taken || !pairs.some(({ name }) => name === this.#name)) return cookies;
+    const left = pairs.flatMap((pair) => {
+      if (pair.name !== this.#name) return [pair.text];
+      return this.#mode === 'prefix' ? [this.#withoutPrefix(pair)] : [];
+    });
+    return left.join(';').trim();
+  }
+
+  /** Also where the prefix is expired or wrongly signed: the application has not set it. */
+  #withoutPrefix({ text, value }: CookiePair): string {
+    const split = splitPrefix(value);
+    if (split === undefined || !this.#tokens.isToken(split.token)) return text;
+    return text.slice(0, text.indexOf('=') + 1) + split.rest;
+  }
+
+  #respond(setCookies: readonly string[], node: string, found: Found | undefined): readonly string[] {
+    if (this.#mode === 'insert') return this.#inserted(setCookies, node, found);
+    const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed: 0, began: 0 });
+    return setCookies.map((field) => {
+      const { name, before, value, behind } = parseSetCookie(field);
+      if (name !== this.#name) return field;
+      return before + (this.#mode === 'prefix' ? withPrefix(token, value) : token) + behind;
+    });
+  }
+
+  #inserted(setCookies: readonly string[], node: string, found: Found | undefined): readonly string[] {
+    const others = setCookies.filter((field) => parseSetCookie(field).name !== this.#name);
+    if (this.#preserve && others.length < setCookies.length) return setCookies;
+    const lastUsed = Math.max(0, Math.floor(this.#wall() / 1000));
+    const stale = this.#maxIdleMs < Infinity && found?.lastUsed !== lastUsed;
+    if (found?.node === node && !stale) return others;
+    const token = this.#tokens.format({ id: this.#ids.idOf(node), lastUsed, began: found?.began ?? lastUsed });
+    return [...others, `${this.#name}=${token}${this.#attributes}`];
+  }
+}
+
+/** The `Cookie` field of a request, if a context is one. */
+function cookiesOf(context: unknown): string | null {
+  const { headers } = Object(context) as Partial<HttpRequest>;
+  return (headers && fieldValue(headers, 'cookie', '; ')) ?? null;
+}
+
+/**
+ * Reads a `Set-Cookie` field as user agents do (RFC 6265, section 5.2): `before`, `value` and `behind` make it up again.
+ * The name is empty for what has no equals sign. O(length). Never throws.
+ */
+function parseSetCookie(field: string): { name: string; before: string; value: string; behind: string } {
+  const semicolon = field.indexOf(';');
+  const end = semicolon === -1 ? field.length : semicolon;
+  const equals = field.slice(0, end).indexOf('=');
+  const before = field.slice(0, equals + 1);
+  const rest = field.slice(equals + 1, end);
+  const value = rest.trim();
+  const start = equals + 1 + rest.indexOf(value);
+  const name = before.slice(0, -1).trim();
+  return { name, before: field.slice(0, start), value, behind: field.slice(start + value.length) };
+}

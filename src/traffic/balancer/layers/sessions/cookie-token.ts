@@ -1,0 +1,168 @@
+import { InvalidOptionError } from '../../../../base/core/errors.js';
+import type { Balancer } from '../../balancer.js';
+import type { Member, Members } from '../../members.js';
+
+/** What a cookie says of a session. */
+export interface CookieToken {
+  /** What stands for the node. */
+  readonly id: string;
+  /** When the session was last used and when it began, in seconds since the epoch. 0 where sessions have no expiry. */
+  readonly lastUsed: number;
+  readonly began: number;
+}
+
+/** The longest token that is looked at, in characters: what user agents keep of a cookie. */
+const MAX_TOKEN_LENGTH = 4096;
+
+/** The longest name of a node in a cookie: dates and a signature have room beside it. */
+const MAX_ID_LENGTH = 1024;
+
+/** Of RFC 6265's cookie-octet, without what separates. */
+const OCTETS = '[!#-+\\--:<-[\\]-{}]+';
+const PART = new RegExp(`^${OCTETS}$`);
+const SECONDS = '([0-9a-z]{1,9})';
+
+/** Tokens as texts: `id`, `id|lastUsed|began`, and each with `|signature`. */
+export class CookieTokens {
+  /** What a token is valid for, and nothing else with the same secret. */
+  readonly #purpose: string;
+  /** Whether it says when the session was last used and when it began. */
+  readonly #dated: boolean;
+  readonly #signer: Signer | undefined;
+  readonly #pattern: RegExp;
+
+  constructor(purpose: string, dated: boolean, signer: Signer | undefined) {
+    this.#purpose = purpose;
+    this.#dated = dated;
+    this.#signer = signer;
+    const dates = dated ? `\\|${SECONDS}\\|${SECONDS}` : '()()';
+    const signature = signer === undefined ? '()' : `\\|(${OCTETS})`;
+    this.#pattern = new RegExp(`^((${OCTETS})${dates})${signature}$`);
+  }
+
+  /** @throws InvalidOptionError when the signer makes what no cookie can have */
+  format({ id, lastUsed, began }: CookieToken): string {
+    const text = this.#dated ? `${id}|${lastUsed.toString(36)}|${began.toString(36)}` : id;
+    if (this.#signer === undefined) return text;
+    const signature = this.#signer.sign(this.#signed(text));
+    if (isPart(signature)) return `${text}|${signature}`;
+    const allowed = 'one whose signatures have only characters that cookies may have';
+    throw new InvalidOptionError('signer', this.#signer, allowed);
+  }
+
+  /** Undefined for anything but a token with a right signature. Never throws. */
+  parse(text: string): CookieToken | undefined {
+    const match = this.#match(text);
+    if (match === null) return undefined;
+    const [, signed = '', id = '', lastUsed, began, signature = ''] = match;
+    if (this.#signer?.verify(this.#signed(signed), signature) === false) return undefined;
+    return { id, lastUsed: this.#seconds(lastUsed), began: this.#seconds(began) };
+  }
+
+  /** Whether it has the form of a token. Does not check the signature. */
+  isToken(text: string): boolean {
+    return this.#match(text) !== null;
+  }
+
+  #match(text: string): RegExpExecArray | null {
+    return text.length > MAX_TOKEN_LENGTH ? null : this.#pattern.exec(text);
+  }
+
+  #signed(text: string): string {
+    return `${this.#purpose}=${text}`;
+  }
+
+  #seconds(text = ''): number {
+    return this.#dated ? parseInt(text, 36) : 0;
+  }
+}
+
+/** Whether a text can be the id of a node in a token, or a signature. */
+function isPart(text: unknown): text is string {
+  return typeof text === 'string' && text.length <= MAX_ID_LENGTH && PART.test(text);
+}
+
+/** What separates a token from the value of the application, as HAProxy has it. Tokens have none. */
+const SEPARATOR = '~';
+
+/** Puts a token before a value, within its quotes. */
+export function withPrefix(token: string, value: string): string {
+  const quote = value.startsWith('"') ? 1 : 0;
+  return `${value.slice(0, quote)}${token}${SEPARATOR}${value.slice(quote)}`;
+}
+
+/** What is before the separator, without a quote, and the value without it; undefined when there is none. */
+export function splitPrefix(value: string): { readonly token: string; readonly rest: string } | undefined {
+  const at = value.indexOf(SEPARATOR);
+  if (at === -1) return undefined;
+  const quote = value.startsWith('"') ? 1 : 0;
+  return { token: value.slice(quote, at), rest: value.slice(0, quote) + value.slice(at + 1) };
+}
+
+/**
+ * Signs cookies, so that clients cannot invent them: `hmacSigner` of `quorate/balancer/node`, or one of another platform.
+ */
+export interface Signer {
+  /** The signature of a text, in characters that cookies may have, except `|` and `~`. */
+  sign(text: string): string;
+  /** Whether a signature belongs to the text. Must take the same time wherever they differ, and never throw. */
+  verify(text: string, signature: string): boolean;
+}
+
+/** What stands for nodes in cookies, in both directions. Holds as many as there are nodes. */
+export class NodeIds {
+  readonly #balancer: Pick<Balancer<never>, 'nodes'>;
+  readonly #make: (node: string) => string;
+  #ids = new Map<string, string>();
+  #byId = new Map<string, string>();
+  /** That of the balancer when they were made. */
+  #revision: number | undefined;
+
+  constructor(balancer: Pick<Balancer<never>, 'nodes'>, make: (node: string) => string) {
+    this.#balancer = balancer;
+    this.#make = make;
+  }
+
+  /** @throws InvalidOptionError when it can be in no cookie, or stands for another node as well */
+  idOf(node: string): string {
+    if (!this.#ids.has(node)) this.#refresh();
+    return this.#ids.get(node) ?? this.#checked(node);
+  }
+
+  /** The node for which it stands. O(1); O(nodes) after nodes have come or gone. @throws InvalidOptionError */
+  nodeOf(id: string): string | undefined {
+    if (!this.#byId.has(id)) this.#refresh();
+    return this.#byId.get(id);
+  }
+
+  /** Looks at all servers if any has come or gone. Balancers of users do not tell that. */
+  #refresh(): void {
+    const { revision } = this.#balancer as Partial<Members<Member>>;
+    if (revision !== undefined && revision === this.#revision) return;
+    const [ids, byId] = [new Map<string, string>(), new Map<string, string>()];
+    for (const node of this.#balancer.nodes) {
+      const id = this.#ids.get(node) ?? this.#checked(node);
+      const other = byId.get(id);
+      if (other !== undefined) {
+        const allowed = `a function that returns different ids for ${other} and ${node}`;
+        throw new InvalidOptionError('idOf', this.#make, allowed);
+      }
+      ids.set(node, id);
+      byId.set(id, node);
+    }
+    this.#ids = ids;
+    this.#byId = byId;
+    this.#revision = revision;
+  }
+
+  #checked(node: string): string {
+    const id = this.#make(node);
+    if (isPart(id)) return id;
+    throw new InvalidOptionError(`id of ${node}`, id, 'up to 1024 characters that cookies may have, except | and ~');
+  }
+}
+
+/** The name of a node as cookies may have it: other characters as four hexadecimal digits behind a percent sign. */
+export function nameAsId(node: string): string {
+  return node.replace(/[^\w.:[\]-]/g, (unit) => `%${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}

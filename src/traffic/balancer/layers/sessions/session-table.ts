@@ -1,0 +1,285 @@
+import { LinkedMap } from '../../../../base/collections/linked-map.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
+import { systemNow } from '../../../../base/core/system.js';
+import { heardLease, type Balancer, type Lease, type RequestResult } from '../../balancer.js';
+import { checkFunction } from '../../checks.js';
+import { Layer, refuseInside } from '../layer.js';
+import { checkWhenUnavailable, SessionUnavailableError, type WhenUnavailable } from './when-unavailable.js';
+
+/** Options of {@link SessionTable}. */
+export interface SessionTableOptions<Context> {
+  /**
+   * The key of a request's session: `cookieKey`, `headerKey`, `urlParameter`, `clientAddress`, or any function. Requests
+   * without a key, or with one of more than 1024 characters, have no session.
+   */
+  readonly key: (context: Context) => string | undefined;
+  /**
+   * How long a session lasts without a request, in milliseconds.
+   *
+   * @defaultValue 1800000: half an hour
+   */
+  readonly idleMs?: number;
+  /**
+   * Whether a session lasts while one of its requests is open, and `idleMs` longer: for WebSockets and long downloads.
+   * Every lease must be done then.
+   *
+   * @defaultValue `false`: `idleMs` count from when the last request began
+   */
+  readonly keepWhileOpen?: boolean;
+  /**
+   * How many sessions are remembered. Beyond it the one that was not used for longest is forgotten.
+   *
+   * @defaultValue 100000, which take 22 MB with keys of 32 characters
+   */
+  readonly maxSessions?: number;
+  /**
+   * What happens when the server of a session is down or full: the session moves to another one, or a
+   * `SessionUnavailableError` is thrown. If the server was removed the session always moves.
+   *
+   * @defaultValue `'another'`, as `option redispatch` of HAProxy
+   */
+  readonly whenUnavailable?: WhenUnavailable;
+  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  readonly now?: () => number;
+}
+
+/** What a {@link SessionTable} has counted. */
+export interface SessionTableStatus {
+  /** Sessions now. */
+  readonly sessions: number;
+  /** Sessions that began. */
+  readonly started: number;
+  /** How often a session moved to another server. */
+  readonly moved: number;
+  /** Sessions that expired. */
+  readonly expired: number;
+  /**
+   * Sessions that were forgotten because there were too many: raise the limit, or look for clients that make up keys.
+   */
+  readonly evicted: number;
+}
+
+/** A key that sticks to a node. */
+interface Session {
+  readonly key: string;
+  node: string;
+  /** When it was last used. */
+  usedAt: number;
+  /** The request for which it has moved, until another one is given to its new node. */
+  mover: object | undefined;
+  /** Requests that are open, where these keep it. */
+  open: number;
+}
+
+/** Longer ones would make memory of what anybody sends. */
+const MAX_KEY_LENGTH = 1024;
+
+/** More than can be added in a pick, so that those that have expired become fewer. */
+const EXPIRED_A_PICK = 2;
+
+/**
+ * Remembers which server each key was given to, as a stick table of HAProxy. The first pick of a key is that of the
+ * balancer inside.
+ *
+ * When the server of a session is down or full the session moves, and stays there when the old server is back. It moves
+ * back when the first request on the new server fails. Weight 0 drains a server: it keeps its sessions and gets no new
+ * ones.
+ *
+ * The table is in this process only. With several balancers use `CookieSessions`, or `ConsistentHashing` with a key.
+ *
+ * O(1); no timers.
+ *
+ * @typeParam Context - what the key is taken from
+ */
+export class SessionTable<Context> extends Layer<Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'SessionTable';
+  }
+
+  /** @internal */
+  override readonly remembersNodes = true;
+  readonly #key: (context: Context) => string | undefined;
+  readonly #idleMs: number;
+  readonly #keepWhileOpen: boolean;
+  readonly #maxSessions: number;
+  readonly #refuse: boolean;
+  readonly #now: () => number;
+  /** In the order in which they were last used. */
+  readonly #sessions = new LinkedMap<string, Session>();
+  /** Those that an open request keeps, in the same order. */
+  readonly #kept = new LinkedMap<string, Session>();
+  /** How many sessions a node has; a node without any is not there. */
+  readonly #counts = new Map<string, number>();
+  readonly #counters = { started: 0, moved: 0, expired: 0, evicted: 0 };
+
+  /** @throws InvalidOptionError, LayerOrderError */
+  constructor(inner: Balancer<Context>, options: SessionTableOptions<Context>) {
+    super(inner);
+    const reason = 'the inner table would never be used; use one table, with a key made of both';
+    refuseInside(SessionTable, inner, SessionTable, reason);
+    checkOptionKeys('SessionTable', options, 'key idleMs keepWhileOpen maxSessions whenUnavailable now');
+    checkOptions('options', options);
+    const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now = systemNow } = options;
+    const { keepWhileOpen = false } = options;
+    this.#key = checkFunction('key', key, 'a function that returns the key of a request');
+    this.#idleMs = checkNumber('idleMs', idleMs, { min: 1, integer: false });
+    this.#maxSessions = checkNumber('maxSessions', maxSessions, { min: 1 });
+    this.#keepWhileOpen = checkBoolean('keepWhileOpen', keepWhileOpen);
+    this.#refuse = checkWhenUnavailable(whenUnavailable) === 'refuse';
+    this.#now = now;
+  }
+
+  /**
+   * The server of the session, or one for a new session.
+   *
+   * @throws NoNodeError, SessionUnavailableError
+   */
+  override pick(context: Context): Lease {
+    const now = this.#now();
+    this.#expire(now, EXPIRED_A_PICK);
+    const key = this.#key(context);
+    if (key === undefined || key === '' || key.length > MAX_KEY_LENGTH) return super.pick(context);
+    const session = this.#alive(key, now);
+    const lease = (session && this.#again(session)) ?? super.pick(context);
+    if (session === undefined) return this.#keep(this.#start(key, lease.node, now), lease);
+    this.#use(session, now);
+    return this.#keep(session, lease.node === session.node ? lease : this.#elsewhere(session, lease));
+  }
+
+  /** The server of a session; undefined when there is none. O(1). */
+  nodeOf(key: string): string | undefined {
+    const session = this.#find(key);
+    return session === undefined || this.#isOver(session, this.#now()) ? undefined : session.node;
+  }
+
+  /** Ends a session, for instance when a user logs out. Returns whether there was one. O(1). */
+  forget(key: string): boolean {
+    const session = this.#alive(key, this.#now());
+    if (session !== undefined) this.#delete(session);
+    return session !== undefined;
+  }
+
+  /** How many sessions a server has. When a server that drains has 0, stop it. Amortised O(1). */
+  activeSessions(node: string): number {
+    this.#expire(this.#now(), Infinity);
+    return this.#counts.get(node) ?? 0;
+  }
+
+  /** What was counted so far. */
+  status(): SessionTableStatus {
+    this.#expire(this.#now(), Infinity);
+    return { sessions: this.#size, ...this.#counters };
+  }
+
+  get #size(): number {
+    return this.#sessions.size + this.#kept.size;
+  }
+
+  #find(key: string): Session | undefined {
+    return this.#sessions.get(key) ?? this.#kept.get(key);
+  }
+
+  #alive(key: string, now: number): Session | undefined {
+    const session = this.#find(key);
+    if (session === undefined || !this.#isOver(session, now)) return session;
+    this.#delete(session);
+    this.#counters.expired++;
+    return undefined;
+  }
+
+  #isOver({ usedAt, open }: Session, now: number): boolean {
+    return open === 0 && now - usedAt >= this.#idleMs;
+  }
+
+  #use(session: Session, now: number): void {
+    session.usedAt = now;
+    (session.open > 0 ? this.#kept : this.#sessions).set(session.key, session);
+  }
+
+  /** A request of a session, which lasts until that is done. */
+  #keep(session: Session, lease: Lease): Lease {
+    if (!this.#keepWhileOpen) return lease;
+    if (session.open++ === 0) {
+      this.#sessions.delete(session.key);
+      this.#kept.set(session.key, session);
+    }
+    return heardLease(lease, () => {
+      if (--session.open > 0 || this.#kept.get(session.key) !== session) return;
+      this.#kept.delete(session.key);
+      this.#use(session, this.#now());
+    });
+  }
+
+  /** Those that are over are the oldest. */
+  #expire(now: number, most: number): void {
+    for (let i = 0; i < most; i++) {
+      const { first } = this.#sessions;
+      if (first === undefined || !this.#isOver(first, now)) return;
+      this.#delete(first);
+      this.#counters.expired++;
+    }
+  }
+
+  /** A request for the session's node, if it can be given one. */
+  #again(session: Session): Lease | undefined {
+    const { node } = session;
+    const lease = super.pickNode(node);
+    if (lease !== undefined) session.mover = undefined;
+    else if (this.#refuse && this.has(node)) throw new SessionUnavailableError(node);
+    return lease;
+  }
+
+  /** A request of a session that another node was given than its own: the session is where it was answered. */
+  #elsewhere(session: Session, lease: Lease): Lease {
+    const { node: home } = session;
+    const mover = {};
+    const waits = this.isFurtherAttempt;
+    if (!waits) this.#move(session, lease.node, mover);
+    return heardLease(lease, (result) => {
+      if (this.#find(session.key) !== session) return; // it is over
+      if (waits && isAnswer(result) && session.node === home) this.#move(session, lease.node);
+      if (session.mover === mover && !isAnswer(result) && this.has(home)) this.#move(session, home);
+    });
+  }
+
+  #start(key: string, node: string, now: number): Session {
+    if (this.#size === this.#maxSessions) {
+      this.#delete(this.#sessions.first ?? this.#kept.first!);
+      this.#counters.evicted++;
+    }
+    const session: Session = { key: copied(key), node, usedAt: now, mover: undefined, open: 0 };
+    this.#sessions.set(session.key, session);
+    this.#count(node, 1);
+    this.#counters.started++;
+    return session;
+  }
+
+  #move(session: Session, node: string, mover?: object): void {
+    this.#count(session.node, -1);
+    session.node = node;
+    session.mover = mover;
+    this.#count(node, 1);
+    this.#counters.moved++;
+  }
+
+  #delete(session: Session): void {
+    (session.open > 0 ? this.#kept : this.#sessions).delete(session.key);
+    this.#count(session.node, -1);
+  }
+
+  #count(node: string, by: 1 | -1): void {
+    const count = (this.#counts.get(node) ?? 0) + by;
+    if (count === 0) this.#counts.delete(node);
+    else this.#counts.set(node, count);
+  }
+}
+
+function isAnswer(result: RequestResult | undefined): boolean {
+  return result?.failed !== true && result?.aborted !== true;
+}
+
+/** A part of a text keeps all of it in memory: of a header field, for as long as the session. */
+function copied(key: string): string {
+  return key.split('').join('');
+}

@@ -1,0 +1,28 @@
+import { InvalidOptionError, QuorateError } from '../../../../base/core/errors.js';
+
+/** What happens to a session whose server is down or full. */
+export type WhenUnavailable = 'another' | 'refuse';
+
+/**
+ * The server of a session is down or full, and `whenUnavailable` is `'refuse'`. Code
+ * `session-unavailable`, outcome `failed`: nothing was sent.
+ */
+export class SessionUnavailableError extends QuorateError {
+  static override get name(): string {
+    return 'SessionUnavailableError';
+  }
+
+  /** The server of the session. */
+  readonly node: string;
+
+  constructor(node: string) {
+    super('session-unavailable', `the server of this session, ${node}, is down or full`);
+    this.node = node;
+  }
+}
+
+/** @throws InvalidOptionError */
+export function checkWhenUnavailable(value: WhenUnavailable): WhenUnavailable {
+  if (value === 'another' || value === 'refuse') return value;
+  throw new InvalidOptionError('whenUnavailable', value, "'another' or 'refuse'");
+}

@@ -1,0 +1,143 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { systemNow } from '../../../base/core/system.js';
+import type { Balancer } from '../balancer.js';
+import { checkFunction } from '../checks.js';
+import type { Grouped } from './grouped.js';
+import { Layer, LayerOrderError, refuseInside, withAllInside } from './layer.js';
+
+/** Weights are set again after each such part of the window: the strategy then looks at all servers. */
+const STEPS = 100;
+
+/** Options of {@link SlowStart}. */
+export interface SlowStartOptions {
+  /**
+   * How long it takes until a server has its full weight. @defaultValue 60000: compiled code and caches are warm by then in
+   * most cases
+   */
+  readonly windowMs?: number;
+  /**
+   * How the weight grows: 1 is linear, more is faster at first, less is slower at first; from 0.1.
+   *
+   * @defaultValue 1, as in Envoy and HAProxy
+   */
+  readonly aggression?: number;
+  /**
+   * The part of its weight with which a server begins, from 0.01 to 1.
+   *
+   * @defaultValue 0.1, as in Envoy
+   */
+  readonly minWeight?: number;
+  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  readonly now?: () => number;
+}
+
+/** What else to use, for those that cannot start slowly. */
+const REMEDY = 'use EarliestDeadlineFirst, SmoothWeightedRoundRobin, WeightedRandom or LeastConnections';
+
+/** Why a kind of balancer cannot start slowly. */
+const REFUSALS = {
+  ignored: `it ignores weights; ${REMEDY}`,
+  whole: `its weights must be whole numbers; ${REMEDY}`,
+  placed: `each change of a weight would move keys to other servers; ${REMEDY}, or leave out SlowStart`,
+} as const;
+
+/**
+ * Gives a server that is new, or available again, its share of the requests little by little: for servers that compile code
+ * or fill caches. Its weight is multiplied by max(`minWeight`, (t / `windowMs`) ^ (1 / `aggression`)), as in Envoy.
+ *
+ * Servers that are added before the first request begin with their full weight. With few requests it does little, as the
+ * weight only matters when there are many. With `LeastConnections` it limits how many requests a server has at a time, not
+ * how often it is picked.
+ *
+ * Put it inside layers of health, and around a strategy whose weights may be fractions. O(1) a request; a hundred times in
+ * each window the weights are set again. There is no timer.
+ *
+ * @typeParam Context - as of the balancer inside
+ */
+export class SlowStart<Context = void> extends Layer<Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'SlowStart';
+  }
+
+  readonly #windowMs: number;
+  readonly #exponent: number;
+  readonly #minWeight: number;
+  readonly #now: () => number;
+  /** Nodes that start, and since when. */
+  readonly #starting = new Map<string, number>();
+  #toldAt = -Infinity;
+  /** Whether there was a request. */
+  #inUse = false;
+
+  /** @param inner - without servers: add them to the outermost layer @throws InvalidOptionError, LayerOrderError */
+  constructor(inner: Balancer<Context>, options: SlowStartOptions = {}) {
+    super(inner);
+    refuseWhatCannotStart(inner);
+    checkOptionKeys('SlowStart', options, 'windowMs aggression minWeight now');
+    checkOptions('options', options);
+    const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now = systemNow } = options;
+    this.#windowMs = checkNumber('windowMs', windowMs, { min: 1, integer: false });
+    this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
+    this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
+    this.#now = checkFunction('now', now);
+    for (const inside of withAllInside(inner))
+      if ('partOf' in inside) (inside as Grouped<unknown, Context>).partOf = (node) => this.factor(node);
+  }
+
+  /** The servers that do not have their full weight yet, as of the last pick. */
+  get starting(): readonly string[] {
+    return [...this.#starting.keys()];
+  }
+
+  /** @internal */
+  override update(): void {
+    this.#inUse = true;
+    if (this.#starting.size > 0) this.#grow();
+  }
+
+  protected override added(node: string): void {
+    this.#begin(node);
+  }
+
+  protected override removed(node: string): void {
+    this.#starting.delete(node);
+  }
+
+  protected override availabilityChanged(node: string, available: boolean): void {
+    this.#starting.delete(node);
+    if (available) this.#begin(node);
+  }
+
+  protected override factor(node: string): number {
+    const since = this.#starting.get(node);
+    if (since === undefined) return 1;
+    const grown = (Math.max(this.#now() - since, 1) / this.#windowMs) ** this.#exponent;
+    return Math.min(1, Math.max(this.#minWeight, grown));
+  }
+
+  #begin(node: string): void {
+    if (this.#inUse) this.#starting.set(node, this.#now());
+  }
+
+  #grow(): void {
+    const now = this.#now();
+    if (now - this.#toldAt < this.#windowMs / STEPS) return;
+    this.#toldAt = now;
+    for (const [node, since] of this.#starting) {
+      if (now - since >= this.#windowMs) this.#starting.delete(node);
+      this.tell(node);
+    }
+  }
+}
+
+/** @throws LayerOrderError */
+function refuseWhatCannotStart(inner: Balancer<never>): void {
+  refuseInside(SlowStart, inner, SlowStart, 'servers would start twice as slowly; use one of them');
+  for (const inside of withAllInside(inner)) {
+    const reason = (inside as Partial<Layer>).judgesHealth
+      ? `servers that recover would get their full weight at once; use ${inside.constructor.name} around SlowStart`
+      : inside.weighting && REFUSALS[inside.weighting];
+    if (reason !== undefined) throw new LayerOrderError(SlowStart.name, inside.constructor.name, reason);
+  }
+}

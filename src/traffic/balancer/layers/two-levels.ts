@@ -1,0 +1,157 @@
+import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { heardLease, NoNodeError, type Balancer, type Lease } from '../balancer.js';
+import { checkEmpty, checkFunction } from '../checks.js';
+import { Grouped, isLease, MAX_CHOICES, type Group, type GroupedOptions } from './grouped.js';
+import { refuseInside } from './layer.js';
+import { PriorityLevels } from './priority-levels.js';
+
+/** Options of {@link TwoLevels}. */
+export interface TwoLevelsOptions<Context = void> extends GroupedOptions<Context> {
+  /** Chooses the group. Give it without servers: the groups are added to it. */
+  readonly groups: Balancer<Context>;
+  /** The group of a server. Called when it is added. */
+  readonly groupOf: (node: string) => string;
+  /**
+   * The weight of a group, from 0. Called when the group has changed.
+   *
+   * @defaultValue the weight of its available servers together
+   */
+  readonly weightOf?: (group: string) => number;
+}
+
+/**
+ * Chooses a group of servers, then a server in it, each by a strategy of its own: racks, zones or versions by weight, and
+ * within them by requests in flight.
+ *
+ * To use one group before another take `PriorityLevels`, `PreferLocal` or `Backups`. When the chosen group has no free
+ * server others are tried.
+ *
+ * Costs both picks; O(servers of a group) after it has changed.
+ */
+export class TwoLevels<Context = void> extends Grouped<string, Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'TwoLevels';
+  }
+
+  // Not in `inside`: its nodes are groups, and one may have the name of a node.
+  readonly #groups: Balancer<Context>;
+  readonly #groupOf: (node: string) => string;
+  readonly #weightOf: ((group: string) => number) | undefined;
+  /** What the balancer of groups must be told of. */
+  readonly #stale = new Set<string>();
+
+  /** @throws InvalidOptionError, LayerOrderError */
+  constructor(options: TwoLevelsOptions<Context>) {
+    checkOptionKeys('TwoLevels', options, 'make groups groupOf weightOf');
+    checkOptions('options', options, 'an object with make, groups and groupOf');
+    const { make, groups, groupOf, weightOf } = options;
+    super(make);
+    checkEmpty('groups', groups, 'an empty balancer: it gets the groups');
+    checkFunction('groupOf', groupOf);
+    const reason =
+      'in panic it chooses groups without servers; use PriorityLevels around TwoLevels, with levels of servers';
+    refuseInside(TwoLevels, groups, PriorityLevels, reason);
+    this.#groups = groups;
+    this.#groupOf = groupOf;
+    this.#weightOf = weightOf;
+  }
+
+  /** Picks a group, and a server in it. @throws NoNodeError, OverloadedError when servers are full */
+  pick(context: Context): Lease {
+    this.#refresh();
+    const closed: string[] = [];
+    try {
+      return this.#pickOpen(context, closed);
+    } finally {
+      for (const group of closed) this.#groups.setAvailable(group, true);
+    }
+  }
+
+  /** Picks this server if it is available and its group can be picked. */
+  override pickNode(node: string): Lease | undefined {
+    this.#refresh();
+    const lease = super.pickNode(node);
+    if (lease === undefined) return undefined;
+    const group = this.#groups.pickNode(this.groupOfNode(node)!.key);
+    if (group !== undefined) return heardLease(lease, group.done);
+    lease.done({ aborted: true });
+    return undefined;
+  }
+
+  /** @internal */
+  protected keyOf(node: string): string {
+    const group = this.#groupOf(node);
+    if (typeof group !== 'string' || group === '') throw new InvalidOptionError(`group of ${node}`, group, 'a name');
+    this.#givenWeight(group);
+    return group;
+  }
+
+  /** @internal */
+  protected changed({ key }: Group<string, Context>): void {
+    this.#stale.add(key);
+  }
+
+  /** Closes groups that were chosen and have no node to give. */
+  #pickOpen(context: Context, closed: string[]): Lease {
+    let full: QuorateError | undefined;
+    for (let group = this.#pickGroup(context); group !== undefined; group = this.#pickGroup(context)) {
+      const found = this.attempt(this.group(group.node), context);
+      if (isLease(found)) return heardLease(found, group.done);
+      full ??= found;
+      group.done(NOT_MADE);
+      if (closed.includes(group.node)) break; // it would come for ever
+      closed.push(group.node);
+      this.#groups.setAvailable(group.node, false);
+      if (closed.length === MAX_CHOICES) return this.#pickBehind(group.node, context, full);
+    }
+    throw full ?? new NoNodeError(this.nodes.length);
+  }
+
+  /** Picks in the next group behind the last one that was tried which has a node to give. */
+  #pickBehind(last: string, context: Context, full: QuorateError | undefined): Lease {
+    const groups = Array.from(this.groups);
+    const next = groups.findIndex(({ key }) => key === last) + 1;
+    for (const group of [...groups.slice(next), ...groups.slice(0, next)]) {
+      const lease = this.#groups.stateOf?.(group.key)?.weight === 0 ? undefined : this.#groups.pickNode(group.key);
+      const found = lease && this.attempt(group, context);
+      if (isLease(found)) return heardLease(found, lease!.done);
+      full ??= found;
+      lease?.done(NOT_MADE);
+    }
+    throw full ?? new NoNodeError(this.nodes.length);
+  }
+
+  #pickGroup(context: Context): Lease | undefined {
+    try {
+      return this.#groups.pick(context);
+    } catch (error) {
+      if (isQuorateError(error, 'no-node')) return undefined;
+      throw error;
+    }
+  }
+
+  #refresh(): void {
+    if (this.#stale.size === 0) return; // to clear a set allocates, even an empty one
+    for (const key of this.#stale) {
+      const group = this.group(key);
+      if (group === undefined) this.#groups.remove(key);
+      else {
+        const { available, drains } = group;
+        this.#groups.add(key, drains ? 0 : (this.#givenWeight(key) ?? group.availableWeight));
+        this.#groups.setAvailable(key, available > 0 || drains);
+      }
+    }
+    this.#stale.clear();
+  }
+
+  #givenWeight(group: string): number | undefined {
+    const weight = this.#weightOf?.(group);
+    const range = { min: 0, max: Number.MAX_VALUE, integer: false };
+    return weight === undefined ? undefined : checkNumber(`weight of ${group}`, weight, range);
+  }
+}
+
+/** Of a group that had no node to give: nothing is learned, and it does not look quick to whom knows failures only. */
+const NOT_MADE = { failed: true, aborted: true };

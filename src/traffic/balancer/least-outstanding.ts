@@ -1,0 +1,101 @@
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { systemRandom } from '../../base/core/system.js';
+import type { Lease, Nodes } from './balancer.js';
+import { checkFunction, draw } from './checks.js';
+import { loadOf, Members, placeBehind, PlacedMember } from './members.js';
+
+/** Options of {@link LeastOutstanding}. */
+export interface LeastOutstandingOptions {
+  /**
+   * Uniform in [0, 1). Draws the first server.
+   *
+   * @defaultValue `Math.random`, so that clients do not all begin with the same server
+   */
+  readonly random?: () => number;
+}
+
+/**
+ * Picks the server that has the fewest requests of this client relative to its weight; idle servers come first. Of equal
+ * servers it takes the next one after the last pick, beginning with a random one.
+ *
+ * For several clients that send to the servers directly, and requests that take unequally long: they pile up on a slow
+ * server, which then gets fewer. Idle servers get equal shares, whatever their weight. A server that fails quickly attracts
+ * requests: add `OutlierEjection`.
+ *
+ * O(log servers); O(servers) at the first pick after a change.
+ */
+export class LeastOutstanding extends Members<PlacedMember> {
+  readonly #random: () => number;
+  #last = -1;
+  /** Where the scan goes on. */
+  #next = 0;
+  #places: readonly PlacedMember[] = [];
+  /** At i the least of the loads at 2 i and 2 i + 1; those of nodes are in the second half, in order. */
+  #least = new Float64Array(0);
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes = [], options: LeastOutstandingOptions = {}) {
+    super();
+    checkOptionKeys('LeastOutstanding', options, 'random');
+    this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
+    this.addAll(nodes);
+  }
+
+  pick(): Lease {
+    const active = this.active();
+    const place = this.#find();
+    const member = active[place]!;
+    this.#next = place + 1 === active.length ? 0 : place + 1;
+    this.#last = member.order;
+    return member.lease();
+  }
+
+  /** @internal */
+  protected member(node: string, order: number): PlacedMember {
+    return new PlacedMember(node, order, this);
+  }
+
+  /** @internal */
+  protected override changed(active: readonly PlacedMember[]): void {
+    const { length } = active;
+    this.#next = this.#last === -1 ? Math.floor(draw(this.#random) * length) : placeBehind(active, this.#last);
+    this.#places = active;
+    let half = 1;
+    while (half < length) half *= 2;
+    const least = (this.#least = new Float64Array(2 * half).fill(Infinity));
+    active.forEach((member, place) => {
+      member.place = place;
+      least[half + place] = loadOf(member);
+    });
+    for (let i = half - 1; i > 0; i--) least[i] = Math.min(least[2 * i]!, least[2 * i + 1]!);
+  }
+
+  /** The first place with the least load, from the next one on and around. */
+  #find(): number {
+    const least = this.#least;
+    const half = least.length >> 1;
+    let i = half + this.#next;
+    while (least[i] !== least[1]) {
+      while (i % 2 === 1) i >>= 1; // nothing up to the end of this subtree; to the right of the whole tree comes the root again
+      i++;
+    }
+    while (i < half) {
+      i *= 2;
+      if (least[i] !== least[1]) i++;
+    }
+    return i - half;
+  }
+
+  /** @internal */
+  loadChanged(member: PlacedMember): void {
+    if (this.#places[member.place] !== member) return; // removed, or not available
+    const least = this.#least;
+    let i = (least.length >> 1) + member.place;
+    least[i] = loadOf(member);
+    for (i >>= 1; i > 0; i >>= 1) {
+      const minimum = Math.min(least[2 * i]!, least[2 * i + 1]!);
+      if (least[i] === minimum) return;
+      least[i] = minimum;
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { Lease, Nodes } from './balancer.js';
+import { checkFunction } from './checks.js';
+import { ipBytes } from './keys/client-address.js';
+import { Members, UncountedMember } from './members.js';
+
+/** Options of {@link NginxIpHash}. */
+export interface NginxIpHashOptions<Context> {
+  /** The address of the client: `request.socket.remoteAddress`, or what `clientAddress` finds. */
+  readonly address: (context: Context) => string | undefined;
+}
+
+const START = 89;
+const FACTOR = 113;
+const MODULUS = 6271;
+/** After the first. */
+const MAX_RETRIES = 20;
+/** What nginx hashes of clients on UNIX sockets. */
+const NO_ADDRESS = /* @__PURE__ */ new Uint8Array(3);
+
+/** A node, with where its turns in the round robin stand. */
+class Peer extends UncountedMember {
+  current = 0;
+}
+
+/**
+ * Picks the same server for the same client, exactly as nginx's `ip_hash` does with the same servers, order and weights. It
+ * hashes the first three bytes of an IPv4 address, so a network of 256 shares a server, and all of an IPv6 address.
+ * Anything but an address counts as 0.0.0.0.
+ *
+ * For replacing nginx. Each change of the list or of a weight moves most clients; `ConsistentHashing` moves few. Clients of
+ * a server that is down are spread over the others, and return later.
+ *
+ * O(servers). Weights are whole numbers, together at most some hundreds.
+ *
+ * @typeParam Context - what the address is taken from
+ */
+export class NginxIpHash<Context> extends Members<Peer, Context> {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'NginxIpHash';
+  }
+
+  /** {@inheritDoc Balancer.weighting} */
+  readonly weighting = 'placed';
+  readonly #address: (context: Context) => string | undefined;
+  /** All, in the order in which they were added. */
+  #peers: readonly Peer[] = [];
+  /** 0 after a change, until the next pick. */
+  #totalWeight = 0;
+
+  /** @throws InvalidOptionError also for a weight that is not a whole number */
+  constructor(nodes: Nodes, options: NginxIpHashOptions<Context>) {
+    super();
+    checkOptionKeys('NginxIpHash', options, 'address');
+    this.#address = checkFunction('address', checkOptions('options', options, 'an object with an address').address);
+    this.addAll(nodes);
+  }
+
+  /** Adds a node behind the others, or changes the weight of one. @throws InvalidOptionError */
+  override add(node: string, weight = 1): void {
+    if (Number.isFinite(weight) && weight % 1 !== 0)
+      throw new InvalidOptionError(`weight of ${node}`, weight, 'a whole number from 0');
+    super.add(node, weight);
+    this.#totalWeight = 0;
+  }
+
+  /** Removes a node. Returns whether it was there. */
+  override remove(node: string): boolean {
+    this.#totalWeight = 0;
+    return super.remove(node);
+  }
+
+  /** The node of a client. @throws NoNodeError */
+  pick(context: Context): Lease {
+    const active = this.active();
+    if (this.#totalWeight === 0) {
+      this.#peers = Array.from(this.members());
+      for (const { weight } of this.#peers) this.#totalWeight += weight;
+    }
+    const bytes = hashedBytes(this.#address(context));
+    for (let hash = START, retries = 0; retries <= MAX_RETRIES; retries++) {
+      for (const byte of bytes) hash = (hash * FACTOR + byte) % MODULUS; // on from the last one, not from the start
+      const peer = this.#peerAt(hash % this.#totalWeight);
+      if (peer.available) return peer.lease();
+    }
+    return roundRobin(active).lease();
+  }
+
+  /** @internal */
+  protected member(node: string, order: number): Peer {
+    return new Peer(node, order);
+  }
+
+  #peerAt(point: number): Peer {
+    let number = 0;
+    for (let left = point; left >= this.#peers[number]!.weight; number++) left -= this.#peers[number]!.weight;
+    return this.#peers[number]!;
+  }
+}
+
+function hashedBytes(address: string | undefined): Uint8Array {
+  const bytes = address === undefined ? undefined : ipBytes(address);
+  if (bytes === undefined) return NO_ADDRESS;
+  return bytes.length === 4 ? bytes.subarray(0, 3) : bytes;
+}
+
+/** The smooth weighted round robin of nginx: the first of those that are furthest ahead, which then goes back by the total. */
+function roundRobin(peers: readonly Peer[]): Peer {
+  let best = peers[0]!;
+  let total = 0;
+  for (const peer of peers) {
+    peer.current += peer.weight;
+    total += peer.weight;
+    if (peer.current > best.current) best = peer;
+  }
+  best.current -= total;
+  return best;
+}

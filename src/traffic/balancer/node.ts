@@ -1,0 +1,65 @@
+import { createHmac, createSecretKey, timingSafeEqual, type KeyObject } from 'node:crypto';
+import { isBytes } from '../../base/core/bytes.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptionKeys } from '../../base/core/options.js';
+import type { Signer } from './layers/sessions/cookie-token.js';
+
+/** Options of {@link hmacSigner}. */
+export interface HmacSignerOptions {
+  /**
+   * Old secrets whose signatures are still valid, at most 3. To change a secret, first give all balancers the new one here;
+   * then sign with it and keep the old one here while sessions last.
+   *
+   * @defaultValue none
+   */
+  readonly previous?: readonly (string | Uint8Array)[];
+}
+
+/** 128 bits, beyond what can be tried out, if they are random. */
+const MIN_SECRET_BYTES = 16;
+const MAX_PREVIOUS = 3;
+
+/** Half of the output, the least that section 5 of RFC 2104 allows: a signature cannot be tried out but by requests. */
+const SIGNATURE_BYTES = 16;
+
+/** Makes the key for this purpose only: no signature proves anything to a protocol with the same secret. */
+const PURPOSE = 'quorate/balancer/sessions 1';
+
+/**
+ * Signs the cookies of `CookieSessions` by HMAC-SHA256, in 22 characters. Takes some microseconds.
+ *
+ * @param secret - at least 16 random bytes, the same in all balancers
+ * @throws InvalidOptionError
+ */
+export function hmacSigner(secret: string | Uint8Array, options: HmacSignerOptions = {}): Signer {
+  checkOptionKeys('hmacSigner', options, 'previous');
+  const { previous = [] } = options;
+  if (!Array.isArray(previous) || previous.length > MAX_PREVIOUS)
+    throw new InvalidOptionError('previous', previous, `a list of at most ${MAX_PREVIOUS} secrets`);
+  const key = keyOf('secret', secret);
+  const keys = [key, ...previous.map((one: string | Uint8Array, i) => keyOf(`previous[${i}]`, one))];
+  return {
+    sign: (text) => signature(key, text),
+    verify(text, given) {
+      const bytes = Buffer.from(given);
+      // Texts are compared, not what they stand for: of one signature there is one text.
+      return keys.some((one) => {
+        const right = Buffer.from(signature(one, text));
+        return right.length === bytes.length && timingSafeEqual(right, bytes);
+      });
+    },
+  };
+}
+
+/** Of the secret it says no more than its length. */
+function keyOf(option: string, secret: string | Uint8Array): KeyObject {
+  const isSecret = typeof secret === 'string' || isBytes(secret);
+  const length = isSecret ? Buffer.byteLength(secret) : 0;
+  if (length < MIN_SECRET_BYTES)
+    throw new InvalidOptionError(`length of ${option}`, length, `at least ${MIN_SECRET_BYTES} bytes`);
+  return createSecretKey(createHmac('sha256', secret).update(PURPOSE).digest());
+}
+
+function signature(key: KeyObject, text: string): string {
+  return createHmac('sha256', key).update(text).digest().subarray(0, SIGNATURE_BYTES).toString('base64url');
+}

@@ -1,0 +1,143 @@
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { systemRandom } from '../../base/core/system.js';
+import type { Lease, Nodes } from './balancer.js';
+import { checkFunction, draw } from './checks.js';
+import { CountedMember, Members } from './members.js';
+
+/** What strategies share that choose the better one of two nodes at random. */
+export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
+  readonly #random: () => number;
+
+  constructor(random: () => number) {
+    super();
+    this.#random = checkFunction('random', random);
+  }
+
+  /** A number from 0 to below 1. @internal */
+  protected draw(): number {
+    return draw(this.#random);
+  }
+
+  /** Whether the second is better than the first. @internal */
+  protected abstract better(second: M, first: M): boolean;
+
+  /** The better one of two different nodes, the first if they tie; the only one if there is one. @internal */
+  protected choose(): M {
+    const active = this.active();
+    const { length } = active;
+    const drawn = this.draw() * length;
+    const place = Math.floor(drawn);
+    const first = active[place]!;
+    if (length === 1) return first;
+    // What is left of the draw is uniform, too. Of all but the first: were both drawn from all, one in `length` pairs would be
+    // no choice.
+    const other = Math.floor((drawn - place) * (length - 1));
+    const second = active[other < place ? other : other + 1]!;
+    return this.better(second, first) ? second : first;
+  }
+}
+
+/** Options of {@link PowerOfTwoChoices}. */
+export interface PowerOfTwoChoicesOptions {
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /**
+   * Draws both servers by their weights, so that shares follow weights also while servers are idle. A pick then takes
+   * O(log servers).
+   *
+   * @defaultValue false: all servers are drawn equally often, and of two idle ones the heavier is taken
+   */
+  readonly drawByWeight?: boolean;
+}
+
+/**
+ * Draws two servers and picks the less busy one: the one that would have fewer requests in flight, relative to its weight,
+ * with one more (Mitzenmacher 2001, "The Power of Two Choices in Randomized Load Balancing").
+ *
+ * **Begin with this one.** It spreads requests nearly as evenly as looking at all servers, and many clients do not all
+ * choose the same one.
+ *
+ * With unequal weights set
+ * `drawByWeight`: otherwise the lightest server gets nothing while others are idle. A server that fails quickly has few requests in flight and so attracts more: add `OutlierEjection`,
+ * or use `PeakEwma`.
+ *
+ * O(1).
+ */
+export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
+  readonly #drawByWeight: boolean;
+  /** Of each server: its weight and those of the servers before it. */
+  #sums = new Float64Array(0);
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes = [], options: PowerOfTwoChoicesOptions = {}) {
+    checkOptionKeys('PowerOfTwoChoices', options, 'random drawByWeight');
+    const { random = systemRandom, drawByWeight = false } = checkOptions('options', options);
+    super(random);
+    this.#drawByWeight = drawByWeight;
+    this.addAll(nodes);
+  }
+
+  pick(): Lease {
+    return (this.#drawByWeight ? this.#chooseByWeight() : this.choose()).lease();
+  }
+
+  #chooseByWeight(): CountedMember {
+    const active = this.active();
+    const sums = this.#sums;
+    const total = sums.at(-1)!;
+    const place = placeOf(sums, this.draw() * total);
+    const first = active[place]!;
+    // Among the others: as if the first one were not there.
+    const point = this.draw() * (total - first.weight);
+    const second = active[placeOf(sums, point < sums[place]! - first.weight ? point : point + first.weight)]!;
+    // Only if it is no more loaded with this request than the first one is without it.
+    return (second.inFlight + 1) * first.weight <= first.inFlight * second.weight ? second : first;
+  }
+
+  /** @internal */
+  protected override changed(active: readonly CountedMember[]): void {
+    let sum = 0;
+    if (this.#drawByWeight) this.#sums = Float64Array.from(active, ({ weight }) => (sum += weight));
+  }
+
+  /** @internal */
+  protected member(node: string, order: number): CountedMember {
+    return new CountedMember(node, order);
+  }
+
+  /** @internal */
+  protected better(second: CountedMember, first: CountedMember): boolean {
+    return (second.inFlight + 1) * first.weight < (first.inFlight + 1) * second.weight;
+  }
+}
+
+/** The place of the first sum above a point; the last place if rounding has put the point behind all. */
+function placeOf(sums: Float64Array, point: number): number {
+  let low = 0;
+  for (let high = sums.length - 1; low < high;) {
+    const middle = (low + high) >> 1;
+    if (sums[middle]! > point) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
+
+/** `PowerOfTwoChoices` that draws by weight only while weights differ: O(1) for equal weights, O(log servers) for others. */
+export class TwoChoicesByWeight extends PowerOfTwoChoices {
+  #areEqual = true;
+
+  constructor(nodes: Nodes, random: () => number) {
+    super(nodes, { random, drawByWeight: true });
+  }
+
+  override pick(): Lease {
+    this.active(); // takes in changes
+    return this.#areEqual ? this.choose().lease() : super.pick();
+  }
+
+  /** @internal */
+  protected override changed(active: readonly CountedMember[]): void {
+    this.#areEqual = active.every(({ weight }) => weight === active[0]!.weight);
+    if (!this.#areEqual) super.changed(active);
+  }
+}

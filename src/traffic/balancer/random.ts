@@ -1,0 +1,41 @@
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { systemRandom } from '../../base/core/system.js';
+import type { Lease, Nodes } from './balancer.js';
+import { checkFunction, draw } from './checks.js';
+import { UncountedMembers } from './members.js';
+
+/** Options of {@link Random}. */
+export interface RandomOptions {
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+}
+
+/**
+ * Picks any server with the same chance. Ignores weights other than 0.
+ *
+ * For many clients that make few requests each. One client with few servers spreads its requests more evenly by
+ * `RoundRobin` or `PowerOfTwoChoices`. O(1).
+ */
+export class Random extends UncountedMembers {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'Random';
+  }
+
+  /** {@inheritDoc Balancer.weighting} */
+  readonly weighting = 'ignored';
+  readonly #random: () => number;
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes = [], options: RandomOptions = {}) {
+    super();
+    checkOptionKeys('Random', options, 'random');
+    this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
+    this.addAll(nodes);
+  }
+
+  pick(): Lease {
+    const active = this.active();
+    return active[Math.floor(draw(this.#random) * active.length)]!.lease();
+  }
+}

@@ -1,0 +1,101 @@
+import { isQuorateError, type InvalidOptionError } from '../../base/core/errors.js';
+import type { Balancer, Nodes, NodeState } from './balancer.js';
+import { checkNodes } from './checks.js';
+
+/**
+ * Sets the list of servers: adds new ones, changes weights, removes those that are missing. Works with anything that has
+ * `nodes`, `add` and `remove`, such as `HealthChecks`. `followEndpoints` of `quorate/balancer/layers` does it for each list
+ * of a source.
+ *
+ * When a server is refused nothing changes.
+ *
+ * @throws InvalidOptionError as `add` does
+ */
+export function replaceNodes(
+  balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },
+  nodes: Nodes,
+): void {
+  replaceValidNodes(balancer, nodes);
+}
+
+/**
+ * As {@link replaceNodes}.
+ *
+ * @param skipped - when it is given, a server whose name or weight is refused stays as it was, and its error is put here. Nothing changes
+ * when all are refused.
+ */
+export function replaceValidNodes(balancer: HasNodes, nodes: Nodes, skipped?: unknown[]): void {
+  const wanted = new Map(checkNodes(nodes));
+  const before = new Set(balancer.nodes);
+  const leaving = [...before].filter((node) => !wanted.has(node));
+  const changes: Change[] = [];
+  /** Whether there is room for the list, once it is known that there is none for more nodes than there are. */
+  let fits: boolean | undefined;
+
+  /** Makes room, where it must, by removing nodes that are not in the list. */
+  const add = (node: string, weight: number): void => {
+    for (;;) {
+      const change = changeOf(balancer, node);
+      try {
+        balancer.add(node, weight);
+        changes.push(change);
+        return;
+      } catch (error) {
+        if (leaving.length === 0 || !isFull(error, node)) throw error;
+        fits ??= wanted.size <= balancer.nodes.length;
+        if (!fits) throw error;
+      }
+      const last = leaving.pop()!;
+      changes.push(changeOf(balancer, last));
+      balancer.remove(last);
+    }
+  };
+
+  let refused = 0;
+  try {
+    for (const [node, weight] of wanted) {
+      try {
+        add(node, weight);
+      } catch (error) {
+        const isOwnFault = isQuorateError(error, 'invalid-option') && !isFull(error, node);
+        if (skipped === undefined || !isOwnFault || ++refused === wanted.size) throw error;
+        skipped.push(error);
+      }
+    }
+  } catch (error) {
+    undo(balancer, changes, before);
+    throw error;
+  }
+  for (const node of leaving) balancer.remove(node);
+}
+
+/** What balancers have besides, and `HealthChecks` and hashes have not. */
+type HasNodes = Parameters<typeof replaceNodes>[0] & Partial<Pick<Balancer, 'setAvailable' | 'stateOf'>>;
+
+/** A node that was added, changed or removed, with what was known of it before. */
+interface Change extends Partial<NodeState> {
+  readonly node: string;
+}
+
+function changeOf(balancer: HasNodes, node: string): Change {
+  const { weight, available } = balancer.stateOf?.(node) ?? {};
+  return weight === undefined || available === undefined ? { node } : { node, weight, available };
+}
+
+function undo(balancer: HasNodes, changes: readonly Change[], before: ReadonlySet<string>): void {
+  for (const { node } of changes) if (!before.has(node)) balancer.remove(node);
+  const there = new Set(balancer.nodes);
+  for (const { node, weight, available = true } of changes.toReversed()) {
+    const isKnown = weight !== undefined || !there.has(node);
+    if (!before.has(node) || !isKnown) continue;
+    balancer.add(node, weight);
+    balancer.setAvailable?.(node, available);
+  }
+}
+
+/** Whether a node was refused for want of room. Errors about the node itself name it, and no others. */
+function isFull(error: unknown, node: string): boolean {
+  if (!isQuorateError(error, 'invalid-option')) return isQuorateError(error, 'overloaded');
+  const { option, allowed } = error as InvalidOptionError;
+  return allowed.includes('of the others') || (option !== 'node' && !option.endsWith(` of ${node}`));
+}

@@ -1,0 +1,125 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { Balancer, NodeState } from './balancer.js';
+import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.js';
+
+/** The load of a server since its last report, or over some seconds. */
+export interface LoadReport {
+  /** Requests a second. */
+  readonly requestsPerSecond: number;
+  /** How busy it is, from 0 to 1 and above. */
+  readonly utilization: number;
+  /** Failed requests a second. @defaultValue 0 */
+  readonly errorsPerSecond?: number;
+}
+
+/** Options of {@link ReportedWeights}; the defaults are those of gRPC. */
+export interface ReportedWeightsOptions {
+  /**
+   * How long a server must have reported before its reports count, in milliseconds: one that warms up looks weaker than it
+   * is.
+   *
+   * @defaultValue 10000
+   */
+  readonly blackoutMs?: number;
+  /** How old a report may be, in milliseconds. @defaultValue 180000 */
+  readonly expirationMs?: number;
+  /** How much utilization is added when all requests fail. @defaultValue 1 */
+  readonly errorPenalty?: number;
+}
+
+/** Reports of unknown servers are forgotten at the next update. */
+const MAX_REPORTERS = 65_536;
+
+interface Reporter {
+  weight: number;
+  /** Since when it has reported without a gap. */
+  since: number;
+  at: number;
+}
+
+/**
+ * Sets weights by what servers report of their load, as gRPC's client-side weighted round robin (proposal A58): requests a
+ * second divided by utilization; failures count as utilization. Servers without reports get the mean of the others.
+ *
+ * Give your list of servers to this object and not to the balancer, or the list overwrites the weights:
+ * `followEndpoints(weights, source)`, `replaceNodes`. Only the weight 0 of the list counts, which drains a server. Not for
+ * strategies that see the load themselves.
+ *
+ * Call `update` about once a second: O(servers).
+ */
+export class ReportedWeights {
+  readonly #balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>;
+  readonly #blackoutMs: number;
+  readonly #expirationMs: number;
+  readonly #errorPenalty: number;
+  readonly #reporters = new Map<string, Reporter>();
+  /** The weights of the last update. */
+  #weights: ReadonlyMap<string, number> = new Map();
+
+  /** @throws InvalidOptionError */
+  constructor(
+    balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>,
+    options: ReportedWeightsOptions = {},
+  ) {
+    checkOptionKeys('ReportedWeights', options, 'blackoutMs expirationMs errorPenalty');
+    checkOptions('options', options);
+    const { blackoutMs = 10_000, expirationMs = 180_000, errorPenalty = 1 } = options;
+    this.#balancer = checkBalancer('balancer', balancer);
+    this.#blackoutMs = checkNumber('blackoutMs', blackoutMs, { min: 0, integer: false });
+    this.#expirationMs = checkNumber('expirationMs', expirationMs, { min: 1, integer: false });
+    this.#errorPenalty = checkNumber('errorPenalty', errorPenalty, { min: 0, integer: false });
+  }
+
+  /** All servers of the balancer, in the order in which they were added. O(servers). */
+  get nodes(): readonly string[] {
+    return this.#balancer.nodes;
+  }
+
+  /** {@inheritDoc Balancer.stateOf} */
+  stateOf(node: string): NodeState | undefined {
+    return this.#balancer.stateOf?.(node);
+  }
+
+  /** Adds a server to the balancer, with the weight of its reports, or with 0. @throws InvalidOptionError */
+  add(node: string, weight = 1): void {
+    checkNode(node, weight);
+    this.#balancer.add(node, weight === 0 ? 0 : (this.#weights.get(node) ?? 1));
+  }
+
+  /** Removes a server from the balancer. */
+  remove(node: string): void {
+    this.#balancer.remove?.(node);
+  }
+
+  /**
+   * Takes the report of a server. It counts from the next {@link ReportedWeights.update} on. Invalid reports are ignored,
+   * and those of more than 65,536 servers. O(1).
+   *
+   * @param now - monotonic milliseconds
+   */
+  report(node: string, load: LoadReport, now: number): void {
+    const { requestsPerSecond: rate, utilization, errorsPerSecond: errors = 0 } = load;
+    const weight = rate / (utilization + (errors / rate) * this.#errorPenalty);
+    if (!(rate > 0 && utilization > 0 && errors >= 0 && weight > 0 && weight < MAX_WEIGHT)) return;
+    const before = this.#reporters.get(node);
+    if (before === undefined && this.#reporters.size >= MAX_REPORTERS) return;
+    const since = before !== undefined && now - before.at < this.#expirationMs ? before.since : now;
+    this.#reporters.set(node, { weight, since, at: now });
+  }
+
+  /** Sets the weights of all servers. O(servers). @param now - monotonic milliseconds */
+  update(now: number): void {
+    const nodes = new Set(this.#balancer.nodes);
+    const known = new Map<string, number>();
+    for (const [node, { weight, since, at }] of this.#reporters) {
+      if (!nodes.has(node) || now - at >= this.#expirationMs) this.#reporters.delete(node);
+      else if (now - since >= this.#blackoutMs) known.set(node, weight);
+    }
+    const mean = [...known.values()].reduce((a, b) => a + b, 0) / known.size;
+    // In parts of the mean, so that a node is 1 of which nothing is known. Never 0, which is for others to say.
+    const part = (weight: number): number => Math.max(weight / mean, Number.MIN_VALUE);
+    this.#weights = new Map(known.size < 2 ? [] : Array.from(known, ([node, weight]) => [node, part(weight)]));
+    for (const node of nodes)
+      if (this.#balancer.stateOf?.(node)?.weight !== 0) this.#balancer.add(node, this.#weights.get(node) ?? 1);
+  }
+}

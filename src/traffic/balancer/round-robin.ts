@@ -1,0 +1,56 @@
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { Lease, Nodes } from './balancer.js';
+import { checkFunction, draw } from './checks.js';
+import { placeBehind, UncountedMembers, type Member } from './members.js';
+
+/** Options of {@link RoundRobin}. */
+export interface RoundRobinOptions {
+  /**
+   * Draws the first server, from 0 to below 1. Use it when many clients make few requests each.
+   *
+   * @defaultValue none: begins with the first server
+   */
+  readonly random?: () => number;
+}
+
+/**
+ * Picks one server after the other, in the order in which they were added. Ignores weights other than 0.
+ *
+ * For equal servers and requests. Where some requests take far longer, `LeastOutstanding` and `PowerOfTwoChoices` avoid the
+ * busy servers. O(1).
+ */
+export class RoundRobin extends UncountedMembers {
+  /** Literal, since builds that minify rename classes. @internal */
+  static override get name(): string {
+    return 'RoundRobin';
+  }
+
+  /** {@inheritDoc Balancer.weighting} */
+  readonly weighting = 'ignored';
+  readonly #random: (() => number) | undefined;
+  #last = -1;
+  #next = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes = [], options: RoundRobinOptions = {}) {
+    super();
+    checkOptionKeys('RoundRobin', options, 'random');
+    const { random } = checkOptions('options', options);
+    this.#random = random && checkFunction('random', random);
+    this.addAll(nodes);
+  }
+
+  pick(): Lease {
+    const active = this.active();
+    const member = active[this.#next]!;
+    this.#next = this.#next + 1 === active.length ? 0 : this.#next + 1;
+    this.#last = member.order;
+    return member.lease();
+  }
+
+  /** @internal */
+  protected override changed(active: readonly Member[]): void {
+    if (this.#last === -1 && this.#random !== undefined) this.#next = Math.floor(draw(this.#random) * active.length);
+    else this.#next = placeBehind(active, this.#last);
+  }
+}

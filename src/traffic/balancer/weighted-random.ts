@@ -1,0 +1,64 @@
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { systemRandom } from '../../base/core/system.js';
+import type { Lease, Nodes } from './balancer.js';
+import { checkFunction, draw } from './checks.js';
+import { UncountedMembers, type UncountedMember } from './members.js';
+
+/** Options of {@link WeightedRandom}. */
+export interface WeightedRandomOptions {
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+}
+
+/**
+ * Picks any server, with a chance in proportion to its weight, by the alias method (Walker 1977; Vose 1991, "A Linear
+ * Algorithm For Generating Random Numbers With a Given Distribution").
+ *
+ * For many clients that make few requests each. For one client `EarliestDeadlineFirst` keeps shares more exactly.
+ *
+ * O(1); O(servers) at the first pick after a change.
+ */
+export class WeightedRandom extends UncountedMembers {
+  readonly #random: () => number;
+  /** Each node has a column of height 1, of which it keeps this much, */
+  #keeps = new Float64Array(0);
+  /** and the rest is this node's. */
+  #others = new Int32Array(0);
+
+  /** @throws InvalidOptionError */
+  constructor(nodes: Nodes = [], options: WeightedRandomOptions = {}) {
+    super();
+    checkOptionKeys('WeightedRandom', options, 'random');
+    this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
+    this.addAll(nodes);
+  }
+
+  pick(): Lease {
+    const active = this.active();
+    const drawn = draw(this.#random) * active.length;
+    const column = Math.floor(drawn);
+    return active[drawn - column < this.#keeps[column]! ? column : this.#others[column]!]!.lease();
+  }
+
+  /** @internal */
+  protected override changed(active: readonly UncountedMember[]): void {
+    const count = active.length;
+    const total = active.reduce((sum, { weight }) => sum + weight, 0);
+    const keeps = Float64Array.from(active, ({ weight }) => (weight / total) * count);
+    const others = new Int32Array(count);
+    const low: number[] = [];
+    const high: number[] = [];
+    const note = (i: number): number => (keeps[i]! < 1 ? low : high).push(i);
+    for (let i = 0; i < count; i++) note(i);
+    while (low.length > 0 && high.length > 0) {
+      const short = low.pop()!;
+      const long = high.pop()!;
+      others[short] = long;
+      keeps[long]! -= 1 - keeps[short]!;
+      note(long);
+    }
+    // The columns that are left are full, but for rounding.
+    this.#keeps = keeps;
+    this.#others = others;
+  }
+}

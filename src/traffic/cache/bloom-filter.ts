@@ -1,0 +1,79 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { hashText } from './hash-key.js';
+
+/** Half a gigabyte. */
+const MOST_BITS = 2 ** 32;
+
+/** Options of {@link BloomFilter}. */
+export interface BloomFilterOptions {
+  /** How many keys it is for. More make `has` wrong more often: with twice as many for 1 %, it is wrong for 15.7 %. */
+  readonly expectedKeys: number;
+  /** For which part of the keys that were not added `has` is true. @defaultValue 0.01: 10 bits a key; 0.001 takes 15 */
+  readonly falsePositiveRate?: number;
+}
+
+/** What a {@link BloomFilter} has, as of now. */
+export interface BloomFilterStatus {
+  /** How many bits it has. */
+  readonly bits: number;
+  /** How many of them stand for a key. */
+  readonly bitsPerKey: number;
+  /** For which part of the keys that were not added `has` is true now. */
+  readonly falsePositiveRate: number;
+}
+
+/**
+ * A set of keys that takes a few bits for each, whatever its length (Bloom 1970). `has` is always right about keys that were added, and now and
+ * then wrong about others. As `mayExist` of a `Cache` it keeps requests for keys that do not exist from the source.
+ *
+ * Keys cannot be removed: make a new one now and then. Every process that adds keys to the source must add them here.
+ */
+export class BloomFilter {
+  readonly #bits: number;
+  readonly #bitsPerKey: number;
+  readonly #words: Uint32Array;
+  #ones = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: BloomFilterOptions) {
+    const { expectedKeys, falsePositiveRate = 0.01 } = checkOptions('options', options);
+    checkOptionKeys('BloomFilter', options, 'expectedKeys falsePositiveRate');
+    const keys = checkNumber('expectedKeys', expectedKeys, { min: 1 });
+    const rate = checkNumber('falsePositiveRate', falsePositiveRate, { min: 1e-9, max: 0.5, integer: false });
+    this.#bits = Math.ceil((-keys * Math.log(rate)) / Math.LN2 ** 2);
+    if (this.#bits > MOST_BITS) {
+      const most = Math.floor((MOST_BITS / this.#bits) * keys);
+      throw new InvalidOptionError('expectedKeys', keys, `at most ${most} with this falsePositiveRate`);
+    }
+    this.#bitsPerKey = Math.round((this.#bits / keys) * Math.LN2);
+    this.#words = new Uint32Array(Math.ceil(this.#bits / 32));
+  }
+
+  /** Adds a key. @throws InvalidOptionError when it is not a string */
+  add(key: string): void {
+    for (const bit of this.#bitsOf(key)) {
+      const [word, mask] = [Math.floor(bit / 32), 1 << (bit % 32)];
+      if ((this.#words[word]! & mask) === 0) this.#ones++;
+      this.#words[word]! |= mask;
+    }
+  }
+
+  /** `false`: this key was certainly not added. @throws InvalidOptionError when it is not a string */
+  has(key: string): boolean {
+    return this.#bitsOf(key).every((bit) => (this.#words[Math.floor(bit / 32)]! & (1 << (bit % 32))) !== 0);
+  }
+
+  /** Its size, and how often it is wrong. */
+  status(): BloomFilterStatus {
+    const [bits, bitsPerKey] = [this.#bits, this.#bitsPerKey];
+    return { bits, bitsPerKey, falsePositiveRate: (this.#ones / bits) ** bitsPerKey };
+  }
+
+  /** Two hashes give all the places (Kirsch & Mitzenmacher 2006). */
+  #bitsOf(key: string): number[] {
+    if (typeof key !== 'string') throw new InvalidOptionError('key', key, 'a string, such as String(id)');
+    const [first, step] = [hashText(key, 1), hashText(key, 2) | 1];
+    return Array.from({ length: this.#bitsPerKey }, (_, i) => (first + i * (step >>> 0)) % this.#bits);
+  }
+}

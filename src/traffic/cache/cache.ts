@@ -1,0 +1,427 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { describeValue, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import { reporter, type Report } from '../../base/core/report.js';
+import { checkSignal, Deadlines, deferred, soon, watchLimit } from '../../base/waiting/index.js';
+import { Entry, type EvictionPolicy } from './entry.js';
+import {
+  checkTtl,
+  resolveOptions,
+  type CacheOptions,
+  type CacheStatus,
+  type FetchOptions,
+  type LoadContext,
+  type Loader,
+  type SetOptions,
+  type Settings,
+} from './options.js';
+
+/**
+ * Keeps values in memory, within limits of number, size and age. `fetch` loads what is missing, once for all callers who ask for it at the same
+ * time.
+ *
+ * Not for what must survive a restart. For a cache that several processes share, use `FleetCache` of `quorate/cache/fleet`.
+ *
+ * O(1) a call. All loads together have one timer, entries have none: one that has expired stays in memory until its key is asked for again or its
+ * room is needed. Within one turn of the event loop time stands still.
+ */
+export class Cache<Key, Value> {
+  readonly #settings: Settings<Key, Value>;
+  readonly #options: CacheOptions<Key, Value>;
+  readonly #time: TurnTime;
+  readonly #entries = new Map<Key, Entry>();
+  readonly #loads: Loads<Key, Value> | null;
+  readonly #report: Report<[key: Key]>;
+  #policy: EvictionPolicy;
+  #bytes = 0;
+  #hits = 0;
+  #staleHits = 0;
+  #misses = 0;
+  #staleOnError = 0;
+  #evictions = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: CacheOptions<Key, Value> = {}) {
+    const settings = resolveOptions(options);
+    const { policy: Policy, random, clock, loadTimeoutMs: timeoutMs, maxLoads } = settings;
+    const { load } = options;
+    this.#settings = settings;
+    this.#options = options;
+    this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
+    this.#time = new TurnTime(clock);
+    this.#policy = new Policy(random);
+    const store = this.#store.bind(this);
+    this.#loads = load === undefined ? null : new Loads({ load, timeoutMs, maxLoads, clock, store });
+  }
+
+  /** The value of a key while it is fresh. Loads nothing. */
+  get(key: Key): Value | undefined {
+    const entry = this.#entries.get(key);
+    if (entry !== undefined && (entry.freshUntil === null || this.#time.now() < entry.freshUntil)) {
+      this.#hits++;
+      this.#policy.touch(entry);
+      return entry.value as Value | undefined;
+    }
+    this.#misses++;
+    return undefined;
+  }
+
+  /**
+   * The value of a key, which is loaded if it is not there; `undefined` when it does not exist.
+   *
+   * All who ask for a key while it is loaded wait for the same load. If that fails, they all get its error, and the next call loads again.
+   *
+   * @throws what `load` throws, and the reason of the signal
+   * @throws QuorateError with code `timeout` after `loadTimeoutMs`, `overloaded` when `maxLoads` are under way
+   */
+  async fetch(key: Key, options?: FetchOptions): Promise<Value | undefined> {
+    const signal = checkSignal(checkOptionKeys('fetch', options, 'signal')?.signal);
+    const entry = this.#entries.get(key);
+    const value = entry?.value as Value | undefined; // a loader may change the cache, and the entry with it
+    const staleMs = this.#staleMsOf(entry);
+    if (entry !== undefined && staleMs < this.#settings.staleWhileRevalidateMs) {
+      this.#hits++;
+      if (staleMs >= 0) this.#staleHits++;
+      this.#policy.touch(entry);
+      const { earlyRefresh, random } = this.#settings;
+      const isDue = staleMs >= 0 || (earlyRefresh > 0 && isDueEarly(-staleMs, entry.loadMs, earlyRefresh, random));
+      if (isDue) void this.#refresh(key, value);
+      return value;
+    }
+    this.#misses++;
+    if (this.#options.mayExist?.(key) === false) return undefined;
+    let load: Load<Key, Value> | undefined;
+    try {
+      load = this.#join(key, value);
+      return await this.#loads!.wait(load, signal);
+    } catch (error) {
+      const old = this.#entries.get(key); // not one that was deleted meanwhile
+      if (old === undefined || signal?.aborted || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs) throw error;
+      this.#staleOnError++;
+      this.#reportOnce(error, key, load);
+      return old.value as Value | undefined;
+    }
+  }
+
+  /** Keeps a value; `undefined` says that there is none. What is being loaded for this key is not kept. @throws InvalidOptionError */
+  set(key: Key, value: Value | undefined, options?: SetOptions): void {
+    const ttlMs = checkOptionKeys('set', options, 'ttlMs')?.ttlMs;
+    this.#loads?.void(key);
+    this.#store(key, value, 0, ttlMs === undefined ? undefined : checkTtl('ttlMs', ttlMs));
+  }
+
+  /** Forgets a key, also what is being loaded for it: the next `fetch` loads it again. Returns whether it was there. */
+  delete(key: Key): boolean {
+    this.#loads?.void(key);
+    const entry = this.#entries.get(key);
+    if (entry === undefined) return false;
+    this.#remove(entry);
+    return true;
+  }
+
+  /** Forgets all keys. */
+  clear(): void {
+    this.#loads?.voidAll();
+    this.#entries.clear();
+    this.#bytes = 0;
+    this.#policy = new this.#settings.policy(this.#settings.random);
+  }
+
+  /** What it has, and its counters, as of now. */
+  status(): CacheStatus {
+    return {
+      entries: this.#entries.size,
+      bytes: this.#bytes,
+      hits: this.#hits,
+      staleHits: this.#staleHits,
+      misses: this.#misses,
+      staleOnError: this.#staleOnError,
+      evictions: this.#evictions,
+      loading: this.#loads?.size ?? 0,
+      loads: this.#loads?.begun ?? 0,
+      failedLoads: this.#loads?.failed ?? 0,
+    };
+  }
+
+  /** For how long it has been out of date; negative while it is fresh. */
+  #staleMsOf(entry: Entry | undefined): number {
+    if (entry === undefined) return Infinity;
+    return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
+  }
+
+  #join(key: Key, previous: Value | undefined): Load<Key, Value> {
+    if (this.#loads === null)
+      throw new InvalidOptionError('load', undefined, 'a function that loads the value of a key, for fetch');
+    return this.#loads.join(key, previous);
+  }
+
+  /** Loads a key in the background, unless it is being loaded. */
+  async #refresh(key: Key, previous: Value | undefined): Promise<void> {
+    if (this.#loads === null || this.#loads.has(key)) return;
+    let load: Load<Key, Value> | undefined;
+    try {
+      load = this.#join(key, previous);
+      await load.result.promise;
+    } catch (error) {
+      this.#reportOnce(error, key, load);
+    }
+  }
+
+  /** @param load - none if there were too many */
+  #reportOnce(error: unknown, key: Key, load: Load<Key, Value> | undefined): void {
+    if (load?.isReported === true) return;
+    if (load !== undefined) load.isReported = true;
+    this.#report(error, key);
+  }
+
+  #store(key: Key, value: Value | undefined, loadMs: number, ttlMs = this.#ttlOf(value, key)): void {
+    const { maxBytes } = this.#settings;
+    const size = this.#sizeOf(value, key);
+    const freshUntil = ttlMs === Infinity ? null : this.#time.now() + ttlMs;
+    const known = this.#entries.get(key);
+    if (size > maxBytes) return void (known !== undefined && this.#remove(known));
+    const entry = known ?? this.#makeRoom(key, size);
+    this.#bytes += size - entry.size;
+    entry.value = value;
+    entry.size = size;
+    entry.freshUntil = freshUntil;
+    entry.loadMs = loadMs;
+    if (known === undefined) {
+      this.#entries.set(key, entry);
+      this.#policy.add(entry);
+    } else {
+      this.#policy.touch(entry);
+      while (this.#bytes > maxBytes) this.#evict();
+    }
+  }
+
+  /** A new entry, for which others are given up. The last of them is used again: to collect old ones would take longer than all the rest. */
+  #makeRoom(key: Key, size: number): Entry {
+    const { maxBytes, maxEntries } = this.#settings;
+    let entry: Entry | undefined;
+    while (this.#entries.size >= maxEntries || this.#bytes + size > maxBytes) entry = this.#evict();
+    entry ??= new Entry();
+    entry.key = key;
+    entry.size = entry.mark = 0;
+    return entry;
+  }
+
+  #ttlOf(value: Value | undefined, key: Key): number {
+    const { ttlMs, notFoundTtlMs } = this.#settings;
+    if (value === undefined) return notFoundTtlMs;
+    return typeof ttlMs === 'function' ? checkTtl('ttlMs(value)', ttlMs(value, key)) : ttlMs;
+  }
+
+  #sizeOf(value: Value | undefined, key: Key): number {
+    const { sizeOf } = this.#options;
+    if (value === undefined || sizeOf === undefined) return 1;
+    return Math.max(1, checkNumber('sizeOf(value)', sizeOf(value, key), { min: 0 })); // 0 is that of an empty text
+  }
+
+  #evict(): Entry {
+    this.#evictions++;
+    const entry = this.#policy.evict();
+    this.#forget(entry);
+    return entry;
+  }
+
+  #remove(entry: Entry): void {
+    this.#policy.remove(entry);
+    this.#forget(entry);
+  }
+
+  #forget(entry: Entry): void {
+    this.#entries.delete(entry.key as Key);
+    this.#bytes -= entry.size;
+  }
+}
+
+/**
+ * Whether to load a value again although it is still fresh for `leftMs`: XFetch (Vattani et al. 2015). Callers draw for themselves, so the first
+ * of them begins about as long before the end as a load takes.
+ */
+function isDueEarly(leftMs: number, loadMs: number, eagerness: number, random: () => number): boolean {
+  return -loadMs * eagerness * Math.log(random()) >= leftMs;
+}
+
+/**
+ * The time, read once in each turn of the event loop, where the clock says when that is over: to ask the platform takes as long as all the
+ * rest of a hit.
+ */
+class TurnTime {
+  readonly #clock: Clock;
+  #now = 0;
+  #isKnown = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  now(): number {
+    return this.#isKnown ? this.#now : this.#read();
+  }
+
+  #read(): number {
+    this.#now = this.#clock.now();
+    // A clock that a test moves by hand cannot say when its turn ends.
+    this.#isKnown = 'soon' in this.#clock;
+    if (this.#isKnown) soon(this.#clock, () => (this.#isKnown = false));
+    return this.#now;
+  }
+}
+
+/** One load of a key, for all who wait for it, and the context that the loader sees. */
+class Load<Key, Value> implements LoadContext {
+  readonly key: Key;
+  readonly previous: Value | undefined;
+  /** When it began. */
+  readonly began: number;
+  readonly result = deferred<Value | undefined>();
+  /** How many wait for it. */
+  waiters = 0;
+  /** Whether its failure was reported. */
+  isReported = false;
+  #controller: AbortController | null = null;
+  #aborted: { readonly reason: unknown } | null = null;
+
+  constructor(key: Key, previous: Value | undefined, began: number) {
+    this.key = key;
+    this.previous = previous;
+    this.began = began;
+  }
+
+  /** Made when a loader first asks for it: many never do. */
+  get signal(): AbortSignal {
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      if (this.#aborted !== null) this.#controller.abort(this.#aborted.reason);
+    }
+    return this.#controller.signal;
+  }
+
+  abort(reason: unknown): void {
+    this.#aborted = { reason };
+    this.#controller?.abort(reason);
+  }
+}
+
+/** What {@link Loads} works with. */
+interface LoadsOptions<Key, Value> {
+  readonly load: Loader<Key, Value>;
+  readonly timeoutMs: number;
+  readonly maxLoads: number;
+  readonly clock: Clock;
+  /** Keeps what was loaded, unless its key was deleted or set meanwhile. */
+  readonly store: (key: Key, value: Value | undefined, tookMs: number) => void;
+}
+
+/**
+ * Loads each key once for all who ask for it meanwhile. A load belongs to all of them: it is aborted when the last one leaves, and the next
+ * caller begins another one.
+ */
+class Loads<Key, Value> {
+  /** How many were begun. */
+  begun = 0;
+  /** How many failed or took too long. */
+  failed = 0;
+  readonly #options: LoadsOptions<Key, Value>;
+  /** What one who asks for a key joins. */
+  readonly #current = new Map<Key, Load<Key, Value>>();
+  /** All that are under way: also those whose key was deleted or set since. */
+  readonly #underWay = new Set<Load<Key, Value>>();
+  readonly #deadlines: Deadlines<Load<Key, Value>>;
+
+  constructor(options: LoadsOptions<Key, Value>) {
+    this.#options = options;
+    this.#deadlines = new Deadlines({
+      clock: options.clock,
+      count: () => this.#underWay.size,
+      isOpen: (load) => this.#underWay.has(load),
+      expire: (load) => {
+        const error = new TimeoutError(`the load of ${describeValue(load.key)}`, options.timeoutMs);
+        this.#fail(load, error);
+        load.abort(error);
+      },
+    });
+  }
+
+  /** How many are under way. */
+  get size(): number {
+    return this.#underWay.size;
+  }
+
+  /** Whether one who asks for this key joins others. */
+  has(key: Key): boolean {
+    return this.#current.has(key);
+  }
+
+  /** Joins the load of a key, which begins unless it is under way. @throws OverloadedError */
+  join(key: Key, previous: Value | undefined): Load<Key, Value> {
+    const load = this.#current.get(key) ?? this.#begin(key, previous);
+    load.waiters++;
+    return load;
+  }
+
+  /** Waits for a load that was joined, and keeps the process alive. @throws its error; the reason of the signal */
+  wait(load: Load<Key, Value>, signal: AbortSignal | undefined): Promise<Value | undefined> {
+    return new Promise((resolve, reject) => {
+      const leave = (reason: unknown): void => {
+        reject(reason);
+        if (--load.waiters === 0 && this.#end(load)) load.abort(reason);
+      };
+      let unwatch: Cancel = () => {};
+      load.result.promise.then(resolve, reject).finally(() => unwatch());
+      if (signal?.aborted === true)
+        leave(signal.reason); // by the loader itself
+      else unwatch = watchLimit({ clock: this.#options.clock, signal }, () => {}, leave);
+    });
+  }
+
+  /** What is being loaded for this key may be out of date: those who wait get it, and it is not kept. */
+  void(key: Key): void {
+    this.#current.delete(key);
+  }
+
+  /** The same for all keys. */
+  voidAll(): void {
+    this.#current.clear();
+  }
+
+  #begin(key: Key, previous: Value | undefined): Load<Key, Value> {
+    const { clock, maxLoads, timeoutMs } = this.#options;
+    if (this.#underWay.size >= maxLoads) throw new OverloadedError('loads under way', maxLoads);
+    const load = new Load(key, previous, clock.now());
+    this.begun++;
+    this.#current.set(key, load);
+    this.#underWay.add(load);
+    this.#deadlines.add(load, load.began + timeoutMs);
+    void this.#run(load);
+    return load;
+  }
+
+  async #run(load: Load<Key, Value>): Promise<void> {
+    const { load: loader, store, clock } = this.#options;
+    const { key, began } = load;
+    try {
+      const value = await loader(key, load, load.previous);
+      if (!this.#underWay.has(load)) return;
+      if (this.#current.get(key) === load) store(key, value, clock.now() - began);
+      this.#end(load);
+      load.result.resolve(value);
+    } catch (error) {
+      this.#fail(load, error);
+    }
+  }
+
+  #fail(load: Load<Key, Value>, error: unknown): void {
+    if (!this.#end(load)) return;
+    this.failed++;
+    load.result.reject(error);
+  }
+
+  /** Whether it was still under way. */
+  #end(load: Load<Key, Value>): boolean {
+    if (this.#current.get(load.key) === load) this.#current.delete(load.key);
+    return this.#underWay.delete(load);
+  }
+}

@@ -1,0 +1,327 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import {
+  checkFunction,
+  checkList,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  pickOptions,
+} from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkClock } from '../../../base/core/system.js';
+import type { Transport } from '../../../base/core/transport.js';
+import { HashRing } from '../../../base/hashing/ring.js';
+import { backOffMs } from '../../../base/waiting/index.js';
+import { openRequests, type Requests } from '../../../io/requests/request.js';
+import { followEndpoints, sourceReporter } from '../../balancer/endpoints/follow-endpoints.js';
+import type { Endpoint } from '../../health/endpoint.js';
+import { Cache } from '../cache.js';
+import {
+  CACHE_KEYS,
+  type CacheOptions,
+  type CacheStatus,
+  type FetchOptions,
+  type LoadContext,
+  type Loader,
+} from '../options.js';
+
+/** Options of {@link FleetCache}. Those of `Cache` hold for the keys that this member owns. */
+export interface FleetCacheOptions<Value> extends Omit<CacheOptions<string, Value>, 'load' | 'onError'>, ReportOptions {
+  /** Loads a value: plain data, which the transport can send. */
+  readonly load: Loader<string, Value>;
+  /** Connects this member with the others. It stays open when the cache is closed. */
+  readonly transport: Transport;
+  /**
+   * The ids of all members, with this one; or what yields the whole list each time that it changes, such as a registry. Weights of
+   * endpoints count: a member of weight 2 owns twice as many keys.
+   */
+  readonly members: readonly NodeId[] | AsyncIterable<readonly NodeId[] | readonly Endpoint[]>;
+  /** The channel of the transport. Give each of several caches its own. @defaultValue `'cache'` */
+  readonly channelName?: string;
+  /**
+   * How long a member keeps what it got from the owner of a key, in milliseconds. For `ownerTimeoutMs` after that it still returns it, while it
+   * asks again. So a value may be out of date for that much longer than at its owner. A delete ends it at once.
+   *
+   * @defaultValue 1000: a key that all ask for costs its owner one request a second from each member
+   */
+  readonly hotTtlMs?: number;
+  /**
+   * How long to wait for the owner of a key before this member loads the value by itself, in milliseconds. Loads that take longer are done twice.
+   *
+   * @defaultValue 2000
+   */
+  readonly ownerTimeoutMs?: number;
+}
+
+/** What a {@link FleetCache} has, and what it counted since it was made. */
+export interface FleetCacheStatus {
+  /** The members, as far as this one knows. */
+  readonly members: readonly NodeId[];
+  /** The cache of what this member loaded: keys that it owns, and those whose owner was away. */
+  readonly own: CacheStatus;
+  /** The cache of what it got from others. */
+  readonly hot: CacheStatus;
+  /** How often it loaded a value because the owner did not answer. */
+  readonly ownersAway: number;
+  /** Members that have not confirmed all deletes yet. */
+  readonly behind: readonly NodeId[];
+}
+
+/** Room for what came from others, beside that for what this member loaded. */
+const HOT_SHARE = 1 / 8;
+
+/**
+ * A cache that several processes share. Each key belongs to one of them by consistent hashing: all others ask it, and keep its answer for a
+ * moment. So the fleet loads a key once, and has room for as many keys as all members together.
+ *
+ * A member that cannot reach the owner reports that, and loads the value by itself. A delete reaches every member.
+ * Not for values that must never be out of date: a member that is cut off serves what it has until `ttlMs` is over.
+ *
+ * Costs a request between members for each key that this one neither owns nor has asked for lately.
+ */
+export class FleetCache<Value> implements AsyncDisposable {
+  readonly #id: NodeId;
+  readonly #ring = new HashRing();
+  readonly #own: Cache<string, Value>;
+  readonly #hot: Cache<string, Value>;
+  readonly #requests: Requests;
+  readonly #deletes: Deletes;
+  readonly #following = new AbortController();
+  readonly #onError: (error: unknown) => void;
+  #ownersAway = 0;
+
+  /**
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `channel-in-use` when another cache has this channel of the transport
+   */
+  constructor(options: FleetCacheOptions<Value>) {
+    const { transport, members, load, channelName = 'cache' } = checkOptions('options', options);
+    checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
+    const report = reporter(options, 'a fleet cache could not load a value or reach a member');
+    const onError = (error: unknown): void => {
+      if (!this.#following.signal.aborted) report(error); // after `close`, all requests fail
+    };
+    checkFunction('load', load, 'a function that loads the value of a key');
+    if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
+      throw new InvalidOptionError('transport', transport, 'a transport');
+    const timeoutMs = checkNumber('ownerTimeoutMs', options.ownerTimeoutMs ?? 2000, { min: 1, integer: false });
+    const clock = checkClock(options.clock);
+    this.#id = transport.id;
+    this.#onError = onError;
+    this.#own = new Cache({ ...pickOptions(options, CACHE_KEYS), onError });
+    this.#hot = this.#makeHot(options, timeoutMs);
+    if (!isSource(members)) for (const id of checkList('members', members, 'ids')) this.#ring.add(id);
+    this.#requests = openRequests(transport.channel(channelName), {
+      clock,
+      timeoutMs,
+      onError,
+      handler: (body, { signal }) => this.#serve(body, signal),
+    });
+    this.#deletes = new Deletes({
+      clock,
+      random: options.random,
+      onError,
+      tell: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
+      isMember: (id) => this.#ring.nodes.includes(id),
+    });
+    if (isSource(members)) void this.#follow(members, sourceReporter(options, members));
+  }
+
+  /**
+   * The value of a key, from this member or the owner of the key; `undefined` when it does not exist.
+   *
+   * @throws what `load` throws if this member loads it, otherwise QuorateError with code `load-failed`; the reason of the signal
+   */
+  async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
+    return this.#ownerOf(key) === this.#id ? this.#own.fetch(key, options) : this.#hot.fetch(key, options);
+  }
+
+  /**
+   * Makes every member forget a key. Call it after the source has changed. Resolves when all that can be reached have done so. Those that
+   * cannot are asked again at least once a second.
+   */
+  async delete(key: string): Promise<void> {
+    const owner = this.#ownerOf(key);
+    const keys = new Set([key]);
+    // The owner first: else another could ask it again before it knows, and keep the old value.
+    if (owner !== this.#id) await this.#deletes.tell(owner, keys);
+    this.#forget([key]);
+    const others = this.#ring.nodes.filter((id) => id !== owner && id !== this.#id);
+    await Promise.all(others.map((id) => this.#deletes.tell(id, keys)));
+  }
+
+  /** What it has, and its counters, as of now. */
+  status(): FleetCacheStatus {
+    return {
+      members: this.#ring.nodes,
+      own: this.#own.status(),
+      hot: this.#hot.status(),
+      ownersAway: this.#ownersAway,
+      behind: this.#deletes.behind,
+    };
+  }
+
+  /** Leaves the channel. Others load the keys of this member by themselves. Closing twice is harmless. */
+  async close(): Promise<void> {
+    this.#following.abort();
+    this.#deletes.close();
+    await this.#requests.close();
+  }
+
+  /** The same as {@link FleetCache.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #makeHot(options: FleetCacheOptions<Value>, ownerTimeoutMs: number): Cache<string, Value> {
+    const { maxEntries, maxBytes, hotTtlMs = 1000, loadTimeoutMs = 30_000 } = options;
+    const ttlMs = checkNumber('hotTtlMs', hotTtlMs, { min: 0, integer: false });
+    return new Cache({
+      ...pickOptions(options, CACHE_KEYS),
+      onError: this.#onError,
+      ...(maxEntries === undefined ? {} : { maxEntries: Math.ceil(maxEntries * HOT_SHARE) }),
+      ...(maxBytes === undefined ? {} : { maxBytes: Math.ceil(maxBytes * HOT_SHARE) }),
+      ttlMs,
+      notFoundTtlMs: ttlMs,
+      staleWhileRevalidateMs: ownerTimeoutMs, // an owner that hangs keeps callers waiting once, not each time
+      staleIfErrorMs: 0,
+      loadTimeoutMs: ownerTimeoutMs + loadTimeoutMs,
+      load: (key, context) => this.#ask(key, context),
+    });
+  }
+
+  /** This member while no list has come yet. */
+  #ownerOf(key: string): NodeId {
+    return this.#ring.get(key) ?? this.#id;
+  }
+
+  async #ask(key: string, { signal }: LoadContext): Promise<Value | undefined> {
+    try {
+      return parseAnswer(await this.#requests.request(this.#ownerOf(key), { type: 'fetch', key }, { signal })) as Value;
+    } catch (error) {
+      if (signal.aborted || isQuorateError(error, 'load-failed')) throw error;
+      this.#ownersAway++;
+      this.#onError(error);
+      return this.#own.fetch(key, { signal });
+    }
+  }
+
+  /** Never asks another member, also for keys of which this one is not the owner: members may disagree about that for a while. */
+  async #serve(body: unknown, signal: AbortSignal): Promise<unknown> {
+    const request = parseRequest(body);
+    if (request.type === 'forget') return this.#forget(request.keys);
+    try {
+      const value = await this.#own.fetch(request.key, { signal });
+      return value === undefined ? {} : { value }; // an answer without a value says that there is none
+    } catch (error) {
+      if (!signal.aborted) this.#onError(error);
+      throw new QuorateError('load-failed', `${this.#id}, which owns the key, could not load it; its onError says why`);
+    }
+  }
+
+  #forget(keys: readonly string[] | null): void {
+    for (const cache of [this.#own, this.#hot]) {
+      if (keys === null) cache.clear();
+      else for (const key of keys) cache.delete(key);
+    }
+  }
+
+  async #follow(members: Parameters<typeof followEndpoints>[1], onError: Report): Promise<void> {
+    const { signal } = this.#following;
+    try {
+      await followEndpoints(this.#ring, members, { signal, onError });
+    } catch (error) {
+      if (!signal.aborted) onError(error);
+    }
+  }
+}
+
+function isSource(members: unknown): members is Parameters<typeof followEndpoints>[1] {
+  return typeof (Object(members) as Partial<AsyncIterable<unknown>>)[Symbol.asyncIterator] === 'function';
+}
+
+/** What members ask each other: the value of a key, or to forget keys; `null` stands for all. */
+type FleetRequest =
+  | { readonly type: 'fetch'; readonly key: string }
+  | { readonly type: 'forget'; readonly keys: readonly string[] | null };
+
+/** @throws MalformedError */
+function parseRequest(body: unknown): FleetRequest {
+  const { type, key, keys } = Object(body) as Readonly<Record<string, unknown>>;
+  if (type === 'fetch' && typeof key === 'string') return { type, key };
+  if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((one) => typeof one === 'string'))))
+    return { type, keys };
+  throw new MalformedError('it is not a request for a cache: other programs must use another channelName');
+}
+
+/** @throws MalformedError */
+function parseAnswer(body: unknown): unknown {
+  if (typeof body === 'object' && body !== null) return (body as { readonly value?: unknown }).value;
+  throw new MalformedError('the owner of the key sent no answer of a cache');
+}
+
+/** Beyond so many a member forgets everything instead. */
+const MOST_KEYS = 1000;
+/** Pauses do not grow: a member that comes back serves deleted values until it is asked again. */
+const BACK_OFF = { backoffMs: 1000, maxBackoffMs: 1000 };
+
+/** What {@link Deletes} works with. */
+interface DeletesOptions {
+  readonly clock: Clock;
+  readonly random: (() => number) | undefined;
+  /** Asks a member to forget keys, `null` for all, and waits until it did. */
+  readonly tell: (member: NodeId, keys: readonly string[] | null) => Promise<unknown>;
+  readonly isMember: (id: NodeId) => boolean;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Makes every member forget what was deleted. A member that does not confirm is asked again within a second. */
+class Deletes {
+  readonly #options: DeletesOptions;
+  /** What members have not confirmed; `null` stands for all keys. */
+  readonly #missed = new Map<NodeId, Set<string> | null>();
+  #cancel: Cancel | null = null;
+  #closed = false;
+
+  constructor(options: DeletesOptions) {
+    this.#options = options;
+  }
+
+  /** The members that have not confirmed all. */
+  get behind(): readonly NodeId[] {
+    return [...this.#missed.keys()];
+  }
+
+  /** Resolves when the member has confirmed, or could not. */
+  async tell(member: NodeId, keys: ReadonlySet<string> | null): Promise<void> {
+    try {
+      await this.#options.tell(member, keys && [...keys]);
+    } catch (error) {
+      if (this.#closed) return;
+      this.#miss(member, keys);
+      this.#options.onError(error);
+    }
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#cancel?.();
+  }
+
+  #miss(member: NodeId, keys: ReadonlySet<string> | null): void {
+    const missed = this.#missed.get(member);
+    const all = missed === null || keys === null ? null : new Set([...(missed ?? []), ...keys]);
+    this.#missed.set(member, all !== null && all.size > MOST_KEYS ? null : all);
+    const { clock, random } = this.#options;
+    this.#cancel ??= clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#retry());
+  }
+
+  async #retry(): Promise<void> {
+    this.#cancel = null;
+    const missed = [...this.#missed].filter(([member]) => this.#options.isMember(member));
+    this.#missed.clear();
+    await Promise.all(missed.map(([member, keys]) => this.tell(member, keys)));
+  }
+}

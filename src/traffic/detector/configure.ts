@@ -1,0 +1,259 @@
+import { doubled } from '../../base/waiting/index.js';
+import { QuorateError } from '../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkDuration } from './durations.js';
+import {
+  allMissing,
+  comesWithin,
+  knownLink,
+  unsynchronisedLink,
+  type Link,
+  type LinkBehaviour,
+  type UnsynchronisedLink,
+} from './link.js';
+import { qualityOfNfdE, qualityOfNfdS, type NfdEQuality, type NfdSQuality } from './quality-of-service.js';
+
+/** How many intervals the time for detection may have. */
+const MOST_INTERVALS = 1_000_000;
+/** The least shift and margin that detectors take, in milliseconds. */
+const LEAST_SHIFT_MS = 0.001;
+const KEYS = 'loss delay mistakeRecurrenceMs mistakeDurationMs minIntervalMs';
+
+/** What is wanted of a detector about a process that is there, and how often heartbeats may be sent for it. */
+export interface MistakeRequirements {
+  /** The least mean time from one mistake to the next: E(T_MR). */
+  readonly mistakeRecurrenceMs: number;
+  /** The longest that mistakes may last on average: E(T_M). */
+  readonly mistakeDurationMs: number;
+  /**
+   * The shortest interval between heartbeats that may be proposed.
+   *
+   * @defaultValue 1, so that nobody sends thousands of heartbeats a second unawares; at least a millionth of the time for
+   * detection
+   */
+  readonly minIntervalMs?: number;
+}
+
+/** What {@link configureNfdS} is asked for, and what messages go through. */
+export interface NfdSRequirements extends MistakeRequirements, LinkBehaviour {
+  /** The most that may pass from a crash until the process is suspected for good: T_D. */
+  readonly detectionTimeMs: number;
+}
+
+/** What {@link configureNfdE} is asked for, and what is known of messages. */
+export interface NfdERequirements extends MistakeRequirements, UnsynchronisedLink {
+  /**
+   * The most that may pass from a crash until the process is suspected for good, beyond the mean delay of messages, which
+   * cannot be measured without synchronised clocks.
+   */
+  readonly detectionBeyondDelayMs: number;
+}
+
+/** Options for `ChenNfdS`, and what it achieves with them. */
+export interface NfdSConfiguration {
+  readonly intervalMs: number;
+  readonly shiftMs: number;
+  /** What these options achieve, or guarantee when the distribution of delays is not known. */
+  readonly quality: NfdSQuality;
+}
+
+/** Options for `ChenNfdE`, and what it guarantees with them. */
+export interface NfdEConfiguration {
+  readonly intervalMs: number;
+  readonly marginMs: number;
+  /** What these options guarantee. */
+  readonly quality: NfdEQuality;
+}
+
+/**
+ * The longest interval between heartbeats, and the shift for `ChenNfdS`, that meet the requirements over this link: the
+ * procedures of Chen, Toueg & Aguilera 2002, of section 4 when `delay` is a distribution, and of section 5 when only its mean
+ * and variance are known. That is, the fewest messages that do. They keep mistakes short by keeping intervals short, so
+ * they may refuse a `mistakeDurationMs` that would just be met.
+ *
+ * What comes out is as good as what goes in: losses and delays that do not change, each message on its own; see
+ * {@link qualityOfNfdS}. Where they change, measure and configure again now and then; and tell the sender.
+ *
+ * O(i detectionTimeMs / minIntervalMs), where i is some hundreds; mostly far less.
+ *
+ * @example
+ * ```ts
+ * const day = 86_400_000;
+ * const wanted = { detectionTimeMs: 30_000, mistakeRecurrenceMs: 30 * day, mistakeDurationMs: 60_000 };
+ * configureNfdS({ ...wanted, loss: 0.01, delay: exponentialDelay(20) }).intervalMs; // 9976.4
+ * ```
+ *
+ * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
+ */
+export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
+  const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
+  checkOptionKeys('configureNfdS', requirements, `${KEYS} detectionTimeMs`);
+  const intervalMs = chooseInterval(requirements, {
+    link: knownLink(requirements),
+    requirement: 'detectionTimeMs',
+    detectionMs: checkDuration('detectionTimeMs', detectionTimeMs),
+    leastShiftMs: 'exceeds' in delay ? 0 : delay.meanMs,
+  });
+  const shiftMs = shiftFor(detectionTimeMs, intervalMs);
+  return { intervalMs, shiftMs, quality: qualityOfNfdS({ loss, delay, intervalMs, shiftMs }) };
+}
+
+/**
+ * The longest interval between heartbeats, and the margin for `ChenNfdE`, that meet the requirements whatever the
+ * distribution of delays is: the procedure of Chen, Toueg & Aguilera 2002, section 6. It needs no synchronised clocks, and
+ * what {@link LinkStatistics} measures. Otherwise as {@link configureNfdS}.
+ *
+ * @throws InvalidOptionError; UnattainableQualityError when it cannot be met
+ */
+export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
+  checkOptions('requirements', requirements, 'an object of requirements');
+  const { detectionBeyondDelayMs, loss, delay } = requirements;
+  checkOptionKeys('configureNfdE', requirements, `${KEYS} detectionBeyondDelayMs`);
+  const intervalMs = chooseInterval(requirements, {
+    link: unsynchronisedLink(requirements),
+    requirement: 'detectionBeyondDelayMs',
+    detectionMs: checkDuration('detectionBeyondDelayMs', detectionBeyondDelayMs),
+    leastShiftMs: 0,
+  });
+  const marginMs = shiftFor(detectionBeyondDelayMs, intervalMs);
+  return { intervalMs, marginMs, quality: qualityOfNfdE({ loss, delay, intervalMs, marginMs }) };
+}
+
+interface Detection {
+  readonly link: Link;
+  readonly requirement: 'detectionTimeMs' | 'detectionBeyondDelayMs';
+  readonly detectionMs: number;
+  /** What the shift must be for the formulas to hold. */
+  readonly leastShiftMs: number;
+}
+
+/** @throws InvalidOptionError; UnattainableQualityError */
+function chooseInterval(wanted: MistakeRequirements, { link, requirement, detectionMs, ...rest }: Detection): number {
+  const recurrenceMs = checkDuration('mistakeRecurrenceMs', wanted.mistakeRecurrenceMs);
+  const durationMs = checkDuration('mistakeDurationMs', wanted.mistakeDurationMs);
+  const minIntervalMs = checkDuration('minIntervalMs', wanted.minIntervalMs ?? 1);
+  const leastShiftMs = Math.max(rest.leastShiftMs, LEAST_SHIFT_MS);
+
+  const longest = detectionMs - leastShiftMs;
+  const from = Math.max(minIntervalMs, detectionMs / MOST_INTERVALS);
+  if (longest < from) throw new UnattainableQualityError(requirement, detectionMs, minIntervalMs + leastShiftMs);
+  const arrives = comesWithin(link, detectionMs);
+  if (link.loss === 1) throw new UnattainableQualityError('mistakeDurationMs', durationMs, Infinity);
+  if (arrives === 0) throw new UnattainableQualityError(requirement, detectionMs, null);
+  // A mistake ends with one of the heartbeats that come in time, on average after so many intervals; less rounding.
+  const to = Math.min(longest, arrives * durationMs * (1 - 2 * Number.EPSILON));
+  if (to < from) throw new UnattainableQualityError('mistakeDurationMs', durationMs, from / arrives);
+  const search = { link, detectionMs, from, to, arrives: link.worst ? 1 : arrives };
+  const found = longestInterval(search, recurrenceMs);
+  if (found !== undefined) return found;
+  throw new UnattainableQualityError('mistakeRecurrenceMs', recurrenceMs, longestRecurrenceMs(search));
+}
+
+/** A requirement by which `configureNfdS` or `configureNfdE` may fail. */
+export type QualityRequirement =
+  'detectionTimeMs' | 'detectionBeyondDelayMs' | 'mistakeRecurrenceMs' | 'mistakeDurationMs';
+
+/** No detector meets the requirements over this link. Code `unattainable-quality`. The message names both values. */
+export class UnattainableQualityError extends QuorateError {
+  static override get name(): string {
+    return 'UnattainableQualityError';
+  }
+
+  /** The requirement that cannot be met. */
+  readonly requirement: QualityRequirement;
+  /**
+   * The best that it may ask for while the others and the shortest interval stay as they are, to 0.1 %; null when it is not
+   * known. With that another one may turn out to be unattainable.
+   */
+  readonly best: number | null;
+
+  constructor(requirement: QualityRequirement, wanted: number, best: number | null) {
+    const bound = requirement === 'mistakeRecurrenceMs' ? 'at most' : 'at least';
+    const remedy = best === null ? 'no message arrives so soon' : `over this link it must be ${bound} ${best}`;
+    super('unattainable-quality', `${requirement} is ${wanted}; ${remedy}`);
+    this.requirement = requirement;
+    this.best = best;
+  }
+}
+
+/** How much shorter an interval is tried next, at least; after every hundred that fail, twice as much. */
+const RESOLUTION = 1e-9;
+const WORST_RESOLUTION = 1e-3;
+
+/** What intervals are searched for. */
+export interface IntervalSearch {
+  readonly link: Link;
+  /** The time for detection: an interval and the shift together. */
+  readonly detectionMs: number;
+  /** The shortest interval to consider. */
+  readonly from: number;
+  /** The longest interval to consider. */
+  readonly to: number;
+  /** The probability that mistakes are ended by a heartbeat in time, or 1 to be on the safe side. */
+  readonly arrives: number;
+}
+
+/** What is left of the time for detection; never so much that rounding makes the sum longer. */
+function shiftFor(detectionMs: number, intervalMs: number): number {
+  const shiftMs = detectionMs - intervalMs;
+  return shiftMs + intervalMs > detectionMs ? shiftMs * (1 - Number.EPSILON) : shiftMs;
+}
+
+/** The mean time between mistakes: f of the paper's procedures. */
+function recurrenceMs({ link, detectionMs, arrives }: IntervalSearch, intervalMs: number): number {
+  return intervalMs / (arrives * allMissing(link, intervalMs, shiftFor(detectionMs, intervalMs)));
+}
+
+/**
+ * The longest interval with which mistakes recur so seldom, found to 1e-9 of it; undefined when there is none. Where the
+ * recurrence misses what is wanted by as little over a wide range of intervals, it is found to 0.1 %.
+ *
+ * The recurrence is a saw: it rises with the interval, and falls where a heartbeat less fits into the time for detection. But
+ * the probability that all are missing never falls as intervals grow. So no interval up to a limit can do for which
+ * `limit / (arrives * that probability)` is too little already, and the longest of the others is the next limit.
+ */
+function longestInterval(search: IntervalSearch, wantedMs: number): number | undefined {
+  const { from } = search;
+  let limit = search.to;
+  for (let tried = 0; recurrenceMs(search, limit) < wantedMs; tried++) {
+    const possible = longestPossible(search, limit, wantedMs);
+    if (possible === undefined || limit === from) return undefined;
+    const resolution = doubled(RESOLUTION, Math.floor(tried / 100), WORST_RESOLUTION);
+    limit = Math.max(from, Math.min(possible, limit * (1 - resolution)));
+  }
+  return limit;
+}
+
+/** The longest interval up to the limit that would do if it were as long as the limit; undefined when there is none. */
+function longestPossible(search: IntervalSearch, limit: number, wantedMs: number): number | undefined {
+  const { link, detectionMs, from, arrives } = search;
+  const enough = limit / (arrives * wantedMs);
+  const isPossible = (intervalMs: number): boolean =>
+    allMissing(link, intervalMs, shiftFor(detectionMs, intervalMs), enough) <= enough;
+  if (!isPossible(from)) return undefined;
+  let low = from;
+  let high = limit;
+  while (high - low > 0.001 * RESOLUTION * high) {
+    const middle = (low + high) / 2;
+    if (isPossible(middle)) low = middle;
+    else high = middle;
+  }
+  return low;
+}
+
+/** The longest mean time between mistakes that any of the intervals gives, to 0.1 %. */
+function longestRecurrenceMs(search: IntervalSearch): number {
+  const { from, to } = search;
+  const recurrenceFrom = recurrenceMs(search, from);
+  let best = Math.max(recurrenceFrom, recurrenceMs(search, to));
+  const parts = [{ from, to, recurrenceFrom }];
+  for (let part = parts.pop(); part !== undefined; part = parts.pop()) {
+    // No interval in it is longer than `to`, nor is the probability that all are missing less than at its beginning.
+    if ((part.recurrenceFrom * part.to) / part.from <= 1.001 * best) continue;
+    const middle = Math.sqrt(part.from * part.to);
+    const recurrenceMiddle = recurrenceMs(search, middle);
+    best = Math.max(best, recurrenceMiddle);
+    parts.push({ ...part, to: middle }, { from: middle, to: part.to, recurrenceFrom: recurrenceMiddle });
+  }
+  return best;
+}

@@ -1,0 +1,144 @@
+import { checkNumber, checkOptionKeys } from '../../base/core/options.js';
+import { Slot } from './detector.js';
+import { checkDuration } from './durations.js';
+import { PhiAccrual, type PhiAccrualOptions } from './phi-accrual.js';
+import { Window } from './windowed-detector.js';
+
+/** Options of the detectors whose phi depends on mean and standard deviation of the intervals. */
+export interface DeviationPhiOptions extends PhiAccrualOptions {
+  /**
+   * The least standard deviation to reckon with, in milliseconds: after very regular heartbeats the smallest delay would
+   * else be suspect.
+   *
+   * @defaultValue 100, as in Akka
+   */
+  readonly minStandardDeviationMs?: number;
+  /**
+   * How long a pause of the process is borne, in milliseconds: added to the mean interval, so that suspicion begins that
+   * much later. For garbage collection, and loops that are busy with something else.
+   *
+   * @defaultValue 3000, as in Akka's cluster
+   */
+  readonly acceptablePauseMs?: number;
+}
+
+/** What estimators have in common that measure silence in standard deviations of the interval. */
+export abstract class DeviationPhi extends PhiAccrual {
+  /** @internal */
+  protected readonly pause: number;
+  /** @internal */
+  protected readonly minDeviation: number;
+
+  constructor(options: DeviationPhiOptions) {
+    super(options, 1);
+    const { intervalMs = 1000, minStandardDeviationMs = 100, acceptablePauseMs = 3000 } = options;
+    this.minDeviation = checkDuration('minStandardDeviationMs', minStandardDeviationMs);
+    this.pause = checkNumber('acceptablePauseMs', acceptablePauseMs, { min: 0, integer: false });
+    // Where phi reaches the threshold, by halving: to the last bit, and for any estimator.
+    let [low, high] = [-64, 64];
+    for (let halvings = 0; halvings < 64; halvings++) {
+      const middle = (low + high) / 2;
+      if (this.phiAt(middle) < this.threshold) low = middle;
+      else high = middle;
+    }
+    this.put(Window.Own, high);
+    // Two that have a standard deviation, as in Akka.
+    checkDuration('intervalMs', intervalMs);
+    this.add(0.75 * intervalMs);
+    this.add(1.25 * intervalMs);
+  }
+
+  /** The phi of a silence that is so many standard deviations longer than the mean interval: grows without end. @internal */
+  protected abstract phiAt(deviations: number): number;
+
+  /** Not one that ends a suspicion: as in Akka. @internal */
+  protected counts(_interval: number, now: number): boolean {
+    return !this.isSuspect(now);
+  }
+
+  /** @internal */
+  protected phi(silence: number): number {
+    return this.phiAt((silence - this.mean() - this.pause) / this.scale());
+  }
+
+  /** @internal */
+  protected due(): number {
+    return this.at(Slot.From) + this.mean() + this.pause + this.at(Window.Own) * this.scale();
+  }
+
+  /** What silence is measured in, in milliseconds. @internal */
+  protected scale(): number {
+    return Math.max(this.deviation(), this.minDeviation);
+  }
+}
+
+/**
+ * Phi accrual with a logistic approximation of the normal distribution, as Akka has it. Its phi is that of the
+ * normal distribution within 1.4 % up to three standard deviations; beyond that it grows with the third power of the
+ * silence instead of the second, so a threshold is reached sooner than with {@link NormalPhi}: phi 8 after 5.23 standard
+ * deviations instead of 5.61.
+ *
+ * For regular heartbeats over networks whose delays change slowly. Not for very irregular ones: {@link ExponentialPhi}. An
+ * interval that ends a suspicion is not learned from, so after a lasting change to much longer ones suspicions recur.
+ *
+ * O(1) with a window.
+ */
+export class LogisticPhi extends DeviationPhi {
+  /** @throws InvalidOptionError */
+  constructor(options: DeviationPhiOptions = {}) {
+    checkOptionKeys('LogisticPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
+    super(options);
+  }
+
+  /** @internal */
+  protected phiAt(deviations: number): number {
+    const logit = deviations * (1.5976 + 0.070566 * deviations * deviations);
+    // log10(1 + e^logit), so that nothing overflows.
+    return (Math.max(logit, 0) + Math.log1p(Math.exp(-Math.abs(logit)))) / Math.LN10;
+  }
+}
+
+/**
+ * Phi accrual with the normal distribution, exactly, as in the paper (Hayashibara et al. 2004, section 5.2), where neither
+ * a pause nor a least deviation is added: `acceptablePauseMs: 0`.
+ *
+ * For regular heartbeats over networks whose delays change slowly. Not for very irregular ones: {@link ExponentialPhi}. An
+ * interval that ends a suspicion is not learned from, so after a lasting change to much longer ones suspicions recur.
+ *
+ * O(1) with a window.
+ */
+export class NormalPhi extends DeviationPhi {
+  /** @throws InvalidOptionError */
+  constructor(options: DeviationPhiOptions = {}) {
+    checkOptionKeys('NormalPhi', options, 'threshold windowSize intervalMs minStandardDeviationMs acceptablePauseMs');
+    super(options);
+  }
+
+  /** @internal */
+  protected phiAt(deviations: number): number {
+    const tail = logTail(Math.abs(deviations));
+    return -(deviations < 0 ? Math.log1p(-Math.exp(tail)) : tail) / Math.LN10;
+  }
+}
+
+/** ln(sqrt(2 pi)): half of the logarithm of the circle's circumference over its radius. */
+const LOG_NORM = 0.918_938_533_204_672_8;
+
+/** The logarithm of the probability that a standard normal variable is above `x`, for x from 0, to about 1e-12. */
+function logTail(x: number): number {
+  const logDensity = (-x * x) / 2 - LOG_NORM;
+  if (x < 4) {
+    // P(0 < X < x) = density (x + x^3 / 3 + x^5 / (3 5) + ...): little is lost in the difference from one half.
+    let sum = 0;
+    for (let term = x, n = 3; term > 1e-17; n += 2) {
+      sum += term;
+      term *= (x * x) / n;
+    }
+    return Math.log(0.5 - Math.exp(logDensity) * sum);
+  }
+  // Laplace's continued fraction, x + 1 / (x + 2 / (x + 3 / ...)), of which the rest f is about x + n / f.
+  let n = Math.ceil(60 / x) + 1;
+  let fraction = (x + Math.sqrt(x * x + 4 * n)) / 2;
+  for (; n > 0; n--) fraction = x + n / fraction;
+  return logDensity - Math.log(fraction);
+}

@@ -1,0 +1,255 @@
+import { MalformedError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { parseGpid } from '../../../base/id/gpid.js';
+import type { FailureDetector } from '../failure-detector.js';
+import type { SuspicionReason } from './commands.js';
+import type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from './messages.js';
+import type { PeerCondition, PeerState, RetiredRun } from './state.js';
+
+/** How many runs are remembered that others took the place of: more than restart while messages are under way. */
+const MAX_RETIRED = 4;
+/**
+ * How far the number of a heartbeat may be from what is due, in milliseconds. A minute: heartbeats are held up for less, and
+ * whatever a wrong number does lasts no longer.
+ */
+const STRAY_MS = 60_000;
+
+const NO_RUNS: readonly RetiredRun[] = [];
+
+/** A peer that is watched: its run, the numbers of its heartbeats, and its detector. */
+export class Peer {
+  readonly id: NodeId;
+  /** Its place in the queue of deadlines. */
+  readonly index: number;
+  condition: PeerCondition = 'awaited';
+  reason: SuspicionReason | null = null;
+  run: string | null = null;
+  detector: FailureDetector | null = null;
+  awaitedUntil: number;
+  intervalMs = 0;
+  first = -1;
+  last = -1;
+  heartbeats = 0;
+  heardAt = -Infinity;
+  sentAt = -Infinity;
+  load: number | null = null;
+  metadata: HeartbeatMetadata | null = null;
+  silentFrom = -Infinity;
+  lostUntil = Infinity;
+  guest = false;
+  goneAt = Infinity;
+  retired = NO_RUNS;
+  #origin = -Infinity;
+
+  constructor(id: NodeId, index: number, awaitedUntil: number) {
+    this.id = id;
+    this.index = index;
+    this.awaitedUntil = awaitedUntil;
+  }
+
+  /** Goes on from a state. */
+  static from(state: PeerState, index: number, detector: FailureDetector | null): Peer {
+    const { id, awaitedUntil, origin, lookAt: _lookAt, detector: numbers, ...rest } = state;
+    const peer = Object.assign(new Peer(id, index, awaitedUntil), rest);
+    peer.#origin = origin;
+    peer.detector = detector;
+    if (numbers !== null) detector?.restore(numbers);
+    return peer;
+  }
+
+  state(lookAt: number): PeerState {
+    return {
+      id: this.id,
+      condition: this.condition,
+      reason: this.reason,
+      run: this.run,
+      retired: [...this.retired],
+      intervalMs: this.intervalMs,
+      first: this.first,
+      last: this.last,
+      heartbeats: this.heartbeats,
+      origin: this.#origin,
+      heardAt: this.heardAt,
+      sentAt: this.sentAt,
+      load: this.load,
+      metadata: this.metadata,
+      awaitedUntil: this.awaitedUntil,
+      silentFrom: this.silentFrom,
+      lostUntil: this.lostUntil,
+      guest: this.guest,
+      goneAt: this.goneAt,
+      lookAt,
+      detector: this.detector?.state() ?? null,
+    };
+  }
+
+  get trusted(): boolean {
+    return this.condition === 'trusted';
+  }
+
+  /** When it is suspected unless a heartbeat comes before. */
+  get deadline(): number {
+    return Math.min(this.lostUntil, this.condition === 'awaited' ? this.awaitedUntil : this.detector!.deadline());
+  }
+
+  /**
+   * The monitor itself stood still until now. After a heartbeat the first time gives it all its time again. Later ones only stop the
+   * clock, for so long: pauses again and again must not hide for ever that it is gone.
+   */
+  excuse(now: number, ms: number, firstHeartbeatMs: number): void {
+    if (!this.trusted && this.condition !== 'awaited') return;
+    this.silentFrom = this.silentFrom === -Infinity ? now : this.silentFrom + ms;
+    this.lostUntil += ms;
+    if (this.trusted) this.detector!.expectFrom(this.silentFrom);
+    else this.awaitedUntil = this.silentFrom + firstHeartbeatMs;
+  }
+
+  /**
+   * Its run is over: a heartbeat of it that is late is known for what it is.
+   *
+   * @param certain - whether that is known, and not only likely
+   */
+  retire(now: number, certain: boolean): void {
+    if (this.run === null || this.retired.some(({ run }) => run === this.run)) return;
+    // Infinity when none was heard of it.
+    const lastDue = certain ? this.last + Math.ceil((now - this.heardAt + STRAY_MS) / this.intervalMs) : -1;
+    this.retired = [...this.retired.slice(1 - MAX_RETIRED), { run: this.run, lastDue }];
+    this.detector = null;
+  }
+
+  /** Another run, or one that was taken for dead. What came of the one before is forgotten. */
+  begin(run: string): void {
+    if (this.retired.length > 0) this.retired = this.retired.filter((retired) => retired.run !== run);
+    this.run = run;
+    this.detector = null;
+    this.first = this.last = -1;
+    this.heartbeats = 0;
+    this.heardAt = this.sentAt = -Infinity;
+    this.load = null;
+    this.metadata = null;
+  }
+
+  /** What the number of a heartbeat says of it, when it is not the first of its run. */
+  judge({ sequence }: Heartbeat, now: number): 'next' | 'stale' | 'early' | 'renumbered' {
+    const { intervalMs, last, trusted } = this;
+    if (sequence > last) {
+      if (this.#origin + sequence * intervalMs - now <= STRAY_MS) return 'next';
+      return trusted ? 'early' : 'renumbered';
+    }
+    // A number that should not have been believed is in the way: believed again when nothing else is left.
+    return trusted || (last - sequence) * intervalMs <= STRAY_MS ? 'stale' : 'renumbered';
+  }
+
+  /** Numbers begin with this heartbeat. */
+  number({ sequence, intervalMs }: Heartbeat, detector: FailureDetector): void {
+    this.detector = detector;
+    this.intervalMs = intervalMs;
+    this.first = sequence;
+    this.heartbeats = 0;
+    this.#origin = -Infinity;
+  }
+
+  /** Takes a heartbeat in. @param timely - whether the time of its arrival says something of when it was sent */
+  heard({ sequence, sentAt, load, metadata }: Heartbeat, now: number, timely: boolean): void {
+    if (timely) {
+      this.detector!.heartbeat(now, sequence);
+      this.#origin = now - sequence * this.intervalMs;
+    } else {
+      this.detector!.expectFrom(now);
+    }
+    this.silentFrom = -Infinity;
+    this.lostUntil = Infinity;
+    this.last = sequence;
+    this.heartbeats++;
+    this.heardAt = now;
+    this.sentAt = sentAt;
+    this.load = load ?? null;
+    this.metadata = metadata ?? null;
+  }
+}
+
+/** What a monitor knows of a peer, as of now. */
+export interface HeartbeatPeer {
+  readonly id: NodeId;
+  readonly condition: PeerCondition;
+  /** Why it is suspected; `null` when it is not. */
+  readonly reason: SuspicionReason | null;
+  /** The text of its gpid; `null` before anything came. */
+  readonly run: string | null;
+  /** How strongly its detector suspects it; 0 before the first heartbeat of the run. */
+  readonly suspicion: number;
+  /** The suspicion from which on it is suspected; `null` before the first heartbeat of the run. */
+  readonly threshold: number | null;
+  /** What its last heartbeat said; `null` when it said nothing of it. */
+  readonly load: number | null;
+  readonly metadata: HeartbeatMetadata | null;
+  /** How often it beats, as it says; `null` before the first heartbeat. */
+  readonly intervalMs: number | null;
+  /** Heartbeats of this run that came. */
+  readonly heartbeats: number;
+  /** About how many of this run were lost on the way, or never sent: numbers between its first and its last that are missing. */
+  readonly lost: number;
+  /** The number of the last heartbeat; `null` before the first. */
+  readonly lastSequence: number | null;
+  /** When that was sent, by the peer's own monotonic clock; `null` before the first. */
+  readonly lastSentAt: number | null;
+  /** How long ago it came, in milliseconds; `Infinity` before the first. */
+  readonly silentMs: number;
+}
+
+export function statusOf(peer: Peer, now: number): HeartbeatPeer {
+  const { id, condition, reason, run, detector, load, metadata, heartbeats, first, last } = peer;
+  const heard = heartbeats > 0;
+  return {
+    id,
+    condition,
+    reason,
+    run,
+    suspicion: detector?.suspicion(now) ?? 0,
+    threshold: detector?.threshold ?? null,
+    load,
+    metadata,
+    intervalMs: heard ? peer.intervalMs : null,
+    heartbeats,
+    lost: heard ? last - first + 1 - heartbeats : 0,
+    lastSequence: heard ? last : null,
+    lastSentAt: heard ? peer.sentAt : null,
+    silentMs: now - peer.heardAt,
+  };
+}
+
+/**
+ * What the run of a message says: it is the `current` one; it `begins`, in place of the one that is known, if there is one; or the
+ * message does not count, and is counted under that name: its run is no gpid, it began before one that is trusted, another one
+ * took its place, or it said that it stops.
+ */
+type RunVerdict = 'current' | 'begins' | 'badRuns' | 'older' | 'retired' | 'stale';
+
+/** Whether a message counts of what is known of its peer. */
+export function judgeRun(
+  known: Pick<Peer, 'condition' | 'run' | 'retired'>,
+  message: Pick<HeartbeatMessage, 'type' | 'run'> & { readonly sequence?: number },
+): RunVerdict {
+  const { run } = message;
+  if (run === known.run && known.condition !== 'stopped') return 'current';
+  const startedAt = startOf(run);
+  if (startedAt === null) return 'badRuns';
+  if (known.run === null) return 'begins';
+  const isTrusted = known.condition === 'trusted';
+  const retired = known.retired.find((one) => one.run === run);
+  // One that began earlier is an older one that is late, or the new one of a machine whose clock was set back.
+  if (retired === undefined) return isTrusted && startedAt <= startOf(known.run)! ? 'older' : 'begins';
+  // One of which heartbeats are still sent lives, whatever was said of it.
+  if (!isTrusted && message.type === 'beat' && message.sequence! > retired.lastDue) return 'begins';
+  return run === known.run ? 'stale' : 'retired';
+}
+
+/** When a run began, by its own clock; `null` when it is no gpid. */
+export function startOf(run: string): number | null {
+  try {
+    return parseGpid(run).startTimeUs;
+  } catch (error) {
+    if (error instanceof MalformedError) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,138 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkList, checkNumber, checkOptions } from '../../base/core/options.js';
+
+/** How long messages take that are not lost: D in Chen, Toueg & Aguilera 2002. */
+export interface DelayDistribution {
+  /**
+   * The probability of a delay above `ms`, which is 0 or more: Pr(D \> ms). From 0 to 1 and never growing. Not as
+   * `1 - Pr(D <= ms)`, which loses the digits of what is rare, and that is what matters.
+   */
+  exceeds(ms: number): number;
+  /** Where it jumps or bends, in any order. @defaultValue nowhere; results are then good to 1e-6 if it has many jumps */
+  readonly breaks?: Iterable<number>;
+}
+
+/** What is known of delays when their distribution is not. */
+export interface DelayMoments {
+  /** The mean, E(D). */
+  readonly meanMs: number;
+  /** The variance V(D), in square milliseconds: the square of the standard deviation. */
+  readonly varianceMs2: number;
+}
+
+/** Exponentially distributed delays, as in the paper's simulations. O(1). @throws InvalidOptionError */
+export function exponentialDelay(meanMs: number): DelayDistribution {
+  checkNumber('meanMs', meanMs, { min: Number.MIN_VALUE, integer: false });
+  return { exceeds: (ms) => Math.exp(-ms / meanMs) };
+}
+
+/**
+ * Delays that are distributed as these samples are, in milliseconds. It has nothing beyond the longest of them: where few
+ * messages are lost, what is said of mistakes that are rarer than one in `samples.length` is then too good.
+ * O(log samples) a question.
+ *
+ * @throws InvalidOptionError
+ */
+export function empiricalDelay(samples: Iterable<number>): DelayDistribution {
+  const sorted = Float64Array.from(checkList('samples', samples, 'delays'), (ms) =>
+    checkNumber('sample', ms, { min: 0, integer: false }),
+  ).sort();
+  if (sorted.length === 0) throw new InvalidOptionError('samples', samples, 'at least one delay');
+  return { exceeds: (ms) => countAbove(sorted, ms) / sorted.length, breaks: sorted };
+}
+
+/** How many of the ascending numbers are above the limit. */
+function countAbove(sorted: Float64Array, limit: number): number {
+  let low = 0;
+  let high = sorted.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]! > limit) high = middle;
+    else low = middle + 1;
+  }
+  return sorted.length - low;
+}
+
+/**
+ * The most that delays with this mean and variance can exceed anything by: the one-sided inequality of Chebyshev, with
+ * which sections 5 and 6 of the paper replace the distribution.
+ *
+ * @throws InvalidOptionError
+ */
+function worstDelay({ meanMs, varianceMs2 }: DelayMoments): DelayDistribution {
+  checkMoment('delay.meanMs', meanMs, 'measured it is known only when clocks are synchronised');
+  checkMoment('delay.varianceMs2', varianceMs2, 'measured it is known from the second heartbeat on');
+  return { exceeds: (ms) => (ms <= meanMs ? 1 : varianceMs2 / (varianceMs2 + (ms - meanMs) ** 2)) };
+}
+
+function checkMoment(name: string, value: number, when: string): void {
+  if (!(value >= 0 && value < Infinity)) throw new InvalidOptionError(name, value, `a number from 0; ${when}`);
+}
+
+/** What happens to messages, by the clock of both sides: how many are lost, and how long the others take. */
+export interface LinkBehaviour {
+  /** The probability that a message is lost, independently of others: p_L. From 0 to 1. */
+  readonly loss: number;
+  /** How long a message takes that is not lost, independently of others: the distribution, or what is known of it. */
+  readonly delay: DelayDistribution | DelayMoments;
+}
+
+/** What is known of messages without synchronised clocks. */
+export interface UnsynchronisedLink {
+  /** The probability that a message is lost, independently of others: p_L. From 0 to 1. */
+  readonly loss: number;
+  /** How much the time varies that a message takes which is not lost. */
+  readonly delay: Pick<DelayMoments, 'varianceMs2'>;
+}
+
+/** A link with a distribution of delays, which may be the worst that agrees with what is known. */
+export interface Link {
+  readonly loss: number;
+  readonly delay: DelayDistribution;
+  readonly worst: boolean;
+}
+
+/** @throws InvalidOptionError */
+export function knownLink({ loss, delay }: LinkBehaviour): Link {
+  checkNumber('loss', loss, { min: 0, max: 1, integer: false });
+  checkOptions('delay', delay, 'a distribution, or what is known of it');
+  return 'exceeds' in delay ? { loss, delay, worst: false } : { loss, delay: worstDelay(delay), worst: true };
+}
+
+/** A link whose delays are given as what they are above their mean. @throws InvalidOptionError */
+export function unsynchronisedLink({ loss, delay }: UnsynchronisedLink): Link {
+  const { varianceMs2 } = checkOptions('delay', delay, 'an object with varianceMs2');
+  return knownLink({ loss, delay: { meanMs: 0, varianceMs2 } });
+}
+
+/** The probability that a message which is not lost takes longer. @throws InvalidOptionError when it is none */
+function late({ delay }: Link, ms: number): number {
+  const probability = delay.exceeds(ms);
+  if (probability >= 0 && probability <= 1) return probability;
+  throw new InvalidOptionError(`delay.exceeds(${ms})`, probability, 'a probability, from 0 to 1');
+}
+
+/** The probability that a heartbeat has not come so long after it was sent, which may be less than 0: p_j of the paper. */
+export function missing(link: Link, ms: number): number {
+  return ms < 0 ? 1 : link.loss + (1 - link.loss) * late(link, ms);
+}
+
+/** The probability that a heartbeat comes in less than that: q_0 of the paper. @throws InvalidOptionError */
+export function comesWithin(link: Link, ms: number): number {
+  const below = ms * (1 - Number.EPSILON / 2); // the next smaller number: what is above takes at least `ms`
+  const atLeast = late(link, below);
+  const atAll = late(link, 0);
+  if (atLeast <= atAll) return (1 - link.loss) * (1 - atLeast);
+  const allowed = `the probability of more, ${atAll} or less as for 0`;
+  throw new InvalidOptionError(`delay.exceeds(${below})`, atLeast, allowed);
+}
+
+/**
+ * The probability that at a freshness point all heartbeats are missing that would be fresh: u(0) of the paper. Stops when
+ * it is at most `enough`, which the result then is too.
+ */
+export function allMissing(link: Link, intervalMs: number, shiftMs: number, enough = 0): number {
+  let all = 1;
+  for (let j = 0; j * intervalMs <= shiftMs && all > enough; j++) all *= missing(link, shiftMs - j * intervalMs);
+  return all;
+}

@@ -1,0 +1,236 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkDuration, type Configured } from './durations.js';
+import {
+  allMissing,
+  comesWithin,
+  knownLink,
+  missing,
+  unsynchronisedLink,
+  type Link,
+  type LinkBehaviour,
+  type UnsynchronisedLink,
+} from './link.js';
+
+/** How often a detector is wrong about a process that is there, and for how long: means over time. */
+export interface MistakeQuality {
+  /** The time from one mistake to the next: E(T_MR). `Infinity` when there are none, and when the first never ends. */
+  readonly mistakeRecurrenceMs: number;
+  /** How long a mistake lasts: E(T_M). 0 when there are none, `Infinity` when the first never ends. */
+  readonly mistakeDurationMs: number;
+  /** How often mistakes are made: lambda_M. */
+  readonly mistakesPerSecond: number;
+  /** How long it takes from the end of a mistake to the next: E(T_G). */
+  readonly goodPeriodMs: number;
+  /** The probability that the process is not suspected, at any time: P_A. */
+  readonly queryAccuracy: number;
+}
+
+/** What `ChenNfdS` achieves. */
+export interface NfdSQuality extends MistakeQuality {
+  /** The most that passes from a crash until the process is suspected for good: T_D. */
+  readonly detectionTimeMs: number;
+}
+
+/** What `ChenNfdE` achieves. */
+export interface NfdEQuality extends MistakeQuality {
+  /** The most that passes from a crash until the process is suspected for good, less the mean delay of messages. */
+  readonly detectionBeyondDelayMs: number;
+}
+
+/** What {@link qualityOfNfdS} is asked about. */
+export interface NfdSQualityOptions extends LinkBehaviour {
+  /** The option of `ChenNfdS`: eta. */
+  readonly intervalMs: number;
+  /** The option of `ChenNfdS`: delta. From 0 to a million intervals. */
+  readonly shiftMs: number;
+}
+
+/** What {@link qualityOfNfdE} is asked about. */
+export interface NfdEQualityOptions extends UnsynchronisedLink {
+  /** The option of `ChenNfdE`: eta. */
+  readonly intervalMs: number;
+  /** The option of `ChenNfdE`: alpha. From 0 to a million intervals. */
+  readonly marginMs: number;
+}
+
+/** Far below the precision that is promised. */
+const NEGLIGIBLE = 1e-11;
+const NEVER = 1e-30;
+/** With more factors the integral is computed less exactly, so that its time does not grow as they do. */
+const FACTORS = 50;
+
+const NEVER_MISTAKEN: MistakeQuality = {
+  mistakeRecurrenceMs: Infinity,
+  mistakeDurationMs: 0,
+  mistakesPerSecond: 0,
+  goodPeriodMs: Infinity,
+  queryAccuracy: 1,
+};
+/** The first mistake never ends. */
+const ALWAYS_MISTAKEN: MistakeQuality = {
+  mistakeRecurrenceMs: Infinity,
+  mistakeDurationMs: Infinity,
+  mistakesPerSecond: 0,
+  goodPeriodMs: 0,
+  queryAccuracy: 0,
+};
+
+/**
+ * The quality of service of `ChenNfdS` (Chen, Toueg & Aguilera 2002, theorem 5), to 1e-9 of each value. When only mean and
+ * variance of delays are known it is what can be guaranteed whatever their distribution is (section 5): no mean is worse.
+ *
+ * Messages are assumed to be lost and late independently of each other. Where losses come in bursts mistakes are more
+ * frequent: measure them, with a recorded trace. What is less likely than the smallest number, 5e-324, counts as impossible.
+ *
+ * O(s n), where n is how many heartbeats may still come at a time, and s some thousands, or more when the distribution has more
+ * breaks: about 1 ms for a few intervals. With n above 50 it is computed less exactly, to 1e-6 or better for smooth distributions,
+ * so that it ends within seconds.
+ *
+ * @throws InvalidOptionError
+ */
+export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
+  const { intervalMs, shiftMs } = checkOptions('options', options, 'an object of options');
+  checkOptionKeys('qualityOfNfdS', options as Configured<NfdSQualityOptions>, 'loss delay intervalMs shiftMs quality');
+  checkShift('shiftMs', shiftMs, intervalMs);
+  const quality = mistakes(knownLink(options), intervalMs, shiftMs);
+  return { detectionTimeMs: shiftMs + intervalMs, ...quality };
+}
+
+/**
+ * What quality of service `ChenNfdE` can guarantee whatever the distribution of delays is (Chen, Toueg & Aguilera 2002,
+ * section 6): no mean is worse. For a detector that knows when heartbeats are to be expected, which its estimate comes near
+ * with a window of 32 or more; and under the assumptions of {@link qualityOfNfdS}.
+ *
+ * O(marginMs / intervalMs).
+ *
+ * @throws InvalidOptionError
+ */
+export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
+  const { intervalMs, marginMs } = checkOptions('options', options, 'an object of options');
+  checkOptionKeys('qualityOfNfdE', options as Configured<NfdEQualityOptions>, 'loss delay intervalMs marginMs quality');
+  checkShift('marginMs', marginMs, intervalMs);
+  const quality = mistakes(unsynchronisedLink(options), intervalMs, marginMs);
+  return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };
+}
+
+/** @throws InvalidOptionError */
+function checkShift(name: string, shiftMs: number, intervalMs: number): void {
+  checkDuration('intervalMs', intervalMs);
+  checkNumber(name, shiftMs, { min: 0, max: 1_000_000 * intervalMs, integer: false });
+}
+
+function mistakes(link: Link, intervalMs: number, shiftMs: number): MistakeQuality {
+  const arrives = comesWithin(link, shiftMs + intervalMs);
+  const all = allMissing(link, intervalMs, shiftMs);
+  if (link.worst) return summary(intervalMs / all, intervalMs / arrives, all);
+  if (arrives === 0) return ALWAYS_MISTAKEN;
+  const suspectedMs = suspectedAfterFreshness(link, intervalMs, shiftMs);
+  if (suspectedMs === undefined) return NEVER_MISTAKEN;
+  return summary(intervalMs / (arrives * all), suspectedMs / arrives, (all * suspectedMs) / intervalMs);
+}
+
+function summary(mistakeRecurrenceMs: number, mistakeDurationMs: number, suspected: number): MistakeQuality {
+  const queryAccuracy = 1 - suspected;
+  const goodPeriodMs = queryAccuracy * mistakeRecurrenceMs;
+  const mistakesPerSecond = 1000 / mistakeRecurrenceMs;
+  return { mistakeRecurrenceMs, mistakeDurationMs, mistakesPerSecond, goodPeriodMs, queryAccuracy };
+}
+
+/**
+ * How long the process is suspected, on average, until the next freshness point when it is suspected at one: the integral of
+ * u(x) over an interval, divided by u(0) in each factor, since the product may be too small for a number. Undefined when it
+ * is never suspected.
+ */
+function suspectedAfterFreshness(link: Link, intervalMs: number, shiftMs: number): number | undefined {
+  if (missing(link, shiftMs) === 0) return undefined;
+  const last = Math.ceil(shiftMs / intervalMs);
+  const first = firstThatMayCome(link, intervalMs, shiftMs, last);
+  const atFreshness: number[] = [];
+  for (let j = first; j <= last; j++) atFreshness.push(missing(link, shiftMs - j * intervalMs));
+  const still = (x: number): number => {
+    let product = 1;
+    for (let j = last; j >= first && product > NEVER; j--)
+      product *= missing(link, shiftMs - j * intervalMs + x) / atFreshness[j - first]!;
+    return product;
+  };
+  const points = [...splits(link, intervalMs, shiftMs), intervalMs];
+  const leeway = Math.max(1, atFreshness.length / FACTORS);
+  return integrateDecreasing(still, points, 4 * Number.EPSILON * (shiftMs + intervalMs), leeway);
+}
+
+/**
+ * The first heartbeat that may still come before the next freshness point. Those before it were sent so long ago that they have
+ * come, or never will: that one of them comes is less likely than `NEGLIGIBLE`, all together. For the probability that heartbeat j
+ * is missing an interval later is the one that j - 1 is missing now, so all their factors together are one quotient.
+ */
+function firstThatMayCome(link: Link, intervalMs: number, shiftMs: number, last: number): number {
+  const least = missing(link, shiftMs + intervalMs);
+  let from = 0;
+  let to = last;
+  while (from < to) {
+    const middle = Math.floor((from + to) / 2);
+    if (1 - least / missing(link, shiftMs - middle * intervalMs) > NEGLIGIBLE) to = middle;
+    else from = middle + 1;
+  }
+  return from;
+}
+
+/** Where u(x) jumps or bends between two freshness points, from 0 on: where the delay that a heartbeat may have does. */
+function splits(link: Link, intervalMs: number, shiftMs: number): number[] {
+  const points = new Set([0]);
+  for (const delay of [0, ...(link.delay.breaks ?? [])]) {
+    const x = delay - shiftMs + Math.ceil((shiftMs - delay) / intervalMs) * intervalMs;
+    if (delay < shiftMs + intervalMs && x > 0 && x < intervalMs) points.add(x);
+  }
+  return [...points].sort((one, other) => one - other);
+}
+
+/** The relative error that is aimed at. */
+const TOLERANCE = 1e-12;
+/** How much of the integral may be in doubt in one part when it is known only that the function never grows. */
+const DOUBT = 1e-6;
+const MOST_HALVINGS = 60;
+
+/**
+ * The integral of a function that is not negative and never grows, between ascending points at which it may jump or bend.
+ * The error is below 1e-9 of it where the function is smooth between points, and rounding where it is constant.
+ *
+ * Simpson's rule, adaptive. The values at both ends of a part say how much can hide between them; so no narrow step is
+ * overlooked, and what is small beside the sum so far is not looked at closer.
+ *
+ * @param blur - how near to a point values may already be those of its other side, by rounding
+ * @param leeway - by how much errors may be larger, where values take long to compute: 1 or more
+ */
+function integrateDecreasing(
+  value: (x: number) => number,
+  points: readonly number[],
+  blur: number,
+  leeway = 1,
+): number {
+  let total = 0;
+  const add = (from: number, width: number, first: number, middle: number, last: number, halvings: number): void => {
+    const left = value(from + width / 4);
+    const right = value(from + (3 * width) / 4);
+    const coarse = (width / 6) * (first + 4 * middle + last);
+    const fine = (width / 12) * (first + 4 * (left + right) + 2 * middle + last);
+    const limit = TOLERANCE * leeway * (total + fine);
+    const hidden = ((first - last) * width) / 4;
+    const known = Math.abs(fine - coarse) <= limit && hidden <= DOUBT * leeway * (total + fine);
+    if (known || hidden <= limit || halvings === MOST_HALVINGS) {
+      total += fine + (fine - coarse) / 15;
+    } else {
+      add(from, width / 2, first, left, middle, halvings + 1);
+      add(from + width / 2, width / 2, middle, right, last, halvings + 1);
+    }
+  };
+  for (let i = 1; i < points.length; i++) {
+    const from = points[i - 1]!;
+    const width = points[i]! - from;
+    const inset = Math.min(blur, width / 8);
+    const first = value(from + inset);
+    const last = value(from + width - inset);
+    if (first === last) total += first * width;
+    else add(from, width, first, value(from + width / 2), last, 0);
+  }
+  return total;
+}

@@ -1,0 +1,345 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
+import { Listeners } from '../../base/core/listeners.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { isShortage } from '../../base/core/reason.js';
+import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import { onFairTimeout } from './fair-timeout.js';
+import type { HealthSource } from './health-source.js';
+
+/** The health of a server, as plain data. */
+export interface ThresholdState {
+  /** Whether it is healthy. */
+  healthy: boolean;
+  /** Checks that passed in a row. */
+  successes: number;
+  /** Checks that failed in a row. */
+  failures: number;
+}
+
+/** How many equal results in a row change the state. */
+export interface Thresholds {
+  /** Passed checks that make a server healthy. */
+  readonly healthyThreshold: number;
+  /** Failed checks that make it unhealthy. */
+  readonly unhealthyThreshold: number;
+}
+
+/**
+ * Counts a result, as `rise` and `fall` of HAProxy: one success forgets all failures before it, and one failure all
+ * successes. Returns whether the health has changed.
+ */
+export function countResult(state: ThresholdState, success: boolean, thresholds: Thresholds): boolean {
+  state.successes = success ? state.successes + 1 : 0;
+  state.failures = success ? 0 : state.failures + 1;
+  const changes = state.healthy
+    ? state.failures >= thresholds.unhealthyThreshold
+    : state.successes >= thresholds.healthyThreshold;
+  if (changes) state.healthy = success;
+  return changes;
+}
+
+/**
+ * Checks a server: resolves when it is healthy, rejects or throws when not. The signal aborts after `timeoutMs`, or when
+ * the server is removed; a later result is ignored.
+ */
+export type HealthCheck = (node: string, options: { readonly signal: AbortSignal }) => unknown;
+
+/** A day: platforms have no timers beyond 24. */
+const LONGEST_MS = 86_400_000;
+
+/** Options of {@link HealthChecks}. */
+export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
+  /** `httpCheck()` or `tcpCheck()` of `quorate/health/node`, or any function. */
+  readonly check: HealthCheck;
+  /**
+   * From the start of one check of a server to that of the next, up to a day. A check that takes longer delays the next
+   * one.
+   *
+   * @defaultValue 2000, as in HAProxy; 2 s to a minute are usual
+   */
+  readonly intervalMs?: number;
+  /**
+   * The first check comes at a random time within this, so that servers are not checked together. 0 checks at once.
+   *
+   * @defaultValue that of `intervalMs`
+   */
+  readonly firstCheckWithinMs?: number;
+  /** The interval while a change is likely, after a first different result. @defaultValue that of `intervalMs` */
+  readonly fastIntervalMs?: number;
+  /** The interval while a server is down. @defaultValue that of `intervalMs` */
+  readonly downIntervalMs?: number;
+  /**
+   * When a check without a result has failed, up to a day. It may be longer than the interval.
+   *
+   * @defaultValue 5000: most callers do not wait longer
+   */
+  readonly timeoutMs?: number;
+  /** How many checks must pass in a row until a server is healthy. @defaultValue 2, as in HAProxy */
+  readonly healthyThreshold?: number;
+  /** How many checks must fail in a row until a server is unhealthy. @defaultValue 3, as in HAProxy */
+  readonly unhealthyThreshold?: number;
+  /**
+   * Whether servers get requests before their checks have passed. With
+   * `false` a program that starts has to wait; `firstDecides` and a short `firstCheckWithinMs` shorten that.
+   *
+   * @defaultValue true
+   */
+  readonly initiallyHealthy?: boolean;
+  /**
+   * Whether the first result of a server decides alone, as in Envoy.
+   *
+   * @defaultValue false
+   */
+  readonly firstDecides?: boolean;
+  /**
+   * How much intervals vary at random, as a part of them from 0 to 0.5, so that many checkers do not check together.
+   *
+   * @defaultValue 0.1
+   */
+  readonly jitter?: number;
+  /** How many checks run at a time; others wait. @defaultValue 100 */
+  readonly maxConcurrent?: number;
+  /** How many servers there may be. @defaultValue 10000 */
+  readonly maxNodes?: number;
+  /**
+   * Gets the error of the check that makes a server unhealthy, and of each check for which this process lacks files or
+   * memory. Other failed checks are only in `status()`.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: ((error: unknown, node: string) => void) | undefined;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+export const HEALTH_CHECKS_KEYS = `check intervalMs firstCheckWithinMs fastIntervalMs downIntervalMs timeoutMs
+  healthyThreshold unhealthyThreshold initiallyHealthy firstDecides jitter maxConcurrent maxNodes onError log random
+  clock`;
+
+type Settings = Required<Omit<HealthChecksOptions, 'check' | 'onError' | 'log' | 'random' | 'clock'>>;
+
+function settingsOf(options: HealthChecksOptions): Settings {
+  const { intervalMs = 2000, timeoutMs = 5000, healthyThreshold = 2, unhealthyThreshold = 3, jitter = 0.1 } = options;
+  const { fastIntervalMs = intervalMs, downIntervalMs = intervalMs, firstCheckWithinMs = intervalMs } = options;
+  const { initiallyHealthy = true, firstDecides = false, maxConcurrent = 100, maxNodes = 10_000 } = options;
+  const times = { intervalMs, fastIntervalMs, downIntervalMs, timeoutMs };
+  const counts = { healthyThreshold, unhealthyThreshold, maxConcurrent, maxNodes };
+  for (const [name, ms] of Object.entries(times)) checkNumber(name, ms, { min: 1, max: LONGEST_MS });
+  for (const [name, count] of Object.entries(counts)) checkNumber(name, count, { min: 1 });
+  checkNumber('firstCheckWithinMs', firstCheckWithinMs, { min: 0, max: LONGEST_MS });
+  checkNumber('jitter', jitter, { min: 0, max: 0.5, integer: false });
+  return { ...times, ...counts, firstCheckWithinMs, jitter, initiallyHealthy, firstDecides };
+}
+
+/** What is known about a server. */
+export interface HealthCheckStatus extends Readonly<ThresholdState> {
+  /** Its name, as it was added. */
+  readonly node: string;
+  /** How many checks have ended. */
+  readonly checks: number;
+  /** When the last check ended, in milliseconds of the clock; null before the first. */
+  readonly checkedAt: number | null;
+  /** Why the last check failed; null if it passed. */
+  readonly error: unknown;
+}
+
+interface Checked extends ThresholdState {
+  readonly node: string;
+  checks: number;
+  checkedAt: number | null;
+  error: unknown;
+  /** What ends the timer of the next check, or the check that is under way. */
+  cancel: Cancel;
+}
+
+/**
+ * Checks servers regularly. A server becomes unhealthy or healthy only after several equal results in a row, so that a
+ * single lost packet changes nothing (`rise` and `fall` of HAProxy).
+ *
+ * A balancer follows it by a
+ * `HealthGate`. Where thousands of clients check each server, the checks become its load: use `OutlierEjection` or
+ * heartbeats.
+ *
+ * O(1) a check, and one timer for each server.
+ */
+export class HealthChecks implements HealthSource, AsyncDisposable {
+  readonly #check: HealthCheck;
+  readonly #report: Report<[node: string]>;
+  /** Servers that were reported, and have not been healthy since. */
+  readonly #reported = new WeakSet<Checked>();
+  readonly #settings: Settings;
+  readonly #random: () => number;
+  readonly #clock: Clock;
+  readonly #nodes = new Map<string, Checked>();
+  readonly #listeners = new Listeners<[node: string, healthy: boolean]>();
+  readonly #recoveries = new Listeners<[node: string]>();
+  /** Nodes that are due, in the order in which they became so. */
+  readonly #due = new Set<Checked>();
+  #underWay = 0;
+  #closed = false;
+
+  /** @throws InvalidOptionError */
+  constructor(options: HealthChecksOptions) {
+    checkOptions('options', options, 'an object with a check');
+    checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
+    this.#check = checkFunction('check', options.check, 'a function such as httpCheck() of quorate/health/node');
+    this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
+    this.#settings = settingsOf(options);
+    this.#random = options.random ?? systemRandom;
+    this.#clock = checkClock(options.clock);
+  }
+
+  /** All nodes, in the order in which they were added. O(nodes). */
+  get nodes(): readonly string[] {
+    return [...this.#nodes.keys()];
+  }
+
+  /**
+   * Checks a server from now on. Adding it again changes nothing.
+   *
+   * @throws InvalidOptionError for an invalid name, {@link OverloadedError} beyond
+   * `maxNodes`, {@link ClosedError} after `close`
+   */
+  add(node: string): void {
+    if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
+    if (this.#closed) throw new ClosedError('this HealthChecks object');
+    if (this.#nodes.has(node)) return;
+    if (this.#nodes.size >= this.#settings.maxNodes)
+      throw new OverloadedError('the health checks', this.#settings.maxNodes);
+    const healthy = this.#settings.initiallyHealthy;
+    const counts = { healthy, successes: 0, failures: 0, checks: 0 };
+    const checked: Checked = { node, ...counts, checkedAt: null, error: null, cancel: () => {} };
+    this.#nodes.set(node, checked);
+    this.#arm(checked, this.#random() * this.#settings.firstCheckWithinMs);
+    if (!healthy) this.#listeners.tell(node, false);
+  }
+
+  /**
+   * Stops checking a server. It counts as healthy then, and listeners are told: remove it from a balancer first. Returns
+   * whether it was there.
+   */
+  remove(node: string): boolean {
+    const checked = this.#nodes.get(node);
+    if (checked === undefined) return false;
+    this.#nodes.delete(node);
+    this.#due.delete(checked);
+    checked.cancel();
+    if (!checked.healthy) this.#listeners.tell(node, true);
+    return true;
+  }
+
+  /** Whether a server is healthy. Unknown ones are. After `close` the last state stays. */
+  isHealthy(node: string): boolean {
+    return this.#nodes.get(node)?.healthy ?? true;
+  }
+
+  /** {@inheritDoc HealthSource.subscribe} */
+  subscribe(listener: (node: string, healthy: boolean) => void): () => void {
+    return this.#listeners.add(listener);
+  }
+
+  /** Calls the listener when a server has passed `healthyThreshold` checks in a row: at first, and after each failed one. */
+  onRecovery(listener: (node: string) => void): () => void {
+    return this.#recoveries.add(listener);
+  }
+
+  /** What is known about each server, in the order in which they were added. */
+  status(): HealthCheckStatus[] {
+    return [...this.#nodes.values()].map(({ cancel: _, ...status }) => status);
+  }
+
+  /** Ends all checks. The last state stays. May be called twice. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#due.clear();
+    for (const checked of this.#nodes.values()) checked.cancel();
+  }
+
+  /** Closes it: for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  #arm(checked: Checked, ms: number): void {
+    checked.cancel = this.#clock.after(ms, () => {
+      this.#due.add(checked);
+      this.#begin();
+    });
+  }
+
+  /** Begins as many of the checks that are due as may be under way. */
+  #begin(): void {
+    if (this.#closed) return;
+    for (const checked of this.#due) {
+      if (this.#underWay >= this.#settings.maxConcurrent) return;
+      this.#due.delete(checked);
+      this.#underWay++;
+      this.#run(checked);
+    }
+  }
+
+  #run(checked: Checked): void {
+    const began = this.#clock.now();
+    const controller = new AbortController();
+    const what = `the check of ${checked.node}`;
+    let open = true;
+    const end = (result?: { readonly error: unknown }): void => {
+      if (!open) return;
+      open = false;
+      stopTimer();
+      this.#underWay--;
+      if (result !== undefined) this.#ended(checked, began, result.error);
+      this.#begin();
+    };
+    const stopTimer = onFairTimeout(this.#clock, this.#settings.timeoutMs, () => {
+      const error = new TimeoutError(what, this.#settings.timeoutMs);
+      end({ error });
+      controller.abort(error);
+    });
+    checked.cancel = () => {
+      end();
+      controller.abort(new ClosedError(what));
+    };
+    new Promise((resolve) => resolve(this.#check(checked.node, { signal: controller.signal }))).then(
+      () => end({ error: null }),
+      (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
+    );
+  }
+
+  #ended(checked: Checked, began: number, error: unknown): void {
+    const first = checked.successes + checked.failures === 0;
+    checked.checks++;
+    checked.checkedAt = this.#clock.now();
+    checked.error = error;
+    const before = checked.healthy;
+    const success = error === null;
+    if (!isShortage(error)) {
+      countResult(checked, success, this.#settings);
+      if (first && this.#settings.firstDecides) checked.healthy = success;
+    }
+    const interval = this.#intervalOf(checked) * (1 + this.#settings.jitter * (2 * this.#random() - 1));
+    this.#arm(checked, Math.max(0, began + interval - this.#clock.now()));
+    this.#reportIfDown(checked, before);
+    if (checked.healthy !== before) this.#listeners.tell(checked.node, checked.healthy);
+    if (success && checked.successes === this.#settings.healthyThreshold) this.#recoveries.tell(checked.node);
+  }
+
+  /** Once for each outage, also of a server that never was healthy. */
+  #reportIfDown(checked: Checked, wasHealthy: boolean): void {
+    const { node, healthy, failures, error } = checked;
+    if (isShortage(error)) return this.#report(error, node);
+    if (healthy) return void this.#reported.delete(checked);
+    if (this.#reported.has(checked) || !(wasHealthy || failures >= this.#settings.unhealthyThreshold)) return;
+    this.#reported.add(checked);
+    this.#report(error, node);
+  }
+
+  #intervalOf({ healthy, successes, failures }: Checked): number {
+    if (healthy ? failures > 0 : successes > 0) return this.#settings.fastIntervalMs;
+    return healthy ? this.#settings.intervalMs : this.#settings.downIntervalMs;
+  }
+}

@@ -1,0 +1,80 @@
+import { connect } from 'node:net';
+import { parseAddress, type HostPort } from '../../../base/core/address.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { onAbort } from '../../../base/waiting/index.js';
+import type { HealthCheck } from '../health-checks.js';
+
+/** Where a check connects to, with options of its socket. */
+export interface Target extends HostPort {
+  readonly autoSelectFamilyAttemptTimeout: number;
+}
+
+/**
+ * How long each address of a name has to accept before the next one is tried. The 250 ms of Node.js are too short for far ones, of
+ * which only the last would ever be reached.
+ */
+const ATTEMPT_MS = 1000;
+
+/**
+ * Where nodes listen: as the option says, or as they are named, `10.0.0.1:80` or `[::1]:80`.
+ *
+ * @throws InvalidOptionError, at once and for each node
+ */
+export function targetOf(address: ((node: string) => HostPort) | undefined): (node: string) => Target {
+  if (address !== undefined)
+    checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
+  return (node) => {
+    const { host, port } = address?.(node) ?? parseAddress('node', node);
+    return { host, port, autoSelectFamilyAttemptTimeout: ATTEMPT_MS };
+  };
+}
+
+/** A server is unhealthy. Code `health-check-failed`; the message says what was expected, and what came. */
+export class HealthCheckError extends QuorateError {
+  static override get name(): string {
+    return 'HealthCheckError';
+  }
+
+  constructor(message: string, options: { readonly cause?: unknown } = {}) {
+    super('health-check-failed', message, options);
+  }
+}
+
+/** Options of {@link tcpCheck}. */
+export interface TcpCheckOptions {
+  /** Where a server listens. @defaultValue its name: `host:port` or `[::1]:port` */
+  readonly address?: (node: string) => HostPort;
+}
+
+/**
+ * A server is healthy when it accepts a connection. A program that hangs still passes, since its kernel accepts: use
+ * `httpCheck` if it speaks HTTP.
+ *
+ * The check fails with {@link HealthCheckError}.
+ *
+ * @throws InvalidOptionError
+ */
+export function tcpCheck(options: TcpCheckOptions = {}): HealthCheck {
+  const target = targetOf(checkOptions('options', options).address);
+  checkOptionKeys('tcpCheck', options, 'address');
+  return (node, { signal }) =>
+    new Promise<void>((resolve, reject) => {
+      signal.throwIfAborted();
+      const socket = connect(target(node));
+      // The option `signal` of sockets leaves its listener there for ever.
+      const unwatch = onAbort(signal, () => {
+        reject(signal.reason);
+        socket.destroy();
+      });
+      socket.on('close', unwatch);
+      socket.on('error', (cause) =>
+        reject(new HealthCheckError(`cannot connect to ${node}: ${reasonOf(cause)}`, { cause })),
+      );
+      socket.on('connect', () => {
+        resolve();
+        socket.destroy();
+      });
+    });
+}

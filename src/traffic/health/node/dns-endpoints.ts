@@ -1,0 +1,324 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { reporter, type LogOptions, type Report } from '../../../base/core/report.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { backOffMs, Feed } from '../../../base/waiting/index.js';
+import type { Endpoint } from '../endpoint.js';
+import {
+  askRound,
+  checkHostName,
+  mergeEndpoints,
+  ownResolver,
+  type DnsAnswer,
+  type DnsOutcome,
+  type DnsQuestion,
+  type DnsResolver,
+  type DnsRoundOptions,
+} from './dns-records.js';
+
+/** Options of {@link dnsEndpoints}. */
+export interface DnsEndpointsOptions extends LogOptions {
+  /**
+   * The full host name in ASCII, such as
+   * `api.default.svc.cluster.local`; for SRV with service and protocol, such as `_http._tcp.example.com`. Search domains
+   * and `/etc/hosts` are not used.
+   */
+  readonly name: string;
+  /**
+   * Which records to ask for. `both` are A and AAAA: a machine with an address of each is two servers.
+   *
+   * @defaultValue `A`
+   */
+  readonly type?: 'A' | 'AAAA' | 'both' | 'SRV';
+  /** The port of all servers, from 1 to 65535. Not for SRV, whose records have it. */
+  readonly port?: number;
+  /**
+   * The shortest time from an answer to the next query, whatever its time to live.
+   *
+   * @defaultValue 30000, as in gRPC: otherwise many clients overload DNS when servers fail
+   */
+  readonly minIntervalMs?: number;
+  /**
+   * The longest time to the next query.
+   *
+   * @defaultValue 300000
+   */
+  readonly maxIntervalMs?: number;
+  /**
+   * The wait after a failure while there was no answer yet; it doubles each time, up to
+   * `maxIntervalMs`. After an answer the first wait is `minIntervalMs`.
+   *
+   * @defaultValue 1000, as in gRPC
+   */
+  readonly retryMs?: number;
+  /**
+   * When a query without an answer has failed. A packet is sent again after a third of this.
+   *
+   * @defaultValue 5000
+   */
+  readonly timeoutMs?: number;
+  /** How many records an answer may have; one with more has failed. @defaultValue 4096 */
+  readonly maxNodes?: number;
+  /**
+   * Called for each query that failed, and for SRV records that were left out. What it throws goes to `log`.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: (error: DnsError) => void;
+  /** Ends everything; a pending `next` rejects with the reason. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+  /** Addresses of DNS servers, such as `10.0.0.2` or `10.0.0.2:5353`. @defaultValue those of the system */
+  readonly servers?: readonly string[];
+  /** Answers the queries in place of `servers`. @defaultValue that of Node.js */
+  readonly resolver?: DnsResolver;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+const KEYS = `name type port minIntervalMs maxIntervalMs retryMs timeoutMs maxNodes onError log signal servers resolver
+  random clock`;
+
+/** A DNS query has failed: no answer in time, no records, or invalid ones. Code `dns-failed`. */
+export class DnsError extends QuorateError {
+  static override get name(): string {
+    return 'DnsError';
+  }
+
+  constructor(name: string, causes: readonly unknown[]) {
+    const why = causes.map(reasonOf).join('; ');
+    super('dns-failed', `no servers found for ${name}: ${why || 'there are no such records'}`, { cause: causes[0] });
+  }
+}
+
+/** Servers from DNS: see {@link dnsEndpoints}. For one consumer. */
+export class DnsEndpoints implements AsyncIterable<readonly Endpoint[]>, AsyncDisposable {
+  readonly #name: string;
+  readonly #questions: readonly DnsQuestion[];
+  readonly #round: DnsRoundOptions;
+  readonly #waits: DnsWaits;
+  readonly #clock: Clock;
+  readonly #random: () => number;
+  readonly #report: Report;
+  readonly #feed: Feed<readonly Endpoint[]>;
+
+  #state: 'new' | 'waiting' | 'asking' | 'over' = 'new';
+  /** Ends what the state says is under way. */
+  #cancel: Cancel = () => {};
+  #wakeAt = Infinity;
+  /** No query is sent before that, also after `refresh`. */
+  #notBefore = -Infinity;
+  /** In a row. */
+  #failures = 0;
+  /** The last good answer to each question. */
+  readonly #answers = new Map<DnsQuestion, readonly Endpoint[]>();
+  #next: Promise<IteratorResult<readonly Endpoint[], undefined>> | undefined;
+  #newest: readonly Endpoint[] | undefined;
+
+  /** @throws InvalidOptionError */
+  constructor(options: DnsEndpointsOptions) {
+    const { servers, resolver, timeoutMs = 5000, signal } = checkOptions('options', options, 'an object with a name');
+    checkOptionKeys('dnsEndpoints', options, KEYS);
+    this.#clock = checkClock(options.clock);
+    this.#name = checkHostName('name', options.name);
+    this.#questions = questionsOf(options, this.#name);
+    this.#waits = checkWaits(options);
+    checkNumber('timeoutMs', timeoutMs, { min: 1, max: MAX_MS });
+    this.#round = { servers, resolver, timeoutMs, clock: this.#clock };
+    checkServers(this.#round);
+    this.#random = options.random ?? systemRandom;
+    this.#report = dnsReporter(options);
+    const isAborted = signal?.aborted === true; // then `next` rejects, and this does not throw
+    this.#feed = new Feed({
+      newest: () => this.#newest,
+      stop: () => {
+        this.#state = 'over';
+        this.#cancel();
+      },
+      signal: isAborted ? undefined : signal,
+    });
+    if (isAborted) this.#feed.fail(signal.reason);
+  }
+
+  /**
+   * The newest list that differs from the one before. The first call sends the first query.
+   *
+   * @throws the reason of the signal
+   */
+  next(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
+    if (this.#state === 'new') this.#ask();
+    // Shared, so that a call which its caller no longer awaits takes no list away from the next one.
+    return (this.#next ??= this.#feed.next().finally(() => (this.#next = undefined)));
+  }
+
+  /** Closes it: `break` in a `for await` does this. */
+  return(): Promise<IteratorResult<readonly Endpoint[], undefined>> {
+    return this.#feed.return();
+  }
+
+  /** Itself. */
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /**
+   * Asks again as soon as `minIntervalMs` have passed since the last answer. Call it when requests to the servers fail, as
+   * often as you like.
+   */
+  refresh(): void {
+    if (this.#state === 'new') return this.#ask();
+    const at = Math.max(this.#notBefore, this.#clock.now());
+    if (this.#state === 'waiting' && at < this.#wakeAt) this.#askAt(at);
+  }
+
+  /** Ends all queries and timers. May be called twice. */
+  close(): Promise<void> {
+    this.#feed.end();
+    return Promise.resolve();
+  }
+
+  /** The same as {@link DnsEndpoints.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #askAt(at: number): void {
+    this.#cancel();
+    this.#state = 'waiting';
+    this.#wakeAt = at;
+    this.#cancel = this.#clock.after(at - this.#clock.now(), () => this.#ask());
+  }
+
+  #ask(): void {
+    this.#state = 'asking';
+    this.#cancel = askRound(
+      this.#questions,
+      this.#round,
+      (outcomes) => this.#keep(outcomes),
+      (outcomes) => this.#answered(outcomes),
+    );
+  }
+
+  /**
+   * What is there of one kind counts even if there is none of the other. When the other has failed, which says nothing of its
+   * records, those that were known of it stay.
+   */
+  #answered(outcomes: readonly DnsOutcome[]): void {
+    const now = this.#clock.now();
+    const answers = outcomes.filter((one): one is DnsAnswer => !('error' in one) && one.endpoints.length > 0);
+    if (answers.length > 0) {
+      this.#failures = 0;
+      this.#notBefore = now + this.#waits.minIntervalMs;
+      const ttlMs = Math.min(...answers.map((answer) => answer.ttlMs));
+      this.#askAt(now + waitAfterAnswer(ttlMs, this.#waits, this.#random));
+      this.#keep(outcomes);
+    } else {
+      this.#failures++;
+      const hasAnswer = this.#newest !== undefined;
+      this.#notBefore = now + waitAfterFailure(this.#failures, hasAnswer, this.#waits, this.#random);
+      this.#askAt(this.#notBefore);
+    }
+    const errors = outcomes.map((outcome) => ('error' in outcome ? outcome.error : outcome.fault)).filter(Boolean);
+    if (errors.length > 0 || answers.length === 0) this.#report(new DnsError(this.#name, errors));
+  }
+
+  #keep(outcomes: readonly DnsOutcome[]): void {
+    outcomes.forEach((outcome, i) => {
+      if (!('error' in outcome)) this.#answers.set(this.#questions[i]!, outcome.endpoints);
+    });
+    this.#newest = mergeEndpoints(this.#answers.values());
+    this.#feed.changed();
+  }
+}
+
+/** An `onError` that throws must not end the process. */
+function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
+  const report = reporter(options, 'a DNS query failed');
+  if (onError === undefined) return report;
+  checkFunction('onError', onError);
+  return (error) => {
+    try {
+      onError(error as DnsError);
+    } catch (thrown) {
+      report(thrown);
+    }
+  };
+}
+
+/**
+ * Servers from DNS, as a source for `followEndpoints` of `quorate/balancer/layers`. Asks again after the time to live of
+ * each answer, within `minIntervalMs` and `maxIntervalMs`.
+ *
+ * Yields a list when it differs from the last one. When a query fails, or finds nothing, the last good answer stays.
+ *
+ * Servers are named `address:port`, for SRV `target:port` with priorities and weights. SRV records are asked for every
+ * `minIntervalMs`, since Node.js does not tell their time to live. Not for names whose answers show a few of many servers
+ * at random.
+ *
+ * Timers do not keep a process alive. O(n log n) an answer.
+ *
+ * @throws InvalidOptionError
+ */
+export function dnsEndpoints(options: DnsEndpointsOptions): DnsEndpoints {
+  return new DnsEndpoints(options);
+}
+
+const TYPES = { A: ['A'], AAAA: ['AAAA'], both: ['A', 'AAAA'], SRV: ['SRV'] } as const;
+
+function questionsOf(options: DnsEndpointsOptions, name: string): readonly DnsQuestion[] {
+  const { type = 'A', port } = options;
+  if (!Object.hasOwn(TYPES, type)) throw new InvalidOptionError('type', type, "'A', 'AAAA', 'both' or 'SRV'");
+  if (type !== 'SRV') checkNumber('port', port, { min: 1, max: 65_535 });
+  else if (port !== undefined)
+    throw new InvalidOptionError('port', port, 'left out for SRV, whose records have the port');
+  const maxNodes = checkNumber('maxNodes', options.maxNodes ?? 4096, { min: 1 });
+  return TYPES[type].map((one) => ({ type: one, name, port: port ?? 0, maxNodes }));
+}
+
+function checkServers(options: DnsRoundOptions): void {
+  const { servers, resolver } = options;
+  if (servers === undefined) return;
+  if (resolver !== undefined) throw new InvalidOptionError('servers', servers, 'left out when there is a resolver');
+  try {
+    ownResolver(options);
+  } catch {
+    throw new InvalidOptionError('servers', servers, 'addresses of DNS servers, each with or without a port');
+  }
+}
+
+type DnsWaits = Required<Pick<DnsEndpointsOptions, 'minIntervalMs' | 'maxIntervalMs' | 'retryMs'>>;
+
+/** The largest delay that timers of the platform have. */
+const MAX_MS = 0x7fff_ffff;
+
+/** @throws InvalidOptionError */
+function checkWaits(options: Partial<DnsWaits>): DnsWaits {
+  const { minIntervalMs = 30_000, retryMs = 1000 } = options;
+  checkNumber('minIntervalMs', minIntervalMs, { min: 1, max: MAX_MS });
+  const { maxIntervalMs = Math.max(300_000, minIntervalMs) } = options;
+  checkNumber('maxIntervalMs', maxIntervalMs, { min: 1, max: MAX_MS });
+  if (maxIntervalMs < minIntervalMs)
+    throw new InvalidOptionError('maxIntervalMs', maxIntervalMs, `at least minIntervalMs, which is ${minIntervalMs}`);
+  checkNumber('retryMs', retryMs, { min: 1, max: MAX_MS });
+  return { minIntervalMs, maxIntervalMs, retryMs: Math.min(retryMs, maxIntervalMs) };
+}
+
+/** Up to a tenth longer at random: the records that a cache has end at the same moment for all clients. */
+function waitAfterAnswer(ttlMs: number, waits: DnsWaits, random: () => number): number {
+  const ms = Math.min(Math.max(ttlMs, waits.minIntervalMs), waits.maxIntervalMs);
+  return Math.min(ms * (1 + random() / 10), waits.maxIntervalMs);
+}
+
+/**
+ * Twice as long after each failure, and up to twice as long at random. Who has an answer to live on waits for no less than
+ * the minimum; who has none cannot.
+ *
+ * @param failures - in a row, from 1
+ */
+function waitAfterFailure(failures: number, hasAnswer: boolean, waits: DnsWaits, random: () => number): number {
+  const least = hasAnswer ? waits.minIntervalMs : waits.retryMs;
+  return Math.max(least, backOffMs({ backoffMs: 2 * least, maxBackoffMs: waits.maxIntervalMs }, failures, random));
+}

@@ -1,0 +1,220 @@
+import type { SrvRecord } from 'node:dns';
+import { Resolver } from 'node:dns/promises';
+import { isIPv4, isIPv6 } from 'node:net';
+import { formatAddress } from '../../../base/core/address.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, MalformedError, TimeoutError } from '../../../base/core/errors.js';
+import { canonicalIp } from '../../../base/id/ip.js';
+import type { Endpoint } from '../endpoint.js';
+import { onFairTimeout } from '../fair-timeout.js';
+
+/** Answers DNS queries: a `Resolver` of `node:dns/promises` fits. */
+export interface DnsResolver {
+  /** A records, with their times to live in seconds. */
+  resolve4(name: string, options: { readonly ttl: true }): Promise<readonly AddressRecord[]>;
+  /** AAAA records, with their times to live in seconds. */
+  resolve6(name: string, options: { readonly ttl: true }): Promise<readonly AddressRecord[]>;
+  /** SRV records. Node.js does not tell their time to live. */
+  resolveSrv(name: string): Promise<readonly SrvRecord[]>;
+}
+
+/** An address from DNS. */
+export interface AddressRecord {
+  readonly address: string;
+  /** How long it may be used, in seconds. */
+  readonly ttl: number;
+}
+
+/** What is asked. */
+export interface DnsQuestion {
+  readonly type: 'A' | 'AAAA' | 'SRV';
+  readonly name: string;
+  /** Of nodes of which only addresses are asked. */
+  readonly port: number;
+  /** The most records that are taken of an answer. */
+  readonly maxNodes: number;
+}
+
+/** What came of it. */
+export interface DnsAnswer {
+  /** None where there are no such records. */
+  readonly endpoints: readonly Endpoint[];
+  /** The shortest of the records; 0 where nothing is known of it. */
+  readonly ttlMs: number;
+  /** What is wrong with the first of the records that were left out; `null` when none was. */
+  readonly fault: MalformedError | null;
+}
+
+const NO_RECORDS: readonly unknown[] = ['ENODATA', 'ENOTFOUND'];
+
+/** Asks once. @throws MalformedError, and what the resolver throws */
+async function askDns(resolver: DnsResolver, question: DnsQuestion): Promise<DnsAnswer> {
+  try {
+    if (question.type === 'SRV') return services(checkLength(await resolver.resolveSrv(question.name), question));
+    const records = await resolver[question.type === 'A' ? 'resolve4' : 'resolve6'](question.name, { ttl: true });
+    return addresses(checkLength(records, question), question);
+  } catch (error) {
+    if (NO_RECORDS.includes((error as { readonly code?: unknown } | null)?.code))
+      return { endpoints: [], ttlMs: 0, fault: null };
+    throw error;
+  }
+}
+
+/** Lists of records as one: each node once, as its best record says, in an order that does not depend on theirs. */
+export function mergeEndpoints(lists: Iterable<readonly Endpoint[]>): readonly Endpoint[] {
+  const sorted = [...lists].flat().sort(compareEndpoints);
+  const nodes = new Map<string, Endpoint>();
+  for (const endpoint of sorted) if (!nodes.has(endpoint.node)) nodes.set(endpoint.node, endpoint);
+  return [...nodes.values()];
+}
+
+function compareEndpoints(a: Endpoint, b: Endpoint): number {
+  const byPriority = (a.priority ?? 0) - (b.priority ?? 0);
+  if (byPriority !== 0) return byPriority;
+  if (a.node !== b.node) return a.node < b.node ? -1 : 1;
+  return (b.weight ?? 1) - (a.weight ?? 1);
+}
+
+const LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
+
+/** The one text of a host name, in lower case and without the dot at its end; `undefined` when it is invalid. */
+function canonicalHostName(text: unknown): string | undefined {
+  if (typeof text !== 'string' || text.length > 254) return undefined;
+  const name = text.toLowerCase().replace(/\.$/, '');
+  const isName = name.length <= 253 && name.split('.').every((label) => LABEL.test(label));
+  return isName && !isIPv4(name) ? name : undefined;
+}
+
+/** @throws InvalidOptionError */
+export function checkHostName(option: string, text: unknown): string {
+  const name = canonicalHostName(text);
+  if (name === undefined)
+    throw new InvalidOptionError(option, text, 'a host name in ASCII, such as api.example.com, not an address');
+  return name;
+}
+
+function checkLength<T>(records: readonly T[], { name, type, maxNodes }: DnsQuestion): readonly T[] {
+  const isList: boolean = Array.isArray(records); // a resolver of somebody's own may say anything
+  if (!isList) throw new MalformedError(`the answer for ${name} (${type}) is not a list of records`);
+  if (records.length <= maxNodes) return records;
+  throw new MalformedError(`${name} has ${records.length} ${type} records, more than maxNodes, which is ${maxNodes}`);
+}
+
+/** A connection to one of these reaches the own machine. */
+const UNSPECIFIED = new Set(['0.0.0.0', '::']);
+
+function addresses(records: readonly AddressRecord[], { name, type, port }: DnsQuestion): DnsAnswer {
+  const isAddress = type === 'A' ? isIPv4 : isIPv6;
+  let fault: MalformedError | null = null;
+  const endpoints = records.flatMap((record): Endpoint[] => {
+    const ip = isAddress(record.address) ? canonicalIp(record.address) : null;
+    if (ip === null) throw new MalformedError(`an ${type} record of ${name} has no address`);
+    if (!UNSPECIFIED.has(ip)) return [{ node: formatAddress(ip, port) }];
+    const meaning = 'which no server can have; DNS filters answer so for names that they block';
+    fault ??= new MalformedError(`an ${type} record of ${name} is ${ip}, ${meaning}`);
+    return [];
+  });
+  if (endpoints.length === 0 && fault !== null) throw fault as MalformedError;
+  // Node.js tells it of the first 256 only.
+  const ttl = records.reduce((least, record) => (record.ttl >= 0 ? Math.min(least, record.ttl) : least), Infinity);
+  return { endpoints, ttlMs: ttl < Infinity ? ttl * 1000 : 0, fault };
+}
+
+/** A hundredth of the least that a record can have else. */
+const WEIGHT_OF_ZERO = 0.01;
+
+/**
+ * A weight of 0 is a very small chance where others have more (RFC 2782), and says nothing where all of a priority have it. A
+ * root as the target says that there is no such service.
+ */
+function services(records: readonly SrvRecord[]): DnsAnswer {
+  const there = records.filter((record) => record.name !== '' && record.name !== '.');
+  const weighted = new Set(there.filter(({ weight }) => weight > 0).map(({ priority }) => priority));
+  let fault: MalformedError | null = null;
+  const endpoints = there.flatMap(({ name, port, priority, weight }): Endpoint[] => {
+    const host = canonicalHostName(name);
+    if (host === undefined || !isUint16(port) || port === 0 || !isUint16(priority) || !isUint16(weight)) {
+      fault ??= new MalformedError(`the SRV record of ${name} has an invalid target, port, priority or weight`);
+      return [];
+    }
+    const share = weight > 0 ? weight : weighted.has(priority) ? WEIGHT_OF_ZERO : 1;
+    return [{ node: formatAddress(host, port), weight: share, priority }];
+  });
+  if (endpoints.length === 0 && fault !== null) throw fault as MalformedError;
+  return { endpoints, ttlMs: 0, fault };
+}
+
+function isUint16(value: number): boolean {
+  return Number.isInteger(value) && value >= 0 && value <= 65_535;
+}
+
+/** What came of a question, by the time that there was. */
+export type DnsOutcome = DnsAnswer | { readonly error: unknown };
+
+/** How questions are asked. */
+export interface DnsRoundOptions {
+  /** @defaultValue one of the round's own, so that it knows the servers that the system has by now, and can be cancelled */
+  readonly resolver: DnsResolver | undefined;
+  /** @defaultValue those of the system */
+  readonly servers: readonly string[] | undefined;
+  readonly timeoutMs: number;
+  readonly clock: Clock;
+}
+
+/** How long an answer waits for those to the other questions, the resolution delay of RFC 8305: some are never answered. */
+const RESOLUTION_DELAY_MS = 50;
+
+/**
+ * Asks all questions at the same time, and says what came of each, in their order, when the last is answered or the time is
+ * up. Returns what ends it without that. Leaves no timer or socket behind.
+ *
+ * @param some - hears of what came so far when others keep it waiting; a question that is open counts as one whose time is up
+ */
+export function askRound(
+  questions: readonly DnsQuestion[],
+  options: DnsRoundOptions,
+  some: (outcomes: readonly DnsOutcome[]) => void,
+  done: (outcomes: readonly DnsOutcome[]) => void,
+): Cancel {
+  const { timeoutMs, clock } = options;
+  const own = options.resolver === undefined ? ownResolver(options) : undefined;
+  const outcomes = new Map<DnsQuestion, DnsOutcome>();
+  const soFar = (): DnsOutcome[] =>
+    questions.map((question) => outcomes.get(question) ?? { error: timedOut(question, timeoutMs) });
+  let over = false;
+  let stopDelay: Cancel | undefined;
+  const cancel = (): void => {
+    over = true;
+    stopTimer();
+    stopDelay?.();
+    own?.cancel();
+  };
+  const end = (): void => {
+    if (over) return;
+    cancel();
+    done(soFar());
+  };
+  const stopTimer = onFairTimeout(clock, timeoutMs, end);
+  for (const question of questions) {
+    void askDns(options.resolver ?? own!, question)
+      .catch((error: unknown) => ({ error }))
+      .then((outcome) => {
+        outcomes.set(question, outcome);
+        if (outcomes.size === questions.length) end();
+        else if (!over && 'endpoints' in outcome && outcome.endpoints.length > 0)
+          stopDelay ??= clock.after(RESOLUTION_DELAY_MS, () => some(soFar()));
+      });
+  }
+  return cancel;
+}
+
+function timedOut({ name, type }: DnsQuestion, timeoutMs: number): TimeoutError {
+  return new TimeoutError(`the query for ${type} records of ${name}`, timeoutMs, { outcome: 'failed' });
+}
+
+/** Asks a second time when a packet may be lost, within the time that there is. @throws TypeError for wrong servers */
+export function ownResolver({ servers, timeoutMs }: Pick<DnsRoundOptions, 'servers' | 'timeoutMs'>): Resolver {
+  const resolver = new Resolver({ timeout: Math.ceil(timeoutMs / 3), tries: 2 });
+  if (servers !== undefined) resolver.setServers(servers);
+  return resolver;
+}

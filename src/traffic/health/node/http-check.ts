@@ -1,0 +1,159 @@
+import { request as requestHttp, validateHeaderName, validateHeaderValue, type IncomingMessage } from 'node:http';
+import { request as requestHttps, type RequestOptions } from 'node:https';
+import type { HostPort } from '../../../base/core/address.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { HealthCheck } from '../health-checks.js';
+import { HealthCheckError, targetOf } from './checks.js';
+
+/** Options of {@link httpCheck}. */
+export interface HttpCheckOptions extends HttpExpectation {
+  /** The path, with its query. @defaultValue `/` */
+  readonly path?: string;
+  /** @defaultValue `GET` */
+  readonly method?: string;
+  /** Further headers, such as `host`. @defaultValue none */
+  readonly headers?: Readonly<Record<string, string>>;
+  /**
+   * Options of TLS, such as `ca`, `servername` or `cert`; `{}` for HTTPS with the certificates that the system trusts.
+   *
+   * @defaultValue none: HTTP
+   */
+  readonly tls?: Pick<RequestOptions, 'ca' | 'cert' | 'key' | 'servername' | 'rejectUnauthorized'>;
+  /** Where a server listens. @defaultValue its name: `host:port` or `[::1]:port` */
+  readonly address?: (node: string) => HostPort;
+}
+
+/**
+ * A server is healthy when it answers a request with an expected status, and the expected text if you give one. Each check
+ * opens a connection: an old one would hide that new ones are refused. Redirects are not followed.
+ *
+ * The check fails with {@link HealthCheckError}.
+ *
+ * @throws InvalidOptionError
+ */
+export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
+  const { path = '/', method = 'GET', headers = {}, tls, address } = checkOptions('options', options);
+  checkOptionKeys('httpCheck', options, 'path method headers tls address expectedStatus bodyMatch maxBodyBytes');
+  const target = targetOf(address);
+  checkRequest(method, path, headers);
+  const expect = httpExpectation(options);
+  if (method === 'HEAD' && options.bodyMatch !== undefined)
+    throw new InvalidOptionError('bodyMatch', options.bodyMatch, 'left out: an answer to HEAD has no body');
+
+  return (node, { signal }) =>
+    new Promise<void>((resolve, reject) => {
+      const fail = (cause: Error): void => {
+        if (signal.aborted) reject(signal.reason);
+        else if (cause instanceof HealthCheckError) reject(cause);
+        else reject(new HealthCheckError(`${node} did not answer ${method} ${path}: ${reasonOf(cause)}`, { cause }));
+      };
+      const to = { ...target(node), path, method, headers, agent: false, signal };
+      const request = tls === undefined ? requestHttp(to) : requestHttps({ ...to, ...tls });
+      const answered = (response: IncomingMessage): void => {
+        response.on('error', fail);
+        expect(`${node} answered ${method} ${path} with`, response)
+          .then(resolve, fail)
+          .finally(() => response.destroy());
+      };
+      request.on('error', fail);
+      request.on('response', answered);
+      request.on('upgrade', answered); // a status like others; without a listener no event would say that it came
+      request.end();
+    });
+}
+
+function checkRequest(method: string, path: string, headers: Readonly<Record<string, string>>): void {
+  if (!/^[A-Z-]+$/.test(method) || method === 'CONNECT')
+    throw new InvalidOptionError('method', method, 'a method in capitals, such as GET, and not CONNECT');
+  if (!/^\/[\x21-\x7e]*$/.test(path))
+    throw new InvalidOptionError('path', path, 'a path that begins with / and has no spaces');
+  for (const [name, value] of checkRecord('headers', headers, 'an object of names and values')) {
+    try {
+      validateHeaderName(name);
+      validateHeaderValue(name, value);
+    } catch {
+      throw new InvalidOptionError(`headers.${name}`, '…', 'a header that HTTP allows'); // the value may be a secret
+    }
+  }
+}
+
+/** The answer of a healthy server. */
+export interface HttpExpectation {
+  /**
+   * Statuses, as numbers or ranges.
+   *
+   * @defaultValue `[[200, 299]]`
+   */
+  readonly expectedStatus?: readonly (number | readonly [from: number, to: number])[];
+  /**
+   * What the body must contain: a text, or a regular expression without the flags `g` and `y`. @defaultValue none: the body
+   * is not read
+   */
+  readonly bodyMatch?: string | RegExp;
+  /**
+   * How many bytes of the body are searched.
+   *
+   * @defaultValue 65536
+   */
+  readonly maxBodyBytes?: number;
+}
+
+/** Returns what rejects with {@link HealthCheckError} for an answer that is not as expected. @throws InvalidOptionError */
+function httpExpectation(options: HttpExpectation): (answered: string, response: IncomingMessage) => Promise<void> {
+  const { bodyMatch, maxBodyBytes = 65_536 } = options;
+  const ranges = checkStatuses(options.expectedStatus ?? [[200, 299]]);
+  checkNumber('maxBodyBytes', maxBodyBytes, { min: 1, max: 0x3fff_ffff });
+  checkPattern(bodyMatch);
+
+  return async (answered, response) => {
+    const { statusCode = 0 } = response;
+    if (!ranges.some(([from, to]) => statusCode >= from && statusCode <= to))
+      throw new HealthCheckError(`${answered} status ${statusCode}; expected ${ranges.map(describe).join(', ')}`);
+    if (bodyMatch === undefined) return;
+    const body = await beginningOf(response, maxBodyBytes);
+    const found = typeof bodyMatch === 'string' ? body.includes(bodyMatch) : bodyMatch.test(body);
+    if (found) return;
+    const expected = typeof bodyMatch === 'string' ? JSON.stringify(bodyMatch) : String(bodyMatch);
+    const came = JSON.stringify(body.length > 80 ? `${body.slice(0, 77)}...` : body);
+    throw new HealthCheckError(`${answered} ${came}; expected ${expected} in its first ${maxBodyBytes} bytes`);
+  };
+}
+
+function checkStatuses(statuses: NonNullable<HttpExpectation['expectedStatus']>): (readonly [number, number])[] {
+  const list = checkList('expectedStatus', statuses, 'statuses and ranges');
+  const ranges = list.map((status) => (Array.isArray(status) ? status : [status, status]) as readonly [number, number]);
+  const right = ranges.every(([from, to]) => isStatus(from) && isStatus(to) && from <= to);
+  if (!right || ranges.length === 0)
+    throw new InvalidOptionError('expectedStatus', JSON.stringify(list), 'statuses from 100 to 599, or ranges');
+  return ranges;
+}
+
+function isStatus(status: unknown): boolean {
+  return Number.isInteger(status) && Number(status) >= 100 && Number(status) <= 599;
+}
+
+function checkPattern(bodyMatch: unknown): void {
+  const right =
+    Object.prototype.toString.call(bodyMatch) === '[object RegExp]' // also one of another realm
+      ? !(bodyMatch as RegExp).global && !(bodyMatch as RegExp).sticky // which would remember where the last search ended
+      : bodyMatch === undefined || (typeof bodyMatch === 'string' && bodyMatch !== '');
+  const allowed = 'a text, or a regular expression without the flags g and y';
+  if (!right) throw new InvalidOptionError('bodyMatch', String(bodyMatch), allowed);
+}
+
+function describe([from, to]: readonly [number, number]): string {
+  return from === to ? String(from) : `${from} to ${to}`;
+}
+
+async function beginningOf(response: IncomingMessage, maxBytes: number): Promise<string> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length >= maxBytes) break;
+  }
+  return new TextDecoder().decode(Buffer.concat(chunks).subarray(0, maxBytes)); // without a byte-order mark
+}

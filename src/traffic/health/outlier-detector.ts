@@ -1,0 +1,341 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { systemNow } from '../../base/core/system.js';
+
+/** Why a server was ejected. */
+export type EjectionReason = 'consecutive-failures' | 'success-rate' | 'failure-percentage';
+
+/**
+ * Options of {@link OutlierDetector}. The numbers are those of Envoy and gRPC (proposal A50); all rules are on by default.
+ */
+export interface OutlierDetectorOptions extends LogOptions {
+  /** How often servers are compared. @defaultValue 10000 */
+  readonly intervalMs?: number;
+  /**
+   * How long the first ejection of a server lasts; the next ones last twice, three times as long, and so on. @defaultValue
+   * 30000
+   */
+  readonly baseEjectionMs?: number;
+  /** How long an ejection lasts at most, unless `baseEjectionMs` is more. @defaultValue 300000 */
+  readonly maxEjectionMs?: number;
+  /**
+   * Another server may be ejected while fewer than this part of all are, from 0 to 1. So one always may, unless this is 0;
+   * of 15 servers two with 0.1. The last one never is.
+   *
+   * @defaultValue 0.1
+   */
+  readonly maxEjected?: number;
+  /** How many failures in a row eject a server at once; `false` for never. @defaultValue 5, as in Envoy */
+  readonly consecutiveFailures?: number | false;
+  /** Ejects servers whose success rate is far below that of the others; `false` for never. @defaultValue `{}` */
+  readonly successRate?: SuccessRateOptions | false;
+  /** Ejects servers of which almost all requests fail; `false` for never. @defaultValue `{}` */
+  readonly failurePercentage?: FailurePercentageOptions | false;
+  /** Called when a server is ejected, with the duration. What it throws goes to `log`. */
+  readonly onEjection?: (node: string, reason: EjectionReason, forMs: number) => void;
+  /** Called when an ejection is over. What it throws goes to `log`. */
+  readonly onReturn?: (node: string) => void;
+  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  readonly now?: () => number;
+}
+
+const OUTLIER_KEYS = `intervalMs baseEjectionMs maxEjectionMs maxEjected consecutiveFailures successRate
+  failurePercentage onEjection onReturn now log`;
+
+/** What is known about a server, as of the last call. */
+export interface OutlierStatus extends OutlierCounts {
+  /** Its name. */
+  readonly node: string;
+  /** Until when it is ejected, in milliseconds of `now`; null when it is not. */
+  readonly ejectedUntil: number | null;
+  /** How many times `baseEjectionMs` its last ejection was, less one for each whole interval since. */
+  readonly multiplier: number;
+  /** Failures since its last success. */
+  readonly consecutiveFailures: number;
+}
+
+interface Tracked {
+  readonly node: string;
+  requests: number;
+  failures: number;
+  consecutiveFailures: number;
+  multiplier: number;
+  /** When its last ejection is over, or was. */
+  until: number;
+}
+
+/**
+ * Finds servers whose requests fail more often than those of others, and ejects them for a while that grows each time, as
+ * Envoy and gRPC do (proposal A50). `OutlierEjection` of `quorate/balancer/layers` does this for a balancer.
+ *
+ * Count a request as failed only when the server is at fault. Beside servers that never fail a single failure may eject the
+ * worst one, which may be good. When most servers fail, only `maxEjected` of them are out.
+ *
+ * Results of requests that began before an ejection are ignored. Unlike in Envoy an ejection ends on time, not with the
+ * next interval. There is no timer: each call does what is due.
+ *
+ * O(1) a request, O(servers) an interval.
+ */
+export class OutlierDetector {
+  readonly #intervalMs: number;
+  readonly #baseEjectionMs: number;
+  readonly #maxEjectionMs: number;
+  readonly #maxEjected: number;
+  readonly #consecutiveFailures: number;
+  readonly #rules: (readonly [EjectionReason, OutlierRule])[] = [];
+  readonly #options: OutlierDetectorOptions;
+  readonly #report: Report;
+  readonly #now: () => number;
+  readonly #nodes = new Map<string, Tracked>();
+  readonly #ejected = new Set<Tracked>();
+  #intervalEnd: number;
+  /** When something is to be done: the interval ends, or an ejection. */
+  #dueAt: number;
+  /** Calls of listeners, made when the state has settled. */
+  #news: (() => void)[] = [];
+
+  /** @throws InvalidOptionError */
+  constructor(options: OutlierDetectorOptions = {}) {
+    checkOptions('options', options);
+    checkOptionKeys('OutlierDetector', options, OUTLIER_KEYS);
+    const { intervalMs = 10_000, baseEjectionMs = 30_000, maxEjectionMs = 300_000, maxEjected = 0.1 } = options;
+    const { consecutiveFailures = 5, successRate = {}, failurePercentage = {} } = options;
+    this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
+    this.#baseEjectionMs = checkNumber('baseEjectionMs', baseEjectionMs, { min: 1 });
+    this.#maxEjectionMs = Math.max(baseEjectionMs, checkNumber('maxEjectionMs', maxEjectionMs, { min: 1 }));
+    this.#maxEjected = checkNumber('maxEjected', maxEjected, { min: 0, max: 1, integer: false });
+    this.#consecutiveFailures =
+      consecutiveFailures === false ? Infinity : checkNumber('consecutiveFailures', consecutiveFailures, { min: 1 });
+    if (successRate !== false) this.#rules.push(['success-rate', successRateRule(successRate)]);
+    if (failurePercentage !== false) this.#rules.push(['failure-percentage', failurePercentageRule(failurePercentage)]);
+    this.#options = options;
+    this.#report = reporter(options, 'onEjection or onReturn threw');
+    this.#now = options.now ?? systemNow;
+    this.#dueAt = this.#intervalEnd = this.#now() + intervalMs;
+  }
+
+  /** Compares a server with the others from now on. Adding it again changes nothing. */
+  add(node: string): void {
+    this.update();
+    if (this.#nodes.has(node)) return;
+    const counts = { requests: 0, failures: 0, consecutiveFailures: 0 };
+    this.#nodes.set(node, { node, ...counts, multiplier: 0, until: -Infinity });
+  }
+
+  /** Forgets a server and its open requests. Returns whether it was there. */
+  remove(node: string): boolean {
+    this.update();
+    const tracked = this.#nodes.get(node);
+    if (tracked === undefined) return false;
+    tracked.until = NaN; // which is equal to nothing that the end of a request remembers
+    this.#ejected.delete(tracked);
+    return this.#nodes.delete(node);
+  }
+
+  /**
+   * A request to a server begins; call `update` before you choose the server. Call the function that it returns when the
+   * request has ended, with whether the server failed. Ignored for unknown servers. O(1).
+   */
+  begin(node: string): (failed: boolean) => void {
+    let tracked = this.#nodes.get(node);
+    const until = tracked?.until;
+    return (failed) => {
+      const ended = tracked;
+      tracked = undefined;
+      if (ended === undefined) return;
+      const now = this.#update();
+      // Of what was begun before an ejection, or before the node was removed, nothing is learned about the node as it is now.
+      if (ended.until === until && !this.#ejected.has(ended)) this.#count(ended, failed, now);
+    };
+  }
+
+  /**
+   * Ends the ejection of a server before its time, for instance when a check finds it well again. The next ejection is longer
+   * all the same. Returns whether it was ejected. O(ejected servers).
+   */
+  endEjection(node: string): boolean {
+    const now = this.#update();
+    const tracked = this.#nodes.get(node);
+    if (tracked === undefined || !this.#ejected.has(tracked)) return false;
+    tracked.until = now;
+    this.#returnUntil(now);
+    this.#tellNews();
+    return true;
+  }
+
+  /** Whether a server is ejected, as of the last call. O(1). */
+  isEjected(node: string): boolean {
+    const tracked = this.#nodes.get(node);
+    return tracked !== undefined && this.#ejected.has(tracked);
+  }
+
+  /** Does what is due. Call it before each request. O(1) unless an interval or an ejection is over. */
+  update(): void {
+    this.#update();
+  }
+
+  /** What is known about each server, in the order in which they were added. O(servers). */
+  status(): OutlierStatus[] {
+    return [...this.#nodes.values()].map((tracked) => {
+      const { until, ...status } = tracked;
+      return { ...status, ejectedUntil: this.#ejected.has(tracked) ? until : null };
+    });
+  }
+
+  /** Does what is due, and returns the time. */
+  #update(): number {
+    const now = this.#now();
+    if (now >= this.#dueAt) this.#catchUp(now);
+    return now;
+  }
+
+  #count(tracked: Tracked, failed: boolean, now: number): void {
+    tracked.requests++;
+    tracked.consecutiveFailures = failed ? tracked.consecutiveFailures + 1 : 0;
+    if (!failed) return;
+    tracked.failures++;
+    if (tracked.consecutiveFailures < this.#consecutiveFailures) return;
+    tracked.consecutiveFailures = 0; // when no more may be ejected, as many again must fail until that is asked again
+    this.#eject(tracked, 'consecutive-failures', now);
+    this.#tellNews();
+  }
+
+  #catchUp(now: number): void {
+    if (now >= this.#intervalEnd) {
+      const ended = this.#intervalEnd;
+      const last = ended + Math.floor((now - ended) / this.#intervalMs) * this.#intervalMs;
+      this.#intervalEnd = last + this.#intervalMs;
+      this.#returnUntil(ended);
+      this.#compare(ended);
+      for (const tracked of this.#nodes.values()) this.#forgive(tracked, ended, last); // nothing has ended in later intervals
+    }
+    this.#returnUntil(now);
+    this.#tellNews();
+  }
+
+  /** Ends the ejections that are over. */
+  #returnUntil(now: number): void {
+    this.#dueAt = this.#intervalEnd;
+    for (const tracked of this.#ejected) {
+      if (tracked.until <= now) {
+        this.#ejected.delete(tracked);
+        this.#news.push(() => this.#options.onReturn?.(tracked.node));
+      } else this.#dueAt = Math.min(this.#dueAt, tracked.until);
+    }
+  }
+
+  /** An interval is over: ejects the outliers and starts counting again. */
+  #compare(now: number): void {
+    const nodes = [...this.#nodes.values()]; // the ejected ones have no requests, so that nothing is made of them
+    const outliers = this.#rules.map(([reason, rule]) => [reason, rule(nodes)] as const);
+    for (const [reason, found] of outliers) for (const tracked of found) this.#eject(tracked, reason, now);
+    for (const tracked of nodes) tracked.requests = tracked.failures = 0;
+  }
+
+  /** Lowers the multiplier for each interval, of those that end from `first` to `last`, in all of which it was not ejected. */
+  #forgive(tracked: Tracked, first: number, last: number): void {
+    const intervals = Math.floor((last - Math.max(first - this.#intervalMs, tracked.until)) / this.#intervalMs);
+    tracked.multiplier = Math.max(0, tracked.multiplier - Math.max(0, intervals));
+  }
+
+  #eject(tracked: Tracked, reason: EjectionReason, now: number): void {
+    const { size } = this.#ejected;
+    const full = size / this.#nodes.size >= this.#maxEjected || size + 1 >= this.#nodes.size;
+    if (full || this.#ejected.has(tracked)) return;
+    if (tracked.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) tracked.multiplier++;
+    const forMs = Math.min(tracked.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);
+    tracked.until = now + forMs;
+    tracked.requests = tracked.failures = tracked.consecutiveFailures = 0;
+    this.#ejected.add(tracked);
+    this.#dueAt = Math.min(this.#dueAt, tracked.until);
+    this.#news.push(() => this.#options.onEjection?.(tracked.node, reason, forMs));
+  }
+
+  #tellNews(): void {
+    const news = this.#news;
+    this.#news = [];
+    for (const tell of news) {
+      try {
+        tell();
+      } catch (error) {
+        this.#report(error); // no request fails because of a listener
+      }
+    }
+  }
+}
+
+/** The requests of a server in an interval. */
+export interface OutlierCounts {
+  /** Requests that ended. */
+  readonly requests: number;
+  /** Those of them that failed. */
+  readonly failures: number;
+}
+
+/** When a success rate is too low; the defaults are those of Envoy and gRPC. */
+export interface SuccessRateOptions {
+  /** How many standard deviations below the mean. @defaultValue 1.9 */
+  readonly stdevFactor?: number;
+  /**
+   * With how many nodes that have enough requests there is a mean at all.
+   * @defaultValue 5, where one can be 2 deviations below
+   */
+  readonly minNodes?: number;
+  /** How many requests of an interval are enough to judge a node by. @defaultValue 100 */
+  readonly minRequests?: number;
+}
+
+/** When too many requests fail; the defaults are those of Envoy and gRPC. */
+export interface FailurePercentageOptions {
+  /** More than this part of the requests must fail, from 0 to 1. @defaultValue 0.85 */
+  readonly threshold?: number;
+  /** With how many nodes that have enough requests this is looked at. @defaultValue 5 */
+  readonly minNodes?: number;
+  /** How many requests of an interval are enough to judge a node by. @defaultValue 50 */
+  readonly minRequests?: number;
+}
+
+/** Which nodes are outliers of an interval, in the order in which they are given. O(nodes). */
+export type OutlierRule = <Node extends OutlierCounts>(nodes: readonly Node[]) => Node[];
+
+/** Equal success rates must not differ from their own mean because it is rounded. */
+const ROUNDING = 1e-12;
+
+/** The success rate below the mean by too many standard deviations of the population, of nodes with enough requests. */
+function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
+  const { stdevFactor = 1.9, minNodes = 5, minRequests = 100 } = checkOptions('successRate', options);
+  checkOptionKeys('successRate', options, 'stdevFactor minNodes minRequests');
+  checkNumber('successRate.stdevFactor', stdevFactor, { min: 0, integer: false });
+  checkNumber('successRate.minNodes', minNodes, { min: 1 });
+  checkNumber('successRate.minRequests', minRequests, { min: 1 });
+  return (nodes) => {
+    const judged = nodes.filter(({ requests }) => requests >= minRequests);
+    if (judged.length < minNodes) return [];
+    const rates = judged.map(successRate);
+    const mean = average(rates);
+    const deviation = Math.sqrt(average(rates.map((rate) => (rate - mean) ** 2)));
+    return judged.filter((node) => successRate(node) < mean - stdevFactor * deviation - ROUNDING);
+  };
+}
+
+/** More than a part of the requests failed, of nodes with enough requests. */
+function failurePercentageRule(options: FailurePercentageOptions = {}): OutlierRule {
+  const { threshold = 0.85, minNodes = 5, minRequests = 50 } = checkOptions('failurePercentage', options);
+  checkOptionKeys('failurePercentage', options, 'threshold minNodes minRequests');
+  checkNumber('failurePercentage.threshold', threshold, { min: 0, max: 1, integer: false });
+  checkNumber('failurePercentage.minNodes', minNodes, { min: 1 });
+  checkNumber('failurePercentage.minRequests', minRequests, { min: 1 });
+  return (nodes) => {
+    const judged = nodes.filter(({ requests }) => requests >= minRequests);
+    if (judged.length < minNodes) return [];
+    return judged.filter(({ requests, failures }) => failures / requests > threshold);
+  };
+}
+
+function successRate({ requests, failures }: OutlierCounts): number {
+  return (requests - failures) / requests;
+}
+
+function average(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b, 0) / numbers.length;
+}

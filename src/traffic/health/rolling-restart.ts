@@ -1,0 +1,330 @@
+import type { Clock } from '../../base/core/clock.js';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../base/core/errors.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import { reporter, type Report, type ReportOptions } from '../../base/core/report.js';
+import { checkClock } from '../../base/core/system.js';
+import { checkSignal, pause, pauseInBackground, whileHeld } from '../../base/waiting/index.js';
+import { onFairTimeout } from './fair-timeout.js';
+
+/** The steps for each server, in this order. */
+export type RestartStep = 'check' | 'drain' | 'idle' | 'stop' | 'start' | 'healthy' | 'admit';
+
+/** How to restart a server. When one of these rejects or throws, that step has failed. */
+export interface RestartActions {
+  /** Keeps new requests away: let its health check fail, stop its heartbeats, or tell the balancers. */
+  drain(node: string): unknown;
+  /** How many requests it still has. @defaultValue unknown: waits for all of `idleDeadlineMs` */
+  inFlight?(node: string): number | Promise<number>;
+  /** Stops it; resolves when it has ended. */
+  stop(node: string): unknown;
+  /** Starts it; resolves when it is starting. */
+  start(node: string): unknown;
+  /** Whether it is healthy. Errors and late answers count as no. */
+  isHealthy(node: string): boolean | Promise<boolean>;
+  /** Lets it have requests again: undoes `drain`. @defaultValue nothing: the restart has undone it */
+  admit?(node: string): unknown;
+  /**
+   * Starts the old version. With it a failure rolls back the server that failed, then those that were restarted before.
+   *
+   * @defaultValue none: nothing is rolled back
+   */
+  startPrevious?(node: string): unknown;
+}
+
+/** How far a restart is. */
+export interface RestartProgress {
+  readonly node: string;
+  /** The step that begins; `done` when the server has requests again. */
+  readonly step: RestartStep | 'done';
+  /** How many servers are done. */
+  readonly done: number;
+  /** How many there are; while rolling back, how many are rolled back. */
+  readonly total: number;
+  readonly rollingBack: boolean;
+}
+
+/** Options of {@link rollingRestart}. `onError` and `log` get the errors with which it does not reject. */
+export interface RollingRestartOptions extends ReportOptions {
+  /**
+   * How long clients need to notice that a server drains: the interval of their checks times the threshold.
+   *
+   * @defaultValue 5000
+   */
+  readonly noticeMs?: number;
+  /**
+   * How long to wait for open requests; then the server is stopped all the same.
+   *
+   * @defaultValue 30000
+   */
+  readonly idleDeadlineMs?: number;
+  /** How long a server may take until it is healthy. @defaultValue 60000 */
+  readonly healthyDeadlineMs?: number;
+  /** How long `drain`, `stop`, `start` and `admit` may take each. @defaultValue 60000 */
+  readonly stepDeadlineMs?: number;
+  /** How long a server must stay healthy before the next one is restarted. @defaultValue 0 */
+  readonly settleMs?: number;
+  /** How often to ask whether a server is idle or healthy. @defaultValue 100 */
+  readonly pollMs?: number;
+  /** Whether all other servers must be healthy before one is taken out. @defaultValue true */
+  readonly requireOthers?: boolean;
+  /** Called when a step begins. What it throws is reported, and the restart goes on. */
+  readonly onProgress?: (progress: RestartProgress) => void;
+  /**
+   * Ends the restart before the next server. A server that drains is admitted again; one that was stopped is started first.
+   */
+  readonly signal?: AbortSignal | undefined;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+const KEYS = `noticeMs idleDeadlineMs healthyDeadlineMs stepDeadlineMs settleMs pollMs requireOthers onProgress signal
+  clock onError log`;
+
+/** A restart has failed at a server. Code `rolling-restart-failed`; the outcome is that of its cause, or `failed`. */
+export class RollingRestartError extends QuorateError {
+  static override get name(): string {
+    return 'RollingRestartError';
+  }
+
+  /** At which node, and at which of its steps. */
+  readonly node: string;
+  readonly step: RestartStep;
+  /** Servers that run the new version. */
+  readonly restarted: readonly string[];
+  /** Servers that run the old version again. */
+  readonly rolledBack: readonly string[];
+  /** Servers that could not be rolled back, and why: look at these. */
+  readonly notRolledBack: readonly { readonly node: string; readonly cause: unknown }[];
+
+  constructor(
+    failed: { readonly node: string; readonly step: RestartStep; readonly cause?: unknown },
+    restarted: readonly string[],
+    rolledBack: readonly string[],
+    notRolledBack: RollingRestartError['notRolledBack'],
+    total: number,
+  ) {
+    const { node, step, cause } = failed;
+    const back = rolledBack.length > 0 ? `, ${rolledBack.length} rolled back` : '';
+    const stuck = notRolledBack.length > 0 ? `, ${notRolledBack.length} could not be` : '';
+    super(
+      'rolling-restart-failed',
+      `${node} failed at the step "${step}"; ${restarted.length} of ${total} servers are restarted${back}${stuck}: ${reasonOf(cause)}`,
+      { cause },
+    );
+    this.node = node;
+    this.step = step;
+    this.restarted = restarted;
+    this.rolledBack = rolledBack;
+    this.notRolledBack = notRolledBack;
+  }
+}
+
+/**
+ * Restarts servers one after the other so that no request fails: drains a server, waits until it is idle, stops it, starts
+ * it, waits until it is healthy, and admits it. Ends at the first failure, and rolls back if you give `startPrevious`.
+ *
+ * Keeps the process alive until it is over. For members of a consensus group hand over leadership in
+ * `drain`, and let `isHealthy` say whether the member has caught up.
+ *
+ * @throws RollingRestartError, the reason of the signal, InvalidOptionError
+ */
+export async function rollingRestart(
+  nodes: readonly string[],
+  actions: RestartActions,
+  options: RollingRestartOptions = {},
+): Promise<void> {
+  checkOptionKeys('rollingRestart', options, KEYS);
+  const names = checkList('nodes', nodes, 'names');
+  checkOptions('actions', actions, 'an object of functions');
+  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const) checkFunction(`actions.${name}`, actions[name]);
+  if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'names, each once');
+  const restart = new Restart(names, actions, options);
+  await whileHeld(checkClock(options.clock), restartAll(restart, names, options.signal));
+}
+
+async function restartAll(restart: Restart, names: readonly string[], signal: AbortSignal | undefined): Promise<void> {
+  const restarted: string[] = [];
+  for (const node of names) {
+    checkSignal(signal);
+    try {
+      await restart.one(node, restarted.length, names.length, false);
+      restarted.push(node);
+    } catch (error) {
+      if (!(error instanceof FailedStep)) throw error;
+      throw await undo(restart, error, restarted, names.length);
+    }
+  }
+}
+
+/** Rolls back the node that failed if it was stopped, then the others, the last one first, until that fails, too. */
+async function undo(
+  restart: Restart,
+  failed: FailedStep,
+  restarted: readonly string[],
+  total: number,
+): Promise<RollingRestartError> {
+  const rolledBack: string[] = [];
+  const notRolledBack: { node: string; cause: unknown }[] = [];
+  const wasStopped = !['check', 'drain', 'idle'].includes(failed.step);
+  const nodes = restart.canGoBack ? [...(wasStopped ? [failed.node] : []), ...[...restarted].reverse()] : [];
+  for (const node of nodes) {
+    try {
+      await restart.one(node, rolledBack.length, nodes.length, true);
+      rolledBack.push(node);
+    } catch (error) {
+      if (!(error instanceof FailedStep)) throw error;
+      notRolledBack.push({ node, cause: error.cause });
+      break; // what keeps one from its old version may keep the next one, too
+    }
+  }
+  const left = restarted.filter((node) => !rolledBack.includes(node));
+  return new RollingRestartError(failed, left, rolledBack, notRolledBack, total);
+}
+
+/** Where a node's restart has ended. */
+class FailedStep extends Error {
+  readonly node: string;
+  readonly step: RestartStep;
+
+  constructor(node: string, step: RestartStep, cause: unknown) {
+    super(step, { cause });
+    this.node = node;
+    this.step = step;
+  }
+}
+
+/** What is the same for all nodes of a restart. */
+class Restart {
+  readonly #nodes: readonly string[];
+  readonly #actions: RestartActions;
+  readonly #options: RollingRestartOptions;
+  readonly #clock: Clock;
+  readonly #report: Report<[node: string, call: string]>;
+  readonly #times: Readonly<Record<keyof RollingRestartOptions & `${string}Ms`, number>>;
+
+  constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
+    this.#nodes = nodes;
+    this.#actions = actions;
+    this.#options = checkOptions('options', options);
+    this.#clock = checkClock(options.clock);
+    const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
+    this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
+    this.#times = {
+      noticeMs: checkNumber('noticeMs', options.noticeMs ?? 5000, { min: 0 }),
+      idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),
+      healthyDeadlineMs: checkNumber('healthyDeadlineMs', options.healthyDeadlineMs ?? 60_000, { min: 1 }),
+      stepDeadlineMs: checkNumber('stepDeadlineMs', options.stepDeadlineMs ?? 60_000, { min: 1 }),
+      settleMs: checkNumber('settleMs', options.settleMs ?? 0, { min: 0 }),
+      pollMs: checkNumber('pollMs', options.pollMs ?? 100, { min: 1 }),
+    };
+  }
+
+  get canGoBack(): boolean {
+    return this.#actions.startPrevious !== undefined;
+  }
+
+  /** Restarts a node. @throws FailedStep, the reason of the signal */
+  async one(node: string, done: number, total: number, rollingBack: boolean): Promise<void> {
+    const actions = this.#actions;
+    const signal = rollingBack ? undefined : this.#options.signal;
+    const step = async (name: RestartStep, action: () => unknown): Promise<void> => {
+      this.#tell({ node, step: name, done, total, rollingBack });
+      try {
+        await action();
+      } catch (cause) {
+        throw new FailedStep(node, name, cause);
+      }
+    };
+    const timed = (name: RestartStep, action: () => unknown): Promise<void> =>
+      step(name, () => this.#within(this.#times.stepDeadlineMs, `the step "${name}" of ${node}`, action));
+    const admit = (): Promise<void> => timed('admit', () => actions.admit?.(node));
+
+    if (!rollingBack) await step('check', () => this.#checkOthers(node));
+    try {
+      await timed('drain', () => actions.drain(node));
+      await step('idle', () => this.#untilIdle(node, signal));
+    } catch (error) {
+      // The server runs as before, and the caller gets what went wrong first.
+      await admit().catch(({ cause }: FailedStep) => this.#report(cause, node, 'admit'));
+      throw error;
+    }
+    if (signal?.aborted) {
+      await admit();
+      throw signal.reason;
+    }
+    await timed('stop', () => actions.stop(node));
+    await timed('start', () => (rollingBack ? actions.startPrevious!(node) : actions.start(node)));
+    await step('healthy', () => this.#untilHealthy(node));
+    await admit();
+    this.#tell({ node, step: 'done', done: done + 1, total, rollingBack });
+  }
+
+  #tell(progress: RestartProgress): void {
+    try {
+      this.#options.onProgress?.(progress);
+    } catch (error) {
+      this.#report(error, progress.node, 'onProgress');
+    }
+  }
+
+  async #checkOthers(node: string): Promise<void> {
+    if (this.#options.requireOthers === false) return;
+    for (const other of this.#nodes) {
+      if (other === node) continue;
+      const { healthy, cause } = await this.#askHealth(other, this.#times.stepDeadlineMs);
+      if (!healthy)
+        throw new Error(`${other} is not healthy; repair it first, or set requireOthers to false`, { cause });
+    }
+  }
+
+  /** Also when the deadline has passed, or the signal has aborted. */
+  async #untilIdle(node: string, signal: AbortSignal | undefined): Promise<void> {
+    await pauseInBackground(this.#clock, this.#times.noticeMs, signal);
+    const deadline = this.#clock.now() + this.#times.idleDeadlineMs;
+    for (;;) {
+      const left = deadline - this.#clock.now();
+      if (left <= 0 || signal?.aborted) return;
+      const what = `the number of requests of ${node}`;
+      const inFlight = await this.#within(this.#times.stepDeadlineMs, what, () => this.#actions.inFlight?.(node));
+      if (inFlight === 0) return;
+      await pauseInBackground(this.#clock, Math.min(this.#times.pollMs, left), signal);
+    }
+  }
+
+  async #untilHealthy(node: string): Promise<void> {
+    const deadline = this.#clock.now() + this.#times.healthyDeadlineMs;
+    let since = Infinity;
+    let lastError: unknown;
+    for (;;) {
+      const { healthy, cause } = await this.#askHealth(node, Math.max(0, deadline - this.#clock.now()));
+      const now = this.#clock.now();
+      since = healthy ? Math.min(since, now) : Infinity;
+      if (now - since >= this.#times.settleMs) return;
+      // The deadline cuts the last question short, so an earlier error says more.
+      lastError = now < deadline ? cause : (lastError ?? cause);
+      if (now >= deadline)
+        throw new TimeoutError(`waiting for ${node} to be healthy`, this.#times.healthyDeadlineMs, {
+          cause: lastError,
+        });
+      await pause(this.#clock, Math.min(this.#times.pollMs, deadline - now));
+    }
+  }
+
+  /** A server that cannot be asked, or does not answer, is not healthy. */
+  async #askHealth(node: string, withinMs: number): Promise<{ readonly healthy: boolean; readonly cause?: unknown }> {
+    try {
+      return { healthy: await this.#within(withinMs, node, () => this.#actions.isHealthy(node)) };
+    } catch (cause) {
+      return { healthy: false, cause };
+    }
+  }
+
+  /** @throws TimeoutError */
+  #within<T>(ms: number, what: string, action: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const cancel = onFairTimeout(this.#clock, ms, () => reject(new TimeoutError(what, ms)));
+      Promise.resolve().then(action).then(resolve, reject).finally(cancel);
+    });
+  }
+}

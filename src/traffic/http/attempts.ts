@@ -1,0 +1,90 @@
+import { isQuorateError } from '../../base/core/errors.js';
+import type { Lease } from '../balancer/balancer.js';
+import type { HttpRequest } from '../balancer/keys/http-request.js';
+import { AttemptNodes } from '../balancer/layers/attempts.js';
+import { NoAnswerError, type FailedAttempt } from './errors.js';
+import type { ServerPool } from './server-pool.js';
+import type { Turn } from './server.js';
+
+/** Methods that do the same when they are done twice (RFC 9110, section 9.2.2). */
+const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
+
+/** What must be known of a request to repeat it. */
+export interface Repeatable extends HttpRequest {
+  readonly url: string;
+  /** In capitals. */
+  readonly method: string;
+  /** Whether all of it can be sent again. */
+  readonly canRepeat: boolean;
+}
+
+/** Whether a request can be sent again although a server may have done what it asks. */
+export function isRepeatable({ canRepeat, method }: Repeatable): boolean {
+  return canRepeat && IDEMPOTENT.has(method);
+}
+
+/**
+ * What of a request may be repeated after its first attempt has failed, and what the caller is told when none succeeds.
+ */
+export class Attempts {
+  readonly #pool: ServerPool;
+  readonly #request: Repeatable;
+  readonly #nodes: AttemptNodes<HttpRequest>;
+  readonly #failed: FailedAttempt[] = [];
+  #mayHaveHappened = false;
+
+  /** @param deadline - when the time of the request is up, by the clock of the pool */
+  constructor(pool: ServerPool, request: Repeatable, deadline: number, first: Turn) {
+    const { balancer, budget, maxAttempts, clock } = pool;
+    this.#pool = pool;
+    this.#request = request;
+    this.#nodes = new AttemptNodes<HttpRequest>(balancer, request, { budget, maxAttempts, clock, deadline });
+    this.#nodes.note(first.server.url);
+  }
+
+  /** How much time is left for further attempts. */
+  get leftMs(): number {
+    return this.#nodes.leftMs;
+  }
+
+  /**
+   * An attempt has failed without an answer. Returns a server for the next one if that is safe: one that was not tried,
+   * or any when there is no other; but a server that was too slow is not given the same work twice.
+   *
+   * @param notSent - whether it is known that the server saw nothing of it
+   */
+  afterError(turn: Turn, error: unknown, notSent: boolean): Turn | undefined {
+    this.#mayHaveHappened ||= !notSent;
+    this.#note(turn, error);
+    if (!(notSent ? this.#request.canRepeat : isRepeatable(this.#request))) return undefined;
+    const tooSlow = this.#failed.filter((one) => isQuorateError(one.error, 'timeout')).map(({ server }) => server);
+    return this.#another(() => this.#nodes.tryOther() ?? this.#nodes.tryOther(new Set(tooSlow)));
+  }
+
+  /**
+   * A server has answered with this status. Returns another server if it says that this one cannot answer now (502, 503, 504), and it
+   * is safe to ask another.
+   */
+  afterAnswer(turn: Turn, status: number): Turn | undefined {
+    if (status < 502 || status > 504 || !isRepeatable(this.#request)) return undefined;
+    this.#mayHaveHappened = true;
+    this.#note(turn, new Error(`answered ${status}`));
+    return this.#another(() => this.#nodes.tryOther());
+  }
+
+  /** What the caller is told when there is no answer. Without the query, which may hold secrets. */
+  error(): NoAnswerError {
+    const request = `${this.#request.method} ${this.#request.url.split('?', 1)[0]}`;
+    return new NoAnswerError(request, this.#failed, this.#mayHaveHappened ? 'unknown' : 'failed');
+  }
+
+  #note({ server }: Turn, error: unknown): void {
+    server.lastError = error;
+    this.#failed.push({ server: server.url, error });
+  }
+
+  #another(pick: () => Lease | undefined): Turn | undefined {
+    const lease = this.#pool.isClosed ? undefined : this.#nodes.another(pick);
+    return lease && this.#pool.turnOf(lease);
+  }
+}

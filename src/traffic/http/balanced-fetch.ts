@@ -1,0 +1,261 @@
+import { wasNotSent } from '../../base/core/error-meaning.js';
+import { TimeoutError } from '../../base/core/errors.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { causesOf, isShortage } from '../../base/core/reason.js';
+import { Deadlines, holdProcess, unlessAborted, withLimit } from '../../base/waiting/index.js';
+import { cookieKey, headerKey, type HttpRequest } from '../balancer/keys/http-request.js';
+import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.js';
+import type { HealthCheck } from '../health/health-checks.js';
+import { AnswerWatch, FetchAttempt } from './answered.js';
+import { Attempts, isRepeatable } from './attempts.js';
+import { checkRequest, readRequest, type BalancedRequest } from './request.js';
+import { checkSticky, parseOrigin, SERVERS_KEYS, type HttpServer, type ServersOptions } from './server-options.js';
+import { ServerPool } from './server-pool.js';
+import type { ServerStatus, Turn } from './server.js';
+
+/** What sends requests: `fetch` of the platform, or one like it. */
+export type Fetch = (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
+
+/** That of the platform, as it is at each call: programs replace it, for instance in tests. */
+const platformFetch: Fetch = (input, init) => fetch(input, init);
+
+/** By what requests stay with a server: those with the same value go to the same one. */
+export type StickyBy =
+  | {
+      /** The name of a header field. */
+      readonly header: string;
+    }
+  | {
+      /** The name of a cookie in the `Cookie` field of requests. */
+      readonly cookie: string;
+    };
+
+/** Options of {@link balancedFetch}. */
+export interface BalancedFetchOptions extends ServersOptions {
+  /** Keeps requests with the same header or cookie on the same server, as long as that is up. @defaultValue none stay */
+  readonly sticky?: StickyBy;
+  /**
+   * What whole URLs begin with, such as `http://api`, for clients that make URLs and not paths. It stands for all servers.
+   *
+   * @defaultValue none: requests have paths
+   */
+  readonly origin?: string;
+  /** What sends each attempt. @defaultValue `fetch` of the platform */
+  readonly fetch?: Fetch;
+}
+
+/**
+ * `fetch` for several servers that do the same: see {@link balancedFetch}, which makes it.
+ */
+export class BalancedFetch implements AsyncDisposable {
+  readonly #pool: ServerPool;
+  readonly #fetch: Fetch;
+  readonly #origin: string | undefined;
+  readonly #needsHeaders: boolean;
+  readonly #answers: AnswerWatch;
+  /** Attempts that wait for an answer, each with its time limit in milliseconds. */
+  readonly #open = new Map<FetchAttempt, number>();
+  readonly #deadlines: Deadlines<FetchAttempt>;
+
+  /** @throws InvalidOptionError */
+  constructor(options: BalancedFetchOptions) {
+    checkOptions('options', options, 'an object with servers');
+    checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
+    const { sticky, origin, fetch = platformFetch } = options;
+    this.#fetch = checkFunction('fetch', fetch);
+    this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
+    this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
+    this.#pool = new ServerPool(options, {
+      name: 'this balancedFetch',
+      check: (path) => checkBy(fetch, path),
+      stickyKey: sticky && stickyKey(sticky),
+    });
+    const { clock } = this.#pool;
+    this.#answers = new AnswerWatch(clock);
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#open.size,
+      isOpen: (attempt) => this.#open.has(attempt),
+      expire: (attempt) =>
+        attempt.controller.abort(new TimeoutError(attempt.turn.server.url, Math.round(this.#open.get(attempt)!))),
+    });
+  }
+
+  /**
+   * The same as `fetch`, with a path in place of a URL. May be given to others without its object.
+   *
+   * Rejects with {@link NoAnswerError} when no server has answered, with {@link NoServerError} when none can be asked, with the reason
+   * of the signal when that aborts, and with what `fetch` says of a wrong call. An answer of any status resolves, as with `fetch`.
+   */
+  readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
+    const request = readRequest(input, init, this.#origin, this.#needsHeaders);
+    const { signal } = request;
+    const pool = this.#pool;
+    if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
+    const until = pool.clock.now() + pool.timeoutMs;
+    pool.budget.deposit();
+    let attempts: Attempts | undefined;
+    for (let turn: Turn | undefined = pool.pick(request); turn !== undefined;) {
+      const attempt: FetchAttempt = new FetchAttempt(turn, signal);
+      try {
+        const response = await this.#send(attempt, request, pool.attemptMs(request, attempts?.leftMs));
+        if (response.status < 500) return this.#answers.watch(response, attempt);
+        attempts ??= new Attempts(pool, request, until, attempt.turn);
+        turn = attempts.afterAnswer(attempt.turn, response.status);
+        if (turn === undefined) return this.#answers.watch(response, attempt);
+        discard(response);
+        attempt.turn.done(FAILED);
+        attempt.unfollow();
+      } catch (error) {
+        failed(attempt, error, request, attempts === undefined);
+        attempts ??= new Attempts(pool, request, until, attempt.turn);
+        const notSent = await this.#wasNotSent(error, attempt.turn.server.url, request, attempts.leftMs);
+        signal?.throwIfAborted();
+        turn = attempts.afterError(attempt.turn, error, notSent);
+      }
+    }
+    throw attempts!.error();
+  };
+
+  /** One attempt. Rejects when there is no answer in time, also if `fetch` ignores its signal. */
+  async #send(attempt: FetchAttempt, { original, url: path, init }: BalancedRequest, ms: number): Promise<Response> {
+    const { clock } = this.#pool;
+    const { signal } = attempt.controller;
+    const url = attempt.turn.server.url + path;
+    const release = holdProcess(clock);
+    this.#open.set(attempt, ms);
+    this.#deadlines.add(attempt, clock.now() + ms);
+    let answer: Promise<Response> | undefined;
+    try {
+      answer = this.#fetch(original === undefined ? url : new Request(url, original), { ...init, signal });
+      return await unlessAborted(answer, signal);
+    } catch (error) {
+      if (signal.aborted) answer?.then(discard, () => {}); // what comes too late
+      throw error;
+    } finally {
+      this.#open.delete(attempt);
+      release();
+    }
+  }
+
+  /**
+   * Whether a server saw nothing of a request. Errors of TLS name no host, so they may come from the target of a
+   * redirect, after the server has done its work. Where that decides whether the request is repeated, a harmless one
+   * finds out whose error it is.
+   */
+  async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
+    if (!wasNotSent(error, server)) return isShortage(error);
+    const { init, original, signal } = request;
+    if (!isOfTls(error) || (init?.redirect ?? original?.redirect ?? 'follow') !== 'follow') return true;
+    if (!server.startsWith('https:')) return false;
+    if (isRepeatable(request)) return true;
+    const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
+    try {
+      const limit = { clock: this.#pool.clock, timeoutMs, signal, what: server };
+      discard(await withLimit(limit, (own) => this.#fetch(`${server}/`, { ...probe, signal: own })));
+      return false;
+    } catch (again) {
+      return wasNotSent(again) && isOfTls(again);
+    }
+  }
+
+  /** What is known of each server, in the order of the list. */
+  status(): ServerStatus[] {
+    return this.#pool.status();
+  }
+
+  /**
+   * Replaces the list of servers. Servers in both lists keep their state; requests to the others go on to their end. If the option
+   * `servers` was a source, its next list replaces this one.
+   *
+   * @throws InvalidOptionError when an entry is wrong: then nothing changes
+   */
+  setServers(servers: Iterable<HttpServer>): void {
+    this.#pool.setServers(servers);
+  }
+
+  /**
+   * Gives a server no further requests, nor those of its sessions. Resolves when it has none in flight: then it can be stopped. A
+   * weight of 0 in the list does the same but for sessions, which stay.
+   *
+   * @throws InvalidOptionError when there is no such server
+   */
+  async drain(server: string): Promise<void> {
+    await this.#pool.drain(server);
+  }
+
+  /** Gives a server that was drained requests again. @throws InvalidOptionError when there is no such server */
+  resume(server: string): void {
+    this.#pool.resume(server);
+  }
+
+  /**
+   * Refuses further requests (`closed`), and ends health checks and the source of servers. Resolves when answers that are
+   * being read have ended, or after `timeoutMs`. Twice is harmless.
+   */
+  async close(): Promise<void> {
+    const closed = this.#pool.close();
+    this.#answers.close();
+    await closed;
+    if (this.#open.size === 0) this.#deadlines.close();
+  }
+
+  /** Closes it: for `await using`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+}
+
+/**
+ * `fetch` for several servers that do the same: chooses one for each request, leaves out those that fail, repeats on another one what is
+ * safe to repeat, and keeps to time limits. The shortest program is in the guide of HTTP.
+ *
+ * Repeated are requests that reached no server, and those with the methods GET, HEAD, OPTIONS, TRACE, PUT and DELETE, also after the
+ * answers 502, 503 and 504; never a body that is a stream. A server counts as busy until the body of its answer was read.
+ *
+ * Not for a single request to one server, which `fetch` does as well.
+ *
+ * @throws InvalidOptionError
+ */
+export function balancedFetch(options: BalancedFetchOptions): BalancedFetch {
+  return new BalancedFetch(options);
+}
+
+/** Ends an attempt without an answer. @throws what ends the call as well: the caller gave up, or has asked wrongly */
+function failed(attempt: FetchAttempt, error: unknown, request: BalancedRequest, isFirst: boolean): void {
+  const { signal } = request;
+  const { turn } = attempt;
+  attempt.unfollow();
+  try {
+    if (signal?.aborted !== true) checkRequest(turn.server.url + request.url, request);
+  } catch (wrong) {
+    turn.done(ABORTED);
+    throw wrong;
+  }
+  turn.done(resultOf(error, signal, isFirst));
+  signal?.throwIfAborted();
+}
+
+function isOfTls(error: unknown): boolean {
+  const words = (cause: Error): string => `${String((cause as { readonly code?: unknown }).code)} ${cause.message}`;
+  return causesOf(error).some((cause) => /certificate|CERT|CRL|TLS|SSL/.test(words(cause)));
+}
+
+function stickyKey(sticky: StickyBy): (request: HttpRequest) => string | undefined {
+  const { header, cookie } = checkOptionKeys('sticky', checkSticky(sticky), 'header cookie');
+  return header === undefined ? cookieKey(cookie!) : headerKey(header);
+}
+
+/** A server is well when it answers with a status from 200 to 299. */
+function checkBy(fetch: Fetch, path: string): HealthCheck {
+  return async (server, { signal }) => {
+    const response = await fetch(server + path, { signal, redirect: 'manual' });
+    discard(response);
+    if (!response.ok) throw new Error(`answered GET ${path} with ${response.status}`);
+  };
+}
+
+/** Frees the connection of an answer that nobody wants. */
+function discard(response: Response): void {
+  response.body?.cancel().catch(() => {}); // it is gone anyway
+}

@@ -1,0 +1,50 @@
+import { QuorateError, type Outcome } from '../../base/core/errors.js';
+import { causesOf, reasonOf } from '../../base/core/reason.js';
+
+/** An attempt that failed. */
+export interface FailedAttempt {
+  /** The URL of the server. */
+  readonly server: string;
+  /** Why it failed. */
+  readonly error: unknown;
+}
+
+/**
+ * No server has answered a request. Code `no-answer`. The message says which servers were tried, and why each failed; `cause` is
+ * the last error. The outcome is `failed` when the request never reached any of them, so that it can be sent again, and
+ * `unknown` otherwise.
+ */
+export class NoAnswerError extends QuorateError {
+  static override get name(): string {
+    return 'NoAnswerError';
+  }
+
+  /** All attempts, the first one first. */
+  readonly attempts: readonly FailedAttempt[];
+
+  constructor(request: string, attempts: readonly FailedAttempt[], outcome: Outcome) {
+    const reasons = attempts.map(({ server, error }) => `${server}: ${reasonOf(innermost(error))}`);
+    super('no-answer', `no answer to ${request} from ${reasons.join('; ')}`, {
+      outcome,
+      cause: attempts.at(-1)?.error,
+    });
+    this.attempts = attempts;
+  }
+}
+
+/** No server can be given a request. Code `no-server`, outcome `failed`: nothing was sent. The message says why of each. */
+export class NoServerError extends QuorateError {
+  static override get name(): string {
+    return 'NoServerError';
+  }
+
+  constructor(message: string, options: { readonly cause?: unknown } = {}) {
+    super('no-server', message, options);
+  }
+}
+
+/** What `fetch` rejects with says only that it failed; the reason is its cause. */
+export function innermost(error: unknown): unknown {
+  const causes = causesOf(error);
+  return causes.find((cause) => !(cause instanceof TypeError)) ?? causes.at(-1) ?? error;
+}

@@ -1,0 +1,53 @@
+import { STATUS_CODES, type IncomingMessage } from 'node:http';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
+import { NoAnswerError } from '../errors.js';
+
+/** Why there is no answer of a server. */
+export interface ProxyFailure {
+  /**
+   * 400: the request cannot be passed on; 502: no server has answered; 503: none can be asked; 504: none has answered in time.
+   */
+  readonly status: 400 | 502 | 503 | 504;
+  /** With names of servers: for logs, not for the page. */
+  readonly error: unknown;
+}
+
+/** What the client gets. */
+export interface ErrorPage {
+  /** The value of `Content-Type`, such as `text/html; charset=utf-8`. */
+  readonly type: string;
+  readonly body: string;
+}
+
+const TEXTS: Readonly<Record<ProxyFailure['status'], string>> = {
+  400: 'The request is malformed.',
+  502: 'The server did not answer. Please try again.',
+  503: 'No server is available at the moment. Please try again soon.',
+  504: 'The server took too long to answer. Please try again.',
+};
+
+/** What has gone wrong, as a status. */
+export function failureOf(error: unknown): ProxyFailure {
+  if (isQuorateError(error, 'malformed')) return { status: 400, error };
+  if (!(error instanceof NoAnswerError)) return { status: 503, error };
+  return { status: isQuorateError(error.cause, 'timeout') ? 504 : 502, error };
+}
+
+/** The page that a program made. @throws InvalidOptionError when it cannot be sent */
+export function checkPage(page: ErrorPage): ErrorPage {
+  const { type, body } = Object(page) as Partial<ErrorPage>;
+  if (typeof type === 'string' && /^[\t -~]+$/.test(type) && typeof body === 'string') return page;
+  throw new InvalidOptionError('what errorPage returned', page, "like { type: 'text/html', body: '<h1>Sorry</h1>' }");
+}
+
+/** A page in HTML for people, and JSON for programs that ask for it. Names no server. */
+export function errorPage({ status }: ProxyFailure, request: IncomingMessage): ErrorPage {
+  const title = STATUS_CODES[status]!;
+  const text = TEXTS[status];
+  if (!/\btext\/html\b/.test(request.headers.accept ?? ''))
+    return { type: 'application/json', body: JSON.stringify({ status, error: title, message: text }) };
+  const style = 'font:16px/1.5 system-ui,sans-serif;max-width:32em;margin:20vh auto;padding:0 1em';
+  const head = `<meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>${status} ${title}</title>`;
+  const body = `<!doctype html><html lang="en">${head}<body style="${style}"><h1>${title}</h1><p>${text}</p></body></html>\n`;
+  return { type: 'text/html; charset=utf-8', body };
+}

@@ -1,0 +1,75 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptions } from '../../base/core/options.js';
+import { checkSignal } from '../../base/waiting/index.js';
+import type { Repeatable } from './attempts.js';
+
+/** What `fetch` was called with, read for what each attempt needs. */
+export interface BalancedRequest extends Repeatable {
+  /** Ends the whole call. */
+  readonly signal: AbortSignal | undefined;
+  /** The request that was given in place of a path. */
+  readonly original: Request | undefined;
+  readonly init: RequestInit | undefined;
+}
+
+const NO_HEADERS = {};
+
+/**
+ * @param origin - what whole URLs must begin with; undefined when there may be none
+ * @param needsHeaders - whether anything looks at the headers: to gather them takes time
+ * @throws InvalidOptionError for what is not a path, or the URL of another origin; the reason of the signal
+ */
+export function readRequest(
+  input: string | URL | Request,
+  init: RequestInit | undefined,
+  origin: string | undefined,
+  needsHeaders: boolean,
+): BalancedRequest {
+  if (init !== undefined) checkOptions('init', init);
+  const original = typeof input === 'object' && 'url' in input ? input : undefined;
+  const url = pathOf(typeof input === 'string' ? input : 'url' in input ? input.url : input.href, origin);
+  const method = init?.method ?? original?.method;
+  const body = init?.body ?? original?.body;
+  return {
+    url,
+    method: method === undefined ? 'GET' : method.toUpperCase(),
+    canRepeat: body === undefined || body === null || !isStream(body),
+    signal: checkSignal(init?.signal ?? original?.signal),
+    headers: needsHeaders ? new Headers(init?.headers ?? original?.headers) : NO_HEADERS,
+    original,
+    init,
+  };
+}
+
+/** What does not begin with a slash could name another host, when it is put behind that of a server. */
+function pathOf(url: string, origin: string | undefined): string {
+  if (url.startsWith('/')) return url;
+  if (origin !== undefined && url.startsWith(origin)) {
+    const path = url.slice(origin.length);
+    if (path === '' || path.startsWith('/')) return path || '/';
+    if (path.startsWith('?')) return `/${path}`;
+  }
+  const allowed =
+    origin === undefined ? '; for whole URLs set the option origin' : `, or a URL that begins with ${origin}/`;
+  throw new InvalidOptionError('the URL of the request', url, `a path that begins with /${allowed}`);
+}
+
+/** Whether a body is gone when it was sent once. */
+function isStream(body: NonNullable<RequestInit['body']>): boolean {
+  return typeof body === 'object' && ('getReader' in body || Symbol.asyncIterator in body);
+}
+
+/**
+ * Whether a request can be sent at all: `fetch` rejects what it is wrongly called with in the same way as what the network does.
+ *
+ * @throws TypeError
+ */
+export function checkRequest(url: string, { original, init }: BalancedRequest): void {
+  const { body } = init ?? {};
+  // Streams are used up by then. Whether there may be a body does not depend on what is in it.
+  new Request(original === undefined ? url : new Request(url, { method: original.method }), {
+    ...init,
+    signal: null, // a Request would leave a listener there
+    ...(body === undefined || body === null ? {} : { body: '' }),
+  });
+}

@@ -1,0 +1,157 @@
+import type { Clock } from '../../base/core/clock.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkList, checkNumber } from '../../base/core/options.js';
+import type { LogOptions } from '../../base/core/report.js';
+import type { Balancer } from '../balancer/balancer.js';
+import { USE_ENDPOINTS } from '../balancer/endpoints/follow-endpoints.js';
+import type { HttpRequest } from '../balancer/keys/http-request.js';
+import type { Endpoint } from '../health/endpoint.js';
+import type { HealthChecksOptions } from '../health/health-checks.js';
+import type { OutlierDetectorOptions } from '../health/outlier-detector.js';
+import type { RetryBudget } from '../resilience/retry-budget.js';
+
+/**
+ * A server: its URL, such as `http://10.0.0.1:8080`, or where it listens, `10.0.0.1:8080`, which means `http://`; alone or with a
+ * weight. Endpoints, as `dnsEndpoints` gives them, are servers, too.
+ */
+export type HttpServer =
+  | string
+  | {
+      /** `http://` or `https://`, a host and perhaps a port; no path. */
+      readonly url: string;
+      /** Its share relative to others: any number from 0, which gives it none. @defaultValue 1 */
+      readonly weight?: number;
+    }
+  | Endpoint;
+
+/**
+ * The servers of a list, as URLs without a path, each with its weight.
+ *
+ * @param skip - when it is given, invalid entries are left out, and it gets their errors
+ * @throws InvalidOptionError naming the entry
+ */
+export function parseServers(
+  list: Iterable<HttpServer>,
+  skip?: (error: unknown) => void,
+): [url: string, weight: number][] {
+  return Array.from(checkList('servers', list, 'URLs')).flatMap((server, i) => {
+    try {
+      return [parseServer(`servers[${i}]`, server)];
+    } catch (error) {
+      if (skip === undefined) throw error;
+      skip(error);
+      return [];
+    }
+  });
+}
+
+function parseServer(option: string, server: HttpServer): [url: string, weight: number] {
+  const { url, node, weight = 1 } = Object(server) as Partial<{ url: string; node: string; weight: number }>;
+  const origin = parseOrigin(option, url ?? node ?? server);
+  return [origin, checkNumber(`weight of ${origin}`, weight, { min: 0, max: Number.MAX_VALUE, integer: false })];
+}
+
+/**
+ * The URL of a server as all names of it are written: `http://10.0.0.1:8080`.
+ *
+ * @throws InvalidOptionError
+ */
+export function parseOrigin(option: string, server: unknown): string {
+  const text = typeof server === 'string' ? server : '';
+  const absolute = /^[a-z][a-z\d+.-]*:\/\//i.test(text) ? text : `http://${text}`;
+  const url = URL.canParse(absolute) ? new URL(absolute) : undefined;
+  const isHttp = url?.protocol === 'http:' || url?.protocol === 'https:';
+  if (url !== undefined && isHttp && url.href === `${url.origin}/`) return url.origin;
+  const remedy = 'address' in Object(server) ? USE_ENDPOINTS : '';
+  const allowed = `the URL of a server without a path, such as http://10.0.0.1:8080${remedy}`;
+  throw new InvalidOptionError(option, server, allowed);
+}
+
+/** Begins anywhere, or the first requests of all clients that start together would go to the same server. */
+export function rotate<T>(list: readonly T[], random: () => number): T[] {
+  const start = Math.floor(random() * list.length);
+  return [...list.slice(start), ...list.slice(0, start)];
+}
+
+/** How servers are asked whether they are well; besides, all options of `HealthChecks`. */
+export interface HttpChecks extends Partial<HealthChecksOptions> {
+  /** What is asked for. A status from 200 to 299 says that the server is well. */
+  readonly path: string;
+}
+
+/** What the balanced `fetch` and the reverse proxy share: which servers there are, and how they are chosen. */
+export interface ServersOptions extends LogOptions {
+  /**
+   * The servers: a list, or any async iterable that gives the whole list each time, such as `dnsEndpoints`. Before a source has given
+   * its first list requests wait for it. A list that cannot be right, for instance an empty one, changes nothing. Of the
+   * lists of a registry only the invalid entries are left out.
+   */
+  readonly servers: Iterable<HttpServer> | AsyncIterable<Iterable<HttpServer>>;
+  /**
+   * Asks each server again and again whether it is well, and sends requests only to those that are: a path such as `'/health'`, or an
+   * object with a `path` and options of `HealthChecks`.
+   *
+   * @defaultValue none: requests tell
+   */
+  readonly checks?: string | HttpChecks;
+  /**
+   * When a server gets no requests for a while because it fails more than the others; `false` for never.
+   *
+   * @defaultValue `{ maxEjected: 0.5 }`: after 5 failures in a row, for 30 s at first; at most half of the servers, since more than that
+   * fail together only when something else is wrong
+   */
+  readonly ejection?: OutlierDetectorOptions | false;
+  /**
+   * Chooses among the servers: a balancer without nodes.
+   *
+   * @defaultValue the fewest requests in flight relative to weight; servers that tie take turns by weight
+   */
+  readonly balancer?: Balancer<HttpRequest> | Balancer;
+  /** The most attempts of a request, the first one counted. @defaultValue 3: two servers may be down at the same time */
+  readonly maxAttempts?: number;
+  /** How many retries all requests together may make. @defaultValue a fifth of the requests, and ten a second */
+  readonly budget?: RetryBudget;
+  /** @deprecated use `budget` */
+  readonly retryBudget?: RetryBudget;
+  /**
+   * How long a request waits for an answer to begin, in milliseconds, with all its attempts.
+   *
+   * @defaultValue 30000: people have left by then
+   */
+  readonly timeoutMs?: number;
+  /**
+   * After how many milliseconds without an answer another server is asked. A request that cannot be repeated, such as a POST, goes on to
+   * wait until `timeoutMs`.
+   *
+   * @defaultValue `timeoutMs`, so that none is: what takes long would be done twice
+   */
+  readonly attemptTimeoutMs?: number;
+  /**
+   * Called when a list of servers is refused, for each entry that is left out, when a source fails, and when
+   * health checks mark a server down.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: (error: unknown) => void;
+  /** Closes it when it aborts. @defaultValue none */
+  readonly signal?: AbortSignal | undefined;
+  /** Uniform in [0, 1). @defaultValue that of the platform */
+  readonly random?: () => number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** The keys of {@link ServersOptions}. */
+export const SERVERS_KEYS = `servers checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs
+  onError log signal random clock`;
+
+/**
+ * By what requests stay with a server: the name of a header field or of a cookie.
+ *
+ * @throws InvalidOptionError unless it is one of both
+ */
+export function checkSticky(sticky: unknown): { readonly header?: string; readonly cookie?: string } {
+  const given = Object(sticky) as { readonly header?: string; readonly cookie?: string };
+  if ((given.header === undefined) !== (given.cookie === undefined)) return given;
+  throw new InvalidOptionError('sticky', sticky, "{ header: 'x-user' } or { cookie: 'session' }");
+}

@@ -1,0 +1,240 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
+import { checkNumber, checkOptions } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import type { Report } from '../../base/core/report.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import { deferred, onAbort, waitAtMost, whileHeld } from '../../base/waiting/index.js';
+import type { Balancer, Lease } from '../balancer/balancer.js';
+import {
+  followEndpoints,
+  reasonForNone,
+  skipsInvalid,
+  sourceReporter,
+} from '../balancer/endpoints/follow-endpoints.js';
+import type { HttpRequest } from '../balancer/keys/http-request.js';
+import { budgetOf } from '../balancer/layers/attempts.js';
+import { HealthGate } from '../balancer/layers/health-gate.js';
+import { OutlierEjection } from '../balancer/layers/outlier-ejection.js';
+import { SessionTable } from '../balancer/layers/sessions/session-table.js';
+import { NginxLeastConnections } from '../balancer/nginx-least-connections.js';
+import { replaceNodes } from '../balancer/replace-nodes.js';
+import type { Endpoint } from '../health/endpoint.js';
+import { HealthChecks, type HealthCheck, type HealthChecksOptions } from '../health/health-checks.js';
+import type { RetryBudget } from '../resilience/retry-budget.js';
+import { isRepeatable, type Repeatable } from './attempts.js';
+import { innermost, NoServerError } from './errors.js';
+import { parseServers, rotate, type HttpServer, type ServersOptions } from './server-options.js';
+import { Servers, Turn, type Server, type ServerStatus } from './server.js';
+
+/** What a pool is made with besides the options. */
+export interface PoolParts {
+  /** What it belongs to, for errors. */
+  readonly name: string;
+  /** Asks servers for a path. */
+  readonly check: (path: string) => HealthCheck;
+  /** By what of a request it stays with its server; undefined when none does. */
+  readonly stickyKey: ((request: HttpRequest) => string | undefined) | undefined;
+}
+
+/**
+ * The servers of a balanced `fetch` or of a reverse proxy, and all that chooses among them: a balancer with ejection, checks and
+ * sessions around it, draining, and a source that says which servers there are.
+ */
+export class ServerPool {
+  readonly clock: Clock;
+  readonly maxAttempts: number;
+  readonly timeoutMs: number;
+  readonly #attemptTimeoutMs: number;
+  readonly budget: RetryBudget;
+  /** With all its layers. */
+  readonly balancer: Balancer<HttpRequest>;
+  readonly #name: string;
+  readonly #random: () => number;
+  readonly #ejection: OutlierEjection<HttpRequest> | undefined;
+  readonly #checks: HealthChecks | undefined;
+  readonly #gate: HealthGate<HttpRequest> | undefined;
+  readonly #servers: Servers;
+  readonly #closing = new AbortController();
+  readonly #unwatch: Cancel | undefined;
+  #closed: Promise<void> | undefined;
+  /** Requests await it. Resolves when a source has given its first list, or none for too long; then undefined. */
+  firstList: Promise<void> | undefined;
+  /** Why the source last failed, or what was wrong with its list. */
+  #sourceError: unknown;
+
+  /** @throws InvalidOptionError */
+  constructor(options: ServersOptions, { name, check, stickyKey }: PoolParts) {
+    const { servers, ejection = { maxEjected: 0.5 }, signal, random = systemRandom } = options;
+    const clock = (this.clock = checkClock(options.clock));
+    this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
+    this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 1 });
+    this.#attemptTimeoutMs = checkNumber('attemptTimeoutMs', options.attemptTimeoutMs ?? this.timeoutMs, { min: 1 });
+    const now = (): number => clock.now();
+    this.budget = budgetOf(this, clock, options.budget ?? options.retryBudget);
+    this.#name = name;
+    this.#random = random;
+    let balancer = (options.balancer ?? new NginxLeastConnections()) as Balancer<HttpRequest>;
+    if (ejection !== false) balancer = this.#ejection = new OutlierEjection(balancer, { now, ...ejection });
+    if (options.checks !== undefined) {
+      const { onError, log } = options;
+      this.#checks = new HealthChecks({ clock, random, onError, log, ...checksOptions(options.checks, check) });
+      balancer = this.#gate = new HealthGate(balancer, { source: this.#checks });
+    }
+    if (stickyKey !== undefined) balancer = new SessionTable(balancer, { key: stickyKey, now });
+    this.balancer = balancer;
+    this.#servers = new Servers(balancer, this.#checks);
+    if (isSource(servers)) {
+      const report = sourceReporter(options, servers);
+      const onError = (error: unknown): void => report((this.#sourceError = error));
+      this.firstList = this.#follow(servers, onError).then(() => (this.firstList = undefined));
+    } else this.setServers(servers);
+    this.#unwatch = signal && onAbort(signal, () => void this.close());
+    if (signal?.aborted) void this.close();
+  }
+
+  /**
+   * Keeps the servers as a source says they are, until the pool closes. Resolves when the first list was taken, or did
+   * not come in time; until then the process is kept alive, since nothing else may be open.
+   */
+  async #follow(source: Source, onError: Report): Promise<void> {
+    const { signal } = this.#closing;
+    const known = deferred();
+    const lists = Object.assign(this.#endpointsOf(source, onError), { skipInvalid: skipsInvalid(source) });
+    // The list is put in its place as soon as the listener returns.
+    followEndpoints(this.#servers, lists, { signal, onError, onEndpoints: () => known.resolve() })
+      .catch((error: unknown) => {
+        if (!signal.aborted) onError(error);
+      })
+      .finally(known.resolve);
+    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, known.promise);
+  }
+
+  /**
+   * The lists with URLs in place of whatever names their servers have. One that cannot be read is passed over, and
+   * reported; of a source with `skipInvalid` only its invalid entries are.
+   */
+  async *#endpointsOf(source: Source, onError: Report): AsyncGenerator<readonly Endpoint[]> {
+    for await (const list of source) {
+      const errors: unknown[] = [];
+      let parsed: ReturnType<typeof parseServers> = [];
+      try {
+        parsed = parseServers(list, skipsInvalid(source) ? (error) => errors.push(error) : undefined);
+      } catch (error) {
+        errors.push(error);
+      }
+      for (const error of errors) onError(error);
+      if (parsed.length === 0 && errors.length > 0) continue;
+      yield rotate(parsed, this.#random).map(([node, weight]) => ({ node, weight }));
+      this.#servers.arrange(parsed); // it is in its place when the next one is asked for
+    }
+  }
+
+  get isClosed(): boolean {
+    return this.#closed !== undefined;
+  }
+
+  /** How long the next attempt of a request may take, of the time that is left for all. */
+  attemptMs(request: Repeatable, leftMs = this.timeoutMs): number {
+    return isRepeatable(request) ? Math.min(leftMs, this.#attemptTimeoutMs) : leftMs;
+  }
+
+  /** A server for the first attempt of a request. @throws NoServerError, ClosedError, and what else a balancer throws */
+  pick(request: HttpRequest, picker: { pick(request: HttpRequest): Lease } = this.balancer): Turn {
+    if (this.#closed !== undefined) throw new ClosedError(this.#name);
+    try {
+      return this.turnOf(picker.pick(request));
+    } catch (error) {
+      throw isQuorateError(error, 'no-node') ? new NoServerError(this.#whyNone(), { cause: error }) : error;
+    }
+  }
+
+  /** An attempt on a server that was picked from the balancer. */
+  turnOf(lease: Lease): Turn {
+    return new Turn(this.#servers.get(lease.node)!, lease);
+  }
+
+  /** Replaces the list of servers. @throws InvalidOptionError, ClosedError */
+  setServers(servers: Iterable<HttpServer>): void {
+    if (this.#closed !== undefined) throw new ClosedError(this.#name);
+    const list = parseServers(servers);
+    replaceNodes(this.#servers, rotate(list, this.#random));
+    this.#servers.arrange(list);
+  }
+
+  /** What is known of each server, in the order of the list. */
+  status(): ServerStatus[] {
+    const checked = new Map(this.#checks?.status().map(({ node, error }) => [node, error]));
+    return this.#servers.all().map((server) => {
+      const { url, weight, inFlight, requests, failures } = server;
+      const state = this.#stateOf(server);
+      return { url, weight, state, inFlight, requests, failures, lastError: checked.get(url) ?? server.lastError };
+    });
+  }
+
+  #stateOf({ url, isDraining }: Server): ServerStatus['state'] {
+    if (isDraining) return 'draining';
+    if (this.#gate?.isHealthy(url) === false) return 'down';
+    return this.#ejection?.isEjected(url) === true ? 'ejected' : 'up';
+  }
+
+  #whyNone(): string {
+    if (this.#servers.nodes.length === 0)
+      return `there are no servers: ${reasonForNone(this.#sourceError) ?? 'the list of servers is empty, or has not come yet'}`;
+    const reasons = this.status().map(({ url, state, weight, lastError }) => {
+      const why = state === 'up' && weight === 0 ? 'is draining or has weight 0' : `is ${state}`;
+      return `${url} ${why}${state === 'draining' || lastError === null ? '' : ` (${reasonOf(innermost(lastError))})`}`;
+    });
+    return `no server can be given a request: ${reasons.join('; ')}`;
+  }
+
+  /** Gives a server no further requests. Resolves when it has none in flight. @throws InvalidOptionError */
+  async drain(url: string): Promise<void> {
+    const server = this.#servers.find(url);
+    server.isDraining = true;
+    this.balancer.setAvailable(server.url, false);
+    await whileHeld(this.clock, idle(server));
+  }
+
+  /** Gives a server requests again. @throws InvalidOptionError */
+  resume(url: string): void {
+    const server = this.#servers.find(url);
+    server.isDraining = false;
+    this.balancer.setAvailable(server.url, true);
+  }
+
+  /**
+   * Refuses further requests, and ends checks and the source. Resolves when no request is in flight, or after `timeoutMs`. Twice is
+   * harmless.
+   */
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    this.#unwatch?.();
+    this.#closing.abort(new ClosedError(this.#name));
+    this.#gate?.close();
+    await this.#checks?.close();
+    await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, Promise.all(this.#servers.all().map(idle)));
+  }
+}
+
+function checksOptions(checks: NonNullable<ServersOptions['checks']>, check: PoolParts['check']): HealthChecksOptions {
+  const given = typeof checks === 'string' ? { path: checks } : checks;
+  const { path, ...options } = checkOptions('checks', given, "a path such as '/health', or an object with a path");
+  if (typeof path !== 'string' || !/^\/[\x21-\x7e]*$/.test(path))
+    throw new InvalidOptionError('path of checks', path, 'a path that begins with / and has no spaces');
+  return { check: check(path), ...options };
+}
+
+async function idle(server: Server): Promise<void> {
+  if (server.inFlight > 0) await (server.idle ??= deferred()).promise;
+}
+
+/** Servers that come as one list after another. */
+type Source = AsyncIterable<Iterable<HttpServer>>;
+
+function isSource(servers: ServersOptions['servers']): servers is Source {
+  return typeof (Object(servers) as Partial<Source>)[Symbol.asyncIterator] === 'function';
+}

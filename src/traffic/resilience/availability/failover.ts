@@ -1,0 +1,144 @@
+import { tell } from '../../../base/core/call-listener.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkSignal } from '../../../base/waiting/index.js';
+import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.js';
+import { isSafeToRepeat, type RepeatRules } from '../calls/repeating.js';
+import type { CallOptions } from '../policy.js';
+
+/** Options of {@link Failover}. */
+export interface FailoverOptions extends RepeatRules {
+  /** What can do the same work, such as regions. With `standby` the most wanted first. */
+  readonly targets: readonly string[];
+  /** `standby`: one target gets all calls. `active`: all get some, in turn. @defaultValue `'standby'` */
+  readonly mode?: 'standby' | 'active';
+  /**
+   * Whether calls go back by themselves to a target that is more wanted and works again, or only by `switchTo`. Choose `manual` where each
+   * switch costs something, such as cold caches or data to be compared. Only for `standby`.
+   *
+   * @defaultValue `'automatic'`
+   */
+  readonly failback?: 'automatic' | 'manual';
+  /** When a target counts as down, and when it is tried again. @defaultValue the defaults of `CircuitBreaker` */
+  readonly breaker?: CircuitBreakerOptions;
+  /** Called when calls go to another target from now on. Only for `standby`. */
+  readonly onSwitch?: (target: string, before: string) => void;
+}
+
+/** What {@link Failover.status} returns. */
+export interface FailoverStatus {
+  /** The target that gets the calls; all that get some with `active`. */
+  readonly active: readonly string[];
+  readonly targets: Readonly<Record<string, BreakerState>>;
+}
+
+/**
+ * Sends calls to another target when one is down. A call that failed goes on to the next target when that is safe. For many equal servers use
+ * a balancer.
+ */
+export class Failover {
+  readonly #targets: readonly string[];
+  readonly #breakers: readonly CircuitBreaker[];
+  readonly #options: FailoverOptions;
+  readonly #isStandby: boolean;
+  /** The target that gets the calls; with `active`, the one whose turn it is. */
+  #current = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: FailoverOptions) {
+    checkOptions('options', options, 'an object with targets');
+    checkOptionKeys('Failover', options, 'idempotent wasNotDone targets mode failback breaker onSwitch');
+    const { mode = 'standby', failback = 'automatic', onSwitch } = options;
+    this.#targets = [...new Set(checkList('targets', options.targets, 'names'))];
+    if (this.#targets.length === 0)
+      throw new InvalidOptionError('targets', options.targets, 'a list of at least one name');
+    if (mode !== 'standby' && mode !== 'active') throw new InvalidOptionError('mode', mode, "'standby' or 'active'");
+    if (failback !== 'automatic' && failback !== 'manual')
+      throw new InvalidOptionError('failback', failback, "'automatic' or 'manual'");
+    if (onSwitch !== undefined) checkFunction('onSwitch', onSwitch);
+    this.#isStandby = mode === 'standby';
+    this.#options = options;
+    this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker));
+  }
+
+  /**
+   * Runs a task with a target that works.
+   *
+   * @throws what the task throws; RefusedError with code `circuit-open` when all are down; the reason of the signal
+   */
+  async run<T>(
+    task: (target: string, signal: AbortSignal | undefined) => T | Promise<T>,
+    options: CallOptions = {},
+  ): Promise<T> {
+    let earlier: { readonly error: unknown } | undefined;
+    for (const place of this.#order()) {
+      const pass = { isUsed: false };
+      try {
+        return await this.#breakers[place]!.run((signal) => {
+          pass.isUsed = true;
+          return task(this.#targets[place]!, signal);
+        }, options);
+      } catch (error) {
+        checkSignal(options.signal);
+        if (pass.isUsed && !isSafeToRepeat(error, this.#options)) throw error;
+        if (pass.isUsed || earlier === undefined) earlier = { error }; // what a target said tells more than that others are down
+      } finally {
+        if (this.#isStandby) this.#choose();
+      }
+    }
+    throw earlier!.error;
+  }
+
+  /** Sends calls to this target from now on, as long as it works. Only for `standby` with `failback: 'manual'`. */
+  switchTo(target: string): void {
+    const place = this.#placeOf(target);
+    if (!this.#isStandby || this.#options.failback !== 'manual')
+      throw new InvalidOptionError('target', target, "left alone: only failback: 'manual' lets you choose it");
+    this.#breakers[place]!.force(null);
+    this.#switch(place);
+  }
+
+  /** Takes a target out, for instance when health checks fail or for maintenance, until it is set available again. */
+  setAvailable(target: string, isAvailable: boolean): void {
+    this.#breakers[this.#placeOf(target)]!.force(isAvailable ? null : 'open');
+    if (this.#isStandby) this.#choose();
+  }
+
+  /** Which targets get calls, and the state of each. */
+  status(): FailoverStatus {
+    const states = this.#breakers.map((breaker) => breaker.status().state);
+    const active = this.#targets.filter((_, i) => (this.#isStandby ? i === this.#current : states[i] === 'closed'));
+    return { active, targets: Object.fromEntries(this.#targets.map((target, i) => [target, states[i]!])) };
+  }
+
+  /** All places in the order in which a call tries them. */
+  #order(): readonly number[] {
+    const first = this.#isStandby && this.#options.failback !== 'manual' ? 0 : this.#current;
+    const { length } = this.#targets;
+    if (!this.#isStandby) this.#current = (this.#current + 1) % length;
+    return this.#targets.map((_, i) => (first + i) % length);
+  }
+
+  /** Leaves a target that is down, and with automatic failback also one that is less wanted than another that works. */
+  #choose(): void {
+    const { length } = this.#targets;
+    const first = this.#options.failback === 'manual' ? this.#current : 0;
+    for (let i = 0; i < length; i++) {
+      const place = (first + i) % length;
+      if (this.#breakers[place]!.status().state === 'closed') return this.#switch(place);
+    }
+  }
+
+  #switch(place: number): void {
+    const before = this.#current;
+    if (place === before) return;
+    this.#current = place;
+    tell(() => this.#options.onSwitch?.(this.#targets[place]!, this.#targets[before]!));
+  }
+
+  #placeOf(target: string): number {
+    const place = this.#targets.indexOf(target);
+    if (place >= 0) return place;
+    throw new InvalidOptionError('target', target, `one of: ${this.#targets.join(', ')}`);
+  }
+}

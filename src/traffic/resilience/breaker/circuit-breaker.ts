@@ -1,0 +1,292 @@
+import { tell } from '../../../base/core/call-listener.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { doubled } from '../../../base/waiting/index.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { verdictOf, type Verdict } from '../verdict.js';
+import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.js';
+
+/** `closed`: calls pass. `open`: none does. `half-open`: some pass as probes. */
+export type BreakerState = 'closed' | 'open' | 'half-open';
+
+/** Options of {@link CircuitBreaker}. */
+export interface CircuitBreakerOptions {
+  /** Opens when this part of the calls in the window failed. @defaultValue 0.5 */
+  readonly failureRate?: number;
+  /** Judges the calls of this time. @defaultValue 10000, as Hystrix does */
+  readonly windowMs?: number;
+  /** Judges so many calls instead, however old. For calls that are rare. */
+  readonly windowCalls?: number;
+  /** Opens after so many calls in the window at the earliest. @defaultValue 20, or `windowCalls` if that is less */
+  readonly minCalls?: number;
+  /** How long it stays open. Each failed probe doubles that, up to `maxOpenMs`. @defaultValue 5000 */
+  readonly openMs?: number;
+  /** How long it stays open at most. @defaultValue 60000 */
+  readonly maxOpenMs?: number;
+  /** How many calls decide whether it closes, by the same `failureRate`. @defaultValue 1 */
+  readonly probes?: number;
+  /** A probe that takes longer counts as failed. @defaultValue 10000 */
+  readonly probeTimeoutMs?: number;
+  /** A call that takes longer counts as failed. @defaultValue none */
+  readonly slowCallMs?: number;
+  /**
+   * Says what an error means: `failed`, or `ignored` when it says nothing of what was called.
+   *
+   * @defaultValue `ignored` if the caller gave up, is at fault, or got a valid no such as `not-found`; else `failed`
+   */
+  readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
+  /** Called after each change. */
+  readonly onStateChange?: (state: BreakerState) => void;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+export type BreakerSettings = Required<
+  Omit<CircuitBreakerOptions, 'windowMs' | 'windowCalls' | 'clock' | 'onStateChange'>
+> &
+  Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow };
+
+const KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes probeTimeoutMs slowCallMs judge
+  onStateChange random clock`;
+
+/** @throws InvalidOptionError */
+function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
+  checkOptions('options', options);
+  checkOptionKeys('CircuitBreaker', options, KEYS);
+  const { windowMs, windowCalls, onStateChange } = options;
+  if (windowMs !== undefined && windowCalls !== undefined)
+    throw new InvalidOptionError('windowCalls', windowCalls, 'left out when there is windowMs');
+  const positive = { min: 1, integer: false };
+  const most = checkNumber('windowCalls', windowCalls ?? 1_000_000, { min: 1, max: 1_000_000 });
+  const openMs = checkNumber('openMs', options.openMs ?? 5000, positive);
+  const failureRate = checkNumber('failureRate', options.failureRate ?? 0.5, { min: 0, max: 1, integer: false });
+  if (failureRate === 0)
+    throw new InvalidOptionError('failureRate', failureRate, 'more than 0, or it opens without a failure');
+  return {
+    failureRate,
+    window:
+      windowCalls === undefined
+        ? new TimeWindow(checkNumber('windowMs', windowMs ?? 10_000, positive))
+        : new CountWindow(windowCalls),
+    minCalls: checkNumber('minCalls', options.minCalls ?? Math.min(20, most), { min: 1, max: most }),
+    openMs,
+    maxOpenMs: checkNumber('maxOpenMs', options.maxOpenMs ?? Math.max(openMs, 60_000), { min: openMs, integer: false }),
+    probes: checkNumber('probes', options.probes ?? 1, { min: 1 }),
+    probeTimeoutMs: checkNumber('probeTimeoutMs', options.probeTimeoutMs ?? 10_000, positive),
+    slowCallMs: options.slowCallMs === undefined ? Infinity : checkNumber('slowCallMs', options.slowCallMs, positive),
+    judge: checkFunction('judge', options.judge ?? verdictOf),
+    random: checkFunction('random', options.random ?? systemRandom),
+    ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
+  };
+}
+
+/** Breakers that opened together do not probe together: each is open for up to this part less. */
+const SPREAD = 0.2;
+
+/** What {@link CircuitBreaker.status} returns. */
+export interface CircuitBreakerStatus {
+  readonly state: BreakerState;
+  /** Whether `force` keeps it in this state. */
+  readonly forced: boolean;
+  /** Calls in the window, and how many of them failed. */
+  readonly calls: number;
+  readonly failures: number;
+  /** How many calls were refused since it was made. */
+  readonly refused: number;
+  /** After how long it may let a call through; 0 when it does now. */
+  readonly retryAfterMs: number;
+}
+
+/** What follows the task of a call. */
+interface CallEnd {
+  readonly succeeded: <T>(value: T) => T;
+  readonly failed: (error: unknown) => never;
+}
+
+/**
+ * Refuses calls to what fails, so that callers do not wait in vain and it can recover. Use one for each thing that can fail alone, such
+ * as a server.
+ *
+ * When too many calls fail, it opens and refuses all. After a while it lets some through as probes, and closes when they succeed. Results
+ * of calls that began in an earlier state count for nothing. A probe without a result cannot hold it up: one that is `ignored` makes room
+ * for another, and one that hangs has failed after `probeTimeoutMs`.
+ *
+ * O(1) a call, without timers: time is looked at when calls come.
+ */
+export class CircuitBreaker implements Policy {
+  readonly kind = 'breaker';
+  readonly #settings: BreakerSettings;
+  readonly #clock: Clock;
+  #state: BreakerState = 'closed';
+  /** Grows with each change of the state, and is the pass of calls that begin in it. */
+  #generation = 1;
+  #forced = false;
+  #refused = 0;
+  /** How often it opened since it was closed. */
+  #openings = 0;
+  #opensUntil = 0;
+  /** Of this half-open state: probes that began and were not ignored, those that ended, those that failed. */
+  #begun = 0;
+  #ended = 0;
+  #failed = 0;
+  #probesEndAt = 0;
+  /** That of calls without a signal and a time, as long as the state stays. */
+  #plainEnd: CallEnd | undefined;
+
+  /** @throws InvalidOptionError */
+  constructor(options: CircuitBreakerOptions = {}) {
+    this.#settings = checkBreaker(options);
+    this.#clock = checkClock(options.clock);
+  }
+
+  /**
+   * Begins a call, without a promise. Returns its pass, which {@link CircuitBreaker.leave} takes once; 0 when the call is refused.
+   *
+   * @param now - what the clock says, if you know it
+   */
+  enter(now?: number): number {
+    if (this.#state === 'closed') return this.#generation;
+    if (this.#mayProbe(now ?? this.#clock.now())) return this.#generation;
+    this.#refused++;
+    return 0;
+  }
+
+  /** Ends a call that {@link CircuitBreaker.enter} began. */
+  leave(pass: number, result: 'succeeded' | Verdict, now = this.#clock.now()): void {
+    if (pass !== this.#generation) return;
+    if (this.#state === 'half-open') return this.#judgeProbe(result, now);
+    if (result === 'ignored') return;
+    const { window, minCalls } = this.#settings;
+    window.add(result === 'failed', now);
+    if (window.failures === 0 || window.calls < minCalls || this.#forced) return;
+    if (this.#isTooMany(window.failures, window.calls)) this.#open(now);
+  }
+
+  /**
+   * Runs a task, and learns from how it ends.
+   *
+   * @throws RefusedError with code `circuit-open`; what the task throws
+   */
+  run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    try {
+      return this.#begin(task, signalOf(options));
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /** Without `await`, which makes a call a fifth dearer. */
+  #begin<T>(task: Task<T>, signal: AbortSignal | undefined): Promise<T> {
+    const pass = this.enter();
+    if (pass === 0)
+      throw new RefusedError('circuit-open', 'the circuit breaker is open', this.#untilProbe(this.#clock.now()));
+    const isPlain = signal === undefined && this.#settings.slowCallMs === Infinity;
+    const { succeeded, failed } = isPlain ? (this.#plainEnd ??= this.#endOf(pass)) : this.#endOf(pass, signal);
+    try {
+      return Promise.resolve(task(signal)).then(succeeded, failed);
+    } catch (error) {
+      return failed(error);
+    }
+  }
+
+  #endOf(pass: number, signal?: AbortSignal): CallEnd {
+    const { slowCallMs, judge } = this.#settings;
+    const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs; // the clock costs more than all else
+    return {
+      succeeded: (value) => {
+        const now = this.#clock.now();
+        this.leave(pass, now > slowAt ? 'failed' : 'succeeded', now);
+        return value;
+      },
+      failed: (error) => {
+        let verdict: Verdict = 'ignored';
+        try {
+          verdict = judge(error, signal);
+        } finally {
+          this.leave(pass, verdict);
+        }
+        throw error;
+      },
+    };
+  }
+
+  /**
+   * Keeps it open or closed, for instance by hand during an incident. Closed it goes on counting. `null` ends that, and it begins
+   * closed.
+   */
+  force(state: 'open' | 'closed' | null): void {
+    if (state !== 'open' && state !== 'closed' && state !== null)
+      throw new InvalidOptionError('state', state, "'open', 'closed' or null");
+    this.#forced = state !== null;
+    this.#openings = 0;
+    this.#opensUntil = Infinity;
+    this.#enterState(state ?? 'closed');
+  }
+
+  /** Its state, and what it has counted. */
+  status(): CircuitBreakerStatus {
+    const now = this.#clock.now();
+    const { window } = this.#settings;
+    window.forget(now);
+    const { calls, failures } = window;
+    const retryAfterMs = this.#untilProbe(now);
+    return { state: this.#state, forced: this.#forced, calls, failures, refused: this.#refused, retryAfterMs };
+  }
+
+  #untilProbe(now: number): number {
+    if (this.#state === 'open') return Math.max(0, this.#opensUntil - now);
+    const isFull = this.#state === 'half-open' && this.#begun >= this.#settings.probes;
+    return isFull ? Math.max(0, this.#probesEndAt - now) : 0;
+  }
+
+  #mayProbe(now: number): boolean {
+    const { probes, probeTimeoutMs } = this.#settings;
+    if (this.#state === 'open') {
+      if (now < this.#opensUntil) return false;
+      this.#enterState('half-open');
+    }
+    if (this.#begun >= probes) {
+      if (now >= this.#probesEndAt) this.#open(now); // those that have no result by now hang
+      return false;
+    }
+    this.#begun++;
+    this.#probesEndAt = now + probeTimeoutMs;
+    return true;
+  }
+
+  #judgeProbe(result: 'succeeded' | Verdict, now: number): void {
+    const { probes } = this.#settings;
+    if (result === 'ignored') return void this.#begun--;
+    this.#ended++;
+    if (result === 'failed') this.#failed++;
+    if (this.#failed > 0 && this.#isTooMany(this.#failed, probes)) return this.#open(now);
+    if (this.#ended < probes) return;
+    this.#openings = 0;
+    this.#enterState('closed');
+  }
+
+  /** 7 of 100 are 7 %, though 0.07 * 100 is a little more than 7. */
+  #isTooMany(failures: number, calls: number): boolean {
+    return failures >= this.#settings.failureRate * calls - 1e-9;
+  }
+
+  #open(now: number): void {
+    const { openMs, maxOpenMs, random } = this.#settings;
+    const ms = doubled(openMs, this.#openings++, maxOpenMs);
+    this.#opensUntil = now + ms * (1 - SPREAD * random());
+    this.#enterState('open');
+  }
+
+  #enterState(state: BreakerState): void {
+    this.#state = state;
+    this.#generation++;
+    this.#plainEnd = undefined;
+    this.#begun = this.#ended = this.#failed = 0;
+    if (state === 'closed') this.#settings.window.clear();
+    tell(() => this.#settings.onStateChange?.(state));
+  }
+}

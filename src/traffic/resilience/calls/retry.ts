@@ -1,0 +1,100 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { isFinal } from '../../../base/core/error-meaning.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { causesOf } from '../../../base/core/reason.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { backOffMs, noteError, pause, type BackOff } from '../../../base/waiting/index.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { RetryBudget } from '../retry-budget.js';
+import { isSafeToRepeat, type RepeatRules } from './repeating.js';
+
+/** Options of {@link Retry}. */
+export interface RetryOptions extends RepeatRules {
+  /** How often a task runs at most. @defaultValue 3 */
+  readonly maxAttempts?: number;
+  /** Limits the retries of all calls together. @defaultValue one with the defaults of `RetryBudget` */
+  readonly budget?: RetryBudget;
+  /** Returns false for errors that would come again. @defaultValue false for final errors, such as `not-found` */
+  readonly isRetryable?: (error: unknown) => boolean;
+  /** Waits half to all of this before the second attempt; each further wait doubles. @defaultValue 100 */
+  readonly backoffMs?: number;
+  /** The longest such wait. When a policy inside says to wait for longer, the call fails at once. @defaultValue 2000 */
+  readonly maxBackoffMs?: number;
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+const KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs random clock';
+
+/** What {@link Retry.status} returns. */
+export interface RetryStatus {
+  readonly retries: number;
+  /** How many retries the budget allows now. */
+  readonly budget: number;
+}
+
+/**
+ * Runs a task again when it fails, if that is safe and the budget allows it. To send each attempt to another server use `retrying` of
+ * `quorate/balancer/layers`. Retry in one place only: three attempts in each of three layers are 27 calls.
+ */
+export class Retry implements Policy {
+  readonly kind = 'retry';
+  readonly #rules: RepeatRules;
+  readonly #maxAttempts: number;
+  readonly #budget: RetryBudget;
+  readonly #isRetryable: (error: unknown) => boolean;
+  readonly #backOff: BackOff;
+  readonly #random: () => number;
+  readonly #clock: Clock;
+  #retries = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: RetryOptions = {}) {
+    this.#rules = checkOptions('options', options);
+    checkOptionKeys('Retry', options, KEYS);
+    this.#clock = checkClock(options.clock);
+    this.#maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
+    this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
+    this.#isRetryable = checkFunction('isRetryable', options.isRetryable ?? ((error) => !isFinal(error)));
+    this.#backOff = {
+      backoffMs: checkNumber('backoffMs', options.backoffMs ?? 100, { min: 0, integer: false }),
+      maxBackoffMs: checkNumber('maxBackoffMs', options.maxBackoffMs ?? 2000, { min: 0, integer: false }),
+    };
+    this.#random = checkFunction('random', options.random ?? systemRandom);
+  }
+
+  /**
+   * Runs a task until it succeeds.
+   *
+   * @throws what the last attempt throws; the reason of the signal
+   */
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    this.#budget.deposit();
+    for (let attempt = 1; ; attempt++) {
+      let leastMs = 0;
+      try {
+        const result = await task(signal);
+        noteError(signal);
+        return result;
+      } catch (error) {
+        signal?.throwIfAborted();
+        leastMs = causesOf(error).find((cause) => cause instanceof RefusedError)?.retryAfterMs ?? 0;
+        const isPossible = attempt < this.#maxAttempts && leastMs <= this.#backOff.maxBackoffMs;
+        if (!isPossible || !isSafeToRepeat(error, this.#rules) || !this.#isRetryable(error)) throw error;
+        if (!this.#budget.withdraw()) throw error;
+        noteError(signal, error);
+      }
+      this.#retries++;
+      const ms = leastMs + backOffMs(this.#backOff, attempt, this.#random);
+      if (ms > 0) await pause(this.#clock, ms, signal);
+    }
+  }
+
+  /** Counts since it was made, and the budget as of now. */
+  status(): RetryStatus {
+    return { retries: this.#retries, budget: this.#budget.balance };
+  }
+}

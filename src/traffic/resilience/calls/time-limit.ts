@@ -1,0 +1,91 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { Deadlines, deferred, watchLimit } from '../../../base/waiting/index.js';
+import { keepLastError } from '../../../base/waiting/signals.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+
+/** Options of {@link TimeLimit}. */
+export interface TimeLimitOptions {
+  readonly timeoutMs: number;
+  /** What it limits: `attempt` belongs inside a `Retry`, `total` outside of it. @defaultValue `'attempt'` */
+  readonly scope?: 'attempt' | 'total';
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** What {@link TimeLimit.status} returns. */
+export interface TimeLimitStatus {
+  readonly inFlight: number;
+  /** How many calls had no result in time. */
+  readonly timedOut: number;
+}
+
+/**
+ * Gives up calls that take too long: aborts the signal of the task, and rejects at once, also when the task ignores that. One timer for all
+ * calls.
+ */
+export class TimeLimit implements Policy {
+  readonly kind: 'attempt-time-limit' | 'total-time-limit';
+  readonly #timeoutMs: number;
+  readonly #clock: Clock;
+  readonly #deadlines: Deadlines<{ expire: (() => void) | null }>;
+  #inFlight = 0;
+  #timedOut = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: TimeLimitOptions) {
+    const { timeoutMs, scope = 'attempt' } = checkOptions('options', options, 'an object with timeoutMs');
+    checkOptionKeys('TimeLimit', options, 'timeoutMs scope clock');
+    if (scope !== 'attempt' && scope !== 'total') throw new InvalidOptionError('scope', scope, "'attempt' or 'total'");
+    this.kind = `${scope}-time-limit`;
+    this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+    this.#clock = checkClock(options.clock);
+    this.#deadlines = new Deadlines({
+      clock: this.#clock,
+      count: () => this.#inFlight,
+      isOpen: ({ expire }) => expire !== null,
+      expire: ({ expire }) => expire!(),
+    });
+  }
+
+  /**
+   * Runs a task.
+   *
+   * @throws TimeoutError with outcome `unknown`, which names the last error of a `Retry` inside
+   * @throws the reason of the signal; what the task throws
+   */
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const controller = new AbortController();
+    const last = keepLastError(controller.signal, signal);
+    const { promise, resolve, reject } = deferred<T>();
+    const giveUp = (reason: unknown): void => {
+      reject(reason); // first, since the task may reject because of the signal
+      controller.abort(reason);
+    };
+    const call: { expire: (() => void) | null } = {
+      expire: () => {
+        this.#timedOut++;
+        giveUp(new TimeoutError('the call', this.#timeoutMs, { cause: last.error }));
+      },
+    };
+    const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, giveUp);
+    this.#inFlight++;
+    this.#deadlines.add(call, this.#clock.now() + this.#timeoutMs);
+    new Promise<T>((begin) => begin(task(controller.signal))).then(resolve, reject);
+    try {
+      return await promise;
+    } finally {
+      this.#inFlight--;
+      call.expire = null;
+      unwatch();
+    }
+  }
+
+  /** What is open, and what took too long since it was made. */
+  status(): TimeLimitStatus {
+    return { inFlight: this.#inFlight, timedOut: this.#timedOut };
+  }
+}

@@ -1,0 +1,160 @@
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { systemRandom } from '../../../base/core/system.js';
+
+/** What calls of one window met with. */
+export interface ConcurrencySample {
+  /** How long they took on average. */
+  readonly rttMs: number;
+  /** How many were open at the same time, at most. */
+  readonly inFlight: number;
+  /** Whether the server refused some, or did not answer in time. */
+  readonly dropped: boolean;
+}
+
+/** Finds out how many calls a server can work on at a time. */
+export interface ConcurrencyAlgorithm {
+  /** How many there may be; a fraction counts as the whole number below. */
+  readonly limit: number;
+  /** Learns from a window. */
+  update(sample: ConcurrencySample): void;
+}
+
+/** What all algorithms are told. */
+export interface LimitRange {
+  /** @defaultValue 20 */
+  readonly initial?: number;
+  /** @defaultValue 20, or `initial` if that is less */
+  readonly min?: number;
+  /** @defaultValue 200, or `initial` if that is more; for `vegas` 1000 */
+  readonly max?: number;
+}
+
+/** @throws InvalidOptionError */
+function checkRange(options: LimitRange, most = 200): Required<LimitRange> {
+  const initial = checkNumber('initial', options.initial ?? 20, { min: 1 });
+  const min = checkNumber('min', options.min ?? Math.min(20, initial), { min: 1, max: initial });
+  return { initial, min, max: checkNumber('max', options.max ?? Math.max(most, initial), { min: initial }) };
+}
+
+/** Whether so few of the allowed calls are made that a higher limit would have no proof. */
+function isIdle(limit: number, { inFlight }: ConcurrencySample): boolean {
+  return 2 * inFlight < limit;
+}
+
+/** Options of {@link aimd}. */
+export interface AimdOptions extends LimitRange {
+  /** Calls that take longer on average count as dropped. @defaultValue 5000 */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * Additive increase, multiplicative decrease: one more after each good window, a tenth less after one with drops. Simple, and right for
+ * servers that refuse when they have too much.
+ */
+export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
+  const { initial, min, max } = checkRange(checkOptions('options', options));
+  checkOptionKeys('aimd', options, 'initial min max timeoutMs');
+  const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false });
+  let limit = initial;
+  return {
+    get limit() {
+      return limit;
+    },
+    update(sample) {
+      if (sample.dropped || sample.rttMs > timeoutMs) limit = Math.max(min, Math.floor(0.9 * limit));
+      else if (!isIdle(limit, sample)) limit = Math.min(max, limit + 1);
+    },
+  };
+}
+
+/** Options of {@link gradient2}. */
+export type Gradient2Options = LimitRange;
+
+/** Over so many windows the long average goes. */
+const LONG = 600;
+
+/**
+ * Compares times with their long average, and lowers the limit while they grow. For servers whose calls differ. It learns from drops, too.
+ */
+export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
+  const { initial, min, max } = checkRange(checkOptions('options', options));
+  checkOptionKeys('gradient2', options, 'initial min max');
+  let limit = initial;
+  let longMs = 0;
+  let windows = 0;
+  return {
+    get limit() {
+      return limit;
+    },
+    update(sample) {
+      const shortMs = sample.rttMs;
+      windows = Math.min(LONG, windows + 1);
+      longMs += (shortMs - longMs) / windows;
+      if (longMs > 2 * shortMs) longMs *= 0.95; // after an overload the average is too long for a while
+      if (sample.dropped) limit = Math.max(min, 0.9 * limit);
+      else if (!isIdle(limit, sample)) limit = Math.min(max, Math.max(min, nextLimit(limit, longMs, shortMs)));
+    },
+  };
+}
+
+/** The limit after a window. */
+export function nextLimit(limit: number, longMs: number, shortMs: number): number {
+  const gradient = Math.min(1, Math.max(0.5, (1.5 * longMs) / shortMs));
+  return 0.8 * limit + 0.2 * (limit * gradient + 4);
+}
+
+/** Options of {@link vegas}. */
+export interface VegasOptions extends LimitRange {
+  /** Uniform in [0, 1). @defaultValue `Math.random` */
+  readonly random?: () => number;
+}
+
+/** The shortest time is measured again after 15 to 30 times as many windows as the limit. */
+const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
+
+/**
+ * Estimates from times how many calls wait within the server, and keeps that queue short, as TCP Vegas does. For servers whose calls take
+ * about the same time.
+ *
+ * The shortest time may change, so it is measured again now and then. Then the limit is halved for two windows: otherwise the queue of
+ * our own calls would be taken for the time that the server needs, and the limit would grow each time.
+ */
+export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
+  const { initial, min, max } = checkRange(checkOptions('options', options), 1000);
+  checkOptionKeys('vegas', options, 'initial min max random');
+  const random = checkFunction('random', options.random ?? systemRandom);
+  let limit = initial;
+  let shortestMs = Infinity;
+  let windows = 0;
+  const whenToMeasure = (): number => limit * (MEASURE_AFTER + MEASURE_SPREAD * random());
+  let measureAt = whenToMeasure();
+  /** How many windows with half of the limit are to come: the first lets the queue drain, the second is measured. */
+  let measuring = 0;
+  return {
+    get limit() {
+      return measuring > 0 ? Math.max(1, Math.floor(limit / 2)) : limit;
+    },
+    update(sample) {
+      if (measuring > 0) {
+        if (--measuring === 0) shortestMs = sample.rttMs;
+        return;
+      }
+      shortestMs = Math.min(shortestMs, sample.rttMs);
+      if (++windows >= measureAt) {
+        [windows, measureAt, measuring] = [0, whenToMeasure(), 2];
+        return;
+      }
+      limit = Math.min(max, Math.max(min, limit + change(limit, shortestMs, sample)));
+    },
+  };
+}
+
+function change(limit: number, shortestMs: number, sample: ConcurrencySample): number {
+  const step = Math.max(1, Math.floor(Math.log10(limit)));
+  if (sample.dropped) return -step;
+  if (isIdle(limit, sample)) return 0;
+  const queue = Math.ceil(limit * (1 - shortestMs / sample.rttMs));
+  if (queue <= step) return 6 * step;
+  if (queue < 3 * step) return step;
+  return queue > 6 * step ? -step : 0;
+}

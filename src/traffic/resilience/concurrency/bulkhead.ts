@@ -1,0 +1,89 @@
+import { OverloadedError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+
+/** Options of {@link Bulkhead}. */
+export interface BulkheadOptions {
+  /** How many calls may be open at a time. */
+  readonly maxConcurrent: number;
+  /** How many of them may have the same key. @defaultValue `maxConcurrent` */
+  readonly maxPerKey?: number;
+}
+
+/** What {@link Bulkhead.status} returns. */
+export interface BulkheadStatus {
+  readonly inFlight: number;
+  /** How many keys have open calls. */
+  readonly keys: number;
+  /** How many calls were refused since it was made. */
+  readonly refused: number;
+}
+
+/**
+ * Limits how many calls are open at a time, so that a slow part takes up only its own share of the process, and a busy customer only
+ * theirs. Calls beyond that are refused at once; to let them wait use `RequestScheduler`.
+ *
+ * O(1). Remembers a key while it has open calls.
+ */
+export class Bulkhead implements Policy {
+  readonly kind = 'concurrency-limit';
+  readonly #maxConcurrent: number;
+  readonly #maxPerKey: number;
+  readonly #perKey = new Map<string, number>();
+  #inFlight = 0;
+  #refused = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: BulkheadOptions) {
+    checkOptions('options', options, 'an object with maxConcurrent');
+    checkOptionKeys('Bulkhead', options, 'maxConcurrent maxPerKey');
+    const { maxConcurrent, maxPerKey = maxConcurrent } = options;
+    this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
+    this.#maxPerKey = checkNumber('maxPerKey', maxPerKey, { min: 1 });
+  }
+
+  /** Whether a call may begin; then {@link Bulkhead.leave} must end it. */
+  enter(key = ''): boolean {
+    const ofKey = this.#perKey.get(key) ?? 0;
+    if (this.#inFlight >= this.#maxConcurrent || ofKey >= this.#maxPerKey) {
+      this.#refused++;
+      return false;
+    }
+    this.#inFlight++;
+    this.#perKey.set(key, ofKey + 1);
+    return true;
+  }
+
+  /** Ends a call. Does nothing when the key has none. */
+  leave(key = ''): void {
+    const left = (this.#perKey.get(key) ?? 0) - 1;
+    if (left < 0) return;
+    if (left === 0) this.#perKey.delete(key);
+    else this.#perKey.set(key, left);
+    this.#inFlight--;
+  }
+
+  /**
+   * Runs a task if there is room.
+   *
+   * @throws OverloadedError; what the task throws
+   */
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
+    if (!this.enter(key)) {
+      if (this.#inFlight >= this.#maxConcurrent) throw new OverloadedError('the bulkhead', this.#maxConcurrent);
+      throw new OverloadedError('the bulkhead, for this key,', this.#maxPerKey);
+    }
+    try {
+      return await task(signal);
+    } finally {
+      this.leave(key);
+    }
+  }
+
+  /** What is open, and what was refused. */
+  status(): BulkheadStatus {
+    return { inFlight: this.#inFlight, keys: this.#perKey.size, refused: this.#refused };
+  }
+}

@@ -1,0 +1,143 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { meaningOf } from '../../../base/core/error-meaning.js';
+import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { isShortage } from '../../../base/core/reason.js';
+import { checkClock } from '../../../base/core/system.js';
+import { signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { isOutOfTime } from '../verdict.js';
+import { gradient2, type ConcurrencyAlgorithm } from './algorithm.js';
+
+/** Options of {@link ConcurrencyLimiter}. */
+export interface ConcurrencyLimiterOptions {
+  /** `aimd()`, `vegas()` or `gradient2()`, one for each limiter. @defaultValue `gradient2()` */
+  readonly algorithm?: ConcurrencyAlgorithm;
+  /** The limit is adjusted after this time at the earliest. @defaultValue 1000 */
+  readonly windowMs?: number;
+  /** The limit is adjusted after so many calls at the earliest. @defaultValue 10 */
+  readonly minCalls?: number;
+  /**
+   * Whether an error says that the server has too much to do.
+   *
+   * @defaultValue errors with code `timeout` or `overloaded`, and calls that were given up because the time was up
+   */
+  readonly isDrop?: (error: unknown, signal: AbortSignal | undefined) => boolean;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** What {@link ConcurrencyLimiter.status} returns. */
+export interface ConcurrencyLimiterStatus {
+  /** How many calls may be open now. */
+  readonly limit: number;
+  readonly inFlight: number;
+  /** How many were refused since it was made. */
+  readonly refused: number;
+}
+
+/**
+ * Limits how many calls are open at a time, and finds out by itself how many the server bears. Calls beyond that are refused. Where you
+ * know the number use `Bulkhead`, or `RequestScheduler` to let others wait.
+ *
+ * O(1) a call, without timers.
+ */
+export class ConcurrencyLimiter implements Policy {
+  readonly kind = 'concurrency-limit';
+  readonly #algorithm: ConcurrencyAlgorithm;
+  readonly #windowMs: number;
+  readonly #minCalls: number;
+  readonly #isDrop: (error: unknown, signal: AbortSignal | undefined) => boolean;
+  readonly #clock: Clock;
+  #inFlight = 0;
+  #refused = 0;
+  /** Of the present window. */
+  #windowEndsAt = -Infinity;
+  #calls = 0;
+  #sumMs = 0;
+  #mostInFlight = 0;
+  #dropped = false;
+
+  /** @throws InvalidOptionError */
+  constructor(options: ConcurrencyLimiterOptions = {}) {
+    checkOptions('options', options);
+    checkOptionKeys('ConcurrencyLimiter', options, 'algorithm windowMs minCalls isDrop clock');
+    this.#algorithm = options.algorithm ?? gradient2();
+    if (typeof (this.#algorithm as Partial<ConcurrencyAlgorithm>).update !== 'function')
+      throw new InvalidOptionError('algorithm', this.#algorithm, 'what aimd(), vegas() or gradient2() returns');
+    this.#windowMs = checkNumber('windowMs', options.windowMs ?? 1000, { min: 0, integer: false });
+    this.#minCalls = checkNumber('minCalls', options.minCalls ?? 10, { min: 1 });
+    this.#isDrop = checkFunction('isDrop', options.isDrop ?? isOverload);
+    this.#clock = checkClock(options.clock);
+  }
+
+  /** Whether a call may begin; then {@link ConcurrencyLimiter.leave} must end it. */
+  enter(): boolean {
+    if (this.#inFlight + 1 > Math.max(1, this.#algorithm.limit)) {
+      this.#refused++;
+      return false;
+    }
+    this.#inFlight++;
+    if (this.#inFlight > this.#mostInFlight) this.#mostInFlight = this.#inFlight;
+    return true;
+  }
+
+  /**
+   * Ends a call.
+   *
+   * @param rttMs - how long it took
+   * @param result - `ignored` when its time says nothing, as that of a call that failed at once
+   */
+  leave(rttMs: number, result: 'succeeded' | 'dropped' | 'ignored', now = this.#clock.now()): void {
+    if (this.#inFlight === 0) return; // ended twice
+    this.#inFlight--;
+    if (result === 'ignored') return;
+    this.#calls++;
+    this.#sumMs += rttMs;
+    if (result === 'dropped') this.#dropped = true;
+    if (this.#calls >= this.#minCalls && now >= this.#windowEndsAt) this.#endWindow(now);
+  }
+
+  /**
+   * Runs a task if there is room.
+   *
+   * @throws OverloadedError; what the task throws
+   */
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    if (!this.enter()) throw new OverloadedError('the concurrency limiter', Math.floor(this.#algorithm.limit));
+    const begunAt = this.#clock.now();
+    let result: 'succeeded' | 'dropped' | 'ignored' = 'ignored';
+    try {
+      const value = await task(signal);
+      result = 'succeeded';
+      return value;
+    } catch (error) {
+      if (this.#isDrop(error, signal)) result = 'dropped';
+      throw error;
+    } finally {
+      const now = this.#clock.now();
+      this.leave(now - begunAt, result, now);
+    }
+  }
+
+  /** The limit as of now, and what it did. */
+  status(): ConcurrencyLimiterStatus {
+    return { limit: Math.floor(this.#algorithm.limit), inFlight: this.#inFlight, refused: this.#refused };
+  }
+
+  #endWindow(now: number): void {
+    const rttMs = Math.max(this.#sumMs / this.#calls, Number.MIN_VALUE);
+    this.#algorithm.update({ rttMs, inFlight: this.#mostInFlight, dropped: this.#dropped });
+    [this.#calls, this.#sumMs, this.#dropped] = [0, 0, false];
+    this.#mostInFlight = this.#inFlight;
+    this.#windowEndsAt = now + this.#windowMs;
+  }
+}
+
+const [DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED] = [4, 8];
+
+function isOverload(error: unknown, signal: AbortSignal | undefined): boolean {
+  if (signal?.aborted === true) return isOutOfTime(signal);
+  const { kind, grpc } = meaningOf(error);
+  return grpc === DEADLINE_EXCEEDED || (kind === 'busy' && grpc === RESOURCE_EXHAUSTED && !isShortage(error));
+}

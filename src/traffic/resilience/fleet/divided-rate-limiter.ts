@@ -1,0 +1,105 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import type { LimitAlgorithm, RateRule } from '../limits/algorithm.js';
+import { gcraWithDebt } from '../limits/gcra.js';
+import {
+  RateLimiter,
+  type RateLimiterOptions,
+  type RateLimiterStatus,
+  type RateLimitState,
+} from '../limits/rate-limiter.js';
+import type { CallOptions, Policy, Task } from '../policy.js';
+
+/** Options of {@link DividedRateLimiter}. */
+export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'>, ReportOptions {
+  /** How many members share the limit, until `setMembers` says another number. @defaultValue 1 */
+  readonly members?: number;
+  /** How many there are at most. @defaultValue 1000 */
+  readonly maxMembers?: number;
+}
+
+export const DIVIDED_KEYS = 'limit windowMs burst maxKeys clock members maxMembers onError log';
+
+/**
+ * A limit for a fleet, of which each member allows its share. Costs no request, and works while all else is down. For calls that a load
+ * balancer spreads evenly: a member that gets more than others refuses calls though the fleet is below the limit.
+ *
+ * Tell each member how many there are, for instance from a registry of `quorate/coordination`:
+ * `for await (const list of registry.watch('api')) limiter.setMembers(list.length)`.
+ *
+ * Until a member hears of a change it allows the share of before: 4 members that each count 3 allow 4/3 of the limit. When there are more
+ * members than `burst`, each still allows one call at once. Several that count together and are more than the share pass when none of it is
+ * used up, and the next ones wait for longer.
+ */
+export class DividedRateLimiter implements Policy {
+  readonly kind = 'rate-limit';
+  readonly #limiter: RateLimiter;
+  readonly #maxMembers: number;
+  readonly #report: Report;
+  #rule: RateRule | undefined;
+  #share: LimitAlgorithm;
+
+  /** @throws InvalidOptionError */
+  constructor(options: DividedRateLimiterOptions) {
+    checkOptions('options', options, 'an object with limit and windowMs');
+    checkOptionKeys('DividedRateLimiter', options, DIVIDED_KEYS);
+    const { members = 1, maxMembers = 1000 } = options;
+    this.#maxMembers = checkNumber('maxMembers', maxMembers, { min: 1 });
+    this.#report = reporter(options, 'a shared rate limit keeps its last share');
+    const own = pickOptions(options, 'limit windowMs burst maxKeys clock');
+    this.#limiter = new RateLimiter({ ...own, algorithm: (rule) => this.#shared(rule) });
+    this.#share = this.#shareOf(members);
+  }
+
+  /**
+   * Says how many members there are now. What each key has used up stays so. A registry may list 0 members
+   * after an outage: that is reported, and the last count applies.
+   *
+   * @throws InvalidOptionError
+   */
+  setMembers(count: number): void {
+    if (count === 0) this.#report(new InvalidOptionError('members', count, 'at least 1; check the registry'));
+    else this.#share = this.#shareOf(count);
+  }
+
+  /** Whether a call may pass here; if so it is counted. As `RateLimiter.allow`. */
+  allow(key?: string, calls?: number, now?: number): boolean {
+    return this.#limiter.allow(key, calls, now);
+  }
+
+  /** What is left of the share of this member. */
+  look(key?: string, now?: number): RateLimitState {
+    return this.#limiter.look(key, now);
+  }
+
+  /** Runs a task if a call of `key` may pass. Rejects as `RateLimiter.run` does. */
+  run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    return this.#limiter.run(task, options);
+  }
+
+  /** Counts since the limiter was made. */
+  status(): RateLimiterStatus {
+    return this.#limiter.status();
+  }
+
+  #shareOf(members: number): LimitAlgorithm {
+    checkNumber('members', members, { min: 1, max: this.#maxMembers });
+    const { limit, windowMs, burst } = this.#rule!;
+    const share = { limit, windowMs: windowMs * members, burst: Math.max(1, Math.floor(burst / members)) };
+    return gcraWithDebt(share, burst); // else calls that are worth more than the share could never pass
+  }
+
+  /** The algorithm of the present share, whatever that is. */
+  #shared(rule: RateRule): LimitAlgorithm {
+    this.#rule = rule;
+    return {
+      width: 1,
+      keepMs: (Math.max(rule.burst, this.#maxMembers) * rule.windowMs) / rule.limit,
+      waitMs: (...call) => this.#share.waitMs(...call),
+      count: (...call) => this.#share.count(...call),
+      remaining: (...call) => this.#share.remaining(...call),
+      resetMs: (...call) => this.#share.resetMs(...call),
+    };
+  }
+}

@@ -1,0 +1,157 @@
+import { LinkedMap } from '../../../base/collections/linked-map.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError, OverloadedError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { Deadlines, deferred, watchLimit, type Deferred } from '../../../base/waiting/index.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import { KeyedNumbers } from './keyed-numbers.js';
+
+/** Options of {@link LeakyQueue}. */
+export interface LeakyQueueOptions {
+  /** How many calls of a key pass in `windowMs`, evenly spread. */
+  readonly limit: number;
+  readonly windowMs: number;
+  /** A call that would have to wait longer is refused at once. */
+  readonly maxWaitMs: number;
+  /** How many calls may wait, of all keys together. @defaultValue 1000 */
+  readonly maxQueued?: number;
+  /** How many keys are kept. @defaultValue 1000000 */
+  readonly maxKeys?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** What {@link LeakyQueue.status} returns. */
+export interface LeakyQueueStatus {
+  readonly queued: number;
+  readonly passed: number;
+  readonly refused: number;
+}
+
+/**
+ * A leaky bucket as a queue: calls of a key pass at an even pace, and wait for it. For what must not get bursts, such as another company's
+ * API. Answers come later, so use `RateLimiter` where the caller can try again.
+ *
+ * O(1) a call, with one timer for all of them.
+ */
+export class LeakyQueue implements Policy, AsyncDisposable {
+  readonly kind = 'rate-limit';
+  readonly #paceMs: number;
+  readonly #maxWaitMs: number;
+  readonly #maxQueued: number;
+  readonly #clock: Clock;
+  /** The next turn of each key that has a line. */
+  readonly #turns: Deadlines<string>;
+  /** When the next call of a key may pass. */
+  readonly #nextAt: KeyedNumbers;
+  /** The calls that wait, by key, each in the order of arrival. */
+  readonly #lines = new Map<string, LinkedMap<Deferred, Deferred>>();
+  #queued = 0;
+  #passed = 0;
+  #refused = 0;
+  #closed = false;
+
+  /** @throws InvalidOptionError */
+  constructor(options: LeakyQueueOptions) {
+    checkOptions('options', options, 'an object with limit, windowMs and maxWaitMs');
+    checkOptionKeys('LeakyQueue', options, 'limit windowMs maxWaitMs maxQueued maxKeys clock');
+    const limit = checkNumber('limit', options.limit, { min: 1 });
+    this.#paceMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false }) / limit;
+    this.#maxWaitMs = checkNumber('maxWaitMs', options.maxWaitMs, { min: 0, integer: false });
+    this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? 1000, { min: 0 });
+    const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1 });
+    this.#nextAt = new KeyedNumbers(1, this.#paceMs, maxKeys);
+    this.#clock = checkClock(options.clock);
+    this.#turns = new Deadlines({
+      clock: this.#clock,
+      count: () => this.#lines.size,
+      isOpen: () => true,
+      expire: (key) => this.#letPass(key),
+    });
+  }
+
+  /**
+   * Runs a task when it is its turn.
+   *
+   * @throws RefusedError with code `rate-limited` when it would wait for too long; OverloadedError, ClosedError, the reason of the signal;
+   * what the task throws
+   */
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
+    if (this.#closed) throw new ClosedError('the leaky queue');
+    if (!this.#passAtOnce(key)) await this.#wait(key, signal);
+    this.#passed++;
+    return await task(signal);
+  }
+
+  /** Counts since the queue was made, and how many calls wait now. */
+  status(): LeakyQueueStatus {
+    return { queued: this.#queued, passed: this.#passed, refused: this.#refused };
+  }
+
+  /** Refuses all calls that wait. May be called twice. */
+  close(): Promise<void> {
+    this.#closed = true;
+    this.#turns.close();
+    for (const line of this.#lines.values())
+      for (const { reject } of line.values()) reject(new ClosedError('the leaky queue'));
+    return Promise.resolve();
+  }
+
+  /** The same as {@link LeakyQueue.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #passAtOnce(key: string): boolean {
+    const now = this.#clock.now();
+    const at = this.#nextAt.placeOf(key, now);
+    if (this.#lines.has(key) || this.#nextAt.numbers[at]! > now) return false;
+    this.#nextAt.numbers[at] = now + this.#paceMs;
+    return true;
+  }
+
+  async #wait(key: string, signal: AbortSignal | undefined): Promise<void> {
+    const line = this.#lines.get(key) ?? new LinkedMap<Deferred, Deferred>();
+    const waitMs = this.#untilNext(key) + line.size * this.#paceMs;
+    if (waitMs > this.#maxWaitMs || this.#queued >= this.#maxQueued) {
+      this.#refused++;
+      if (waitMs <= this.#maxWaitMs) throw new OverloadedError('the leaky queue', this.#maxQueued);
+      throw new RefusedError('rate-limited', 'too many calls wait', waitMs - this.#maxWaitMs);
+    }
+    const waiter = deferred();
+    const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, waiter.reject);
+    this.#queued++;
+    line.set(waiter, waiter);
+    if (!this.#lines.has(key)) this.#turns.add(key, this.#clock.now() + this.#untilNext(key));
+    this.#lines.set(key, line);
+    try {
+      await waiter.promise;
+    } finally {
+      this.#queued--;
+      line.delete(waiter); // a call that gives up makes room for the others
+      unwatch();
+    }
+  }
+
+  #untilNext(key: string): number {
+    const now = this.#clock.now();
+    return Math.max(0, this.#nextAt.get(key, now) - now);
+  }
+
+  /** Lets the first call of a line pass, or ends a line that is empty. */
+  #letPass(key: string): void {
+    const line = this.#lines.get(key)!;
+    const waiter = line.first;
+    if (waiter === undefined) return void this.#lines.delete(key);
+    const now = this.#clock.now();
+    const at = this.#nextAt.placeOf(key, now);
+    // A timer that is late makes the next one earlier, but after a long stall calls must not pass together.
+    this.#nextAt.numbers[at] = Math.max(this.#nextAt.numbers[at]! + this.#paceMs, now + this.#paceMs / 2);
+    line.delete(waiter);
+    waiter.resolve();
+    this.#turns.add(key, this.#nextAt.numbers[at]);
+  }
+}

@@ -1,0 +1,173 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.js';
+import type { LimitAlgorithm, RateRule } from './algorithm.js';
+import { gcra } from './gcra.js';
+import { KeyedNumbers } from './keyed-numbers.js';
+
+/** Options of {@link RateLimiter}. */
+export interface RateLimiterOptions {
+  /** How many calls of a key may pass in `windowMs`. */
+  readonly limit: number;
+  /** Any length, also months. */
+  readonly windowMs: number;
+  /** How many may pass at once. `slidingCounter` and `slidingLog` always allow `limit`. @defaultValue `limit` */
+  readonly burst?: number;
+  /** `gcra`, `slidingCounter`, `slidingLog`, or your own. @defaultValue `gcra`: exact, and one number a key */
+  readonly algorithm?: (rule: RateRule) => LimitAlgorithm;
+  /**
+   * How many keys are kept. Beyond that, those not used for longest are forgotten and get their whole limit again.
+   *
+   * @defaultValue 1000000
+   */
+  readonly maxKeys?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** What a limit has left for a key, as the HTTP fields `RateLimit` and `Retry-After` say it. */
+export interface RateLimitState {
+  /** How many calls may pass at once, at most. */
+  readonly limit: number;
+  /** How many may pass now. */
+  readonly remaining: number;
+  /** After how long `limit` calls may pass again. */
+  readonly resetMs: number;
+  /** How long to wait for the next call; 0 when it may pass now. */
+  readonly retryAfterMs: number;
+}
+
+/** What {@link RateLimiter.status} returns. */
+export interface RateLimiterStatus {
+  readonly allowed: number;
+  readonly refused: number;
+  /** How many keys are kept. Some may count twice. */
+  readonly keys: number;
+  /** How many keys were forgotten because there were more than `maxKeys`. */
+  readonly forgotten: number;
+}
+
+/**
+ * Limits how many calls each key may make in a time, and refuses further ones. To let them wait use `LeakyQueue`; against servers
+ * that become slow use `ConcurrencyLimiter`.
+ *
+ * O(1) a call, without timers.
+ */
+export class RateLimiter implements Policy {
+  readonly kind = 'rate-limit';
+  readonly #algorithmOf: (rule: RateRule) => LimitAlgorithm;
+  readonly #maxKeys: number;
+  readonly #clock: Clock;
+  #rule: RateRule;
+  #algorithm: LimitAlgorithm;
+  #keys: KeyedNumbers;
+  /** By the tables of former limits. */
+  #forgotten = 0;
+  #allowed = 0;
+  #refused = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: RateLimiterOptions) {
+    checkOptionKeys('RateLimiter', options, 'limit windowMs burst algorithm maxKeys clock');
+    this.#rule = ruleOf(options);
+    const { algorithm = gcra, maxKeys = 1_000_000 } = options;
+    this.#algorithmOf = checkFunction('algorithm', algorithm);
+    this.#algorithm = algorithm(this.#rule);
+    this.#maxKeys = checkNumber('maxKeys', maxKeys, { min: 1 });
+    this.#keys = new KeyedNumbers(this.#algorithm.width, this.#algorithm.keepMs, maxKeys);
+    this.#clock = checkClock(options.clock);
+  }
+
+  /**
+   * Changes the limit, and keeps what each key has used: one that has used 4 of 10 calls has 16 left of 20, and none of 3. As in the
+   * constructor, `burst` is `limit` when it is left out.
+   *
+   * O(keys), and O(1) when the limit is the same as before.
+   *
+   * @throws InvalidOptionError, and then changes nothing
+   */
+  setLimit(options: Pick<RateLimiterOptions, 'limit' | 'windowMs' | 'burst'>): void {
+    checkOptionKeys('setLimit', options, 'limit windowMs burst');
+    const rule = ruleOf(options);
+    const { limit, windowMs, burst } = this.#rule;
+    if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;
+    const former = this.#algorithm;
+    const algorithm = this.#algorithmOf(rule);
+    const keys = new KeyedNumbers(algorithm.width, algorithm.keepMs, this.#maxKeys);
+    const now = this.#clock.now();
+    this.#keys.forEach((key, numbers, at) => {
+      const history = former.history?.(numbers, at, now, rule.burst) ?? [
+        [Math.min(burst - former.remaining(numbers, at, now), rule.burst), now],
+      ];
+      for (const [calls, time] of history) {
+        if (calls <= 0) continue;
+        const place = keys.placeOf(key, now);
+        algorithm.count(keys.numbers, place, calls, time);
+      }
+    });
+    this.#forgotten += this.#keys.forgotten;
+    this.#rule = rule;
+    this.#algorithm = algorithm;
+    this.#keys = keys;
+  }
+
+  /**
+   * Whether a call may pass; if so it is counted. The cheapest way, and the one for messages that hold several calls.
+   *
+   * @param calls - how many calls it is worth
+   * @param now - what the clock says, if you know it
+   * @throws InvalidOptionError when so many can never pass
+   */
+  allow(key = '', calls = 1, now = this.#clock.now()): boolean {
+    const { burst } = this.#rule;
+    if (!(calls >= 0 && calls <= burst)) checkNumber('calls', calls, { min: 0, max: burst });
+    const at = this.#keys.placeOf(key, now);
+    const { numbers } = this.#keys;
+    if (this.#algorithm.waitMs(numbers, at, calls, now) > 0) {
+      this.#refused++;
+      return false;
+    }
+    this.#algorithm.count(numbers, at, calls, now);
+    this.#allowed++;
+    return true;
+  }
+
+  /** What is left for a key. Counts nothing. */
+  look(key = '', now = this.#clock.now()): RateLimitState {
+    const numbers = this.#keys.copyOf(key);
+    return {
+      limit: this.#rule.burst,
+      remaining: Math.max(0, Math.floor(this.#algorithm.remaining(numbers, 0, now))),
+      resetMs: this.#algorithm.resetMs(numbers, 0, now),
+      retryAfterMs: this.#algorithm.waitMs(numbers, 0, 1, now),
+    };
+  }
+
+  /**
+   * Runs a task if a call of `key` may pass.
+   *
+   * @throws RefusedError with code `rate-limited`; what the task throws
+   */
+  async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
+    const signal = signalOf(options);
+    const { key = '' } = options ?? {};
+    const now = this.#clock.now();
+    if (this.allow(key, 1, now)) return await task(signal);
+    throw new RefusedError('rate-limited', 'there are too many calls', this.look(key, now).retryAfterMs);
+  }
+
+  /** Counts since the limiter was made. */
+  status(): RateLimiterStatus {
+    const { size: keys, forgotten } = this.#keys;
+    return { allowed: this.#allowed, refused: this.#refused, keys, forgotten: this.#forgotten + forgotten };
+  }
+}
+
+/** @throws InvalidOptionError */
+function ruleOf(options: RateLimiterOptions): RateRule {
+  checkOptions('options', options, 'an object with limit and windowMs');
+  const limit = checkNumber('limit', options.limit, { min: 1 });
+  const windowMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false });
+  return { limit, windowMs, burst: checkNumber('burst', options.burst ?? limit, { min: 1 }) };
+}

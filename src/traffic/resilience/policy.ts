@@ -1,0 +1,91 @@
+import { QuorateError } from '../../base/core/errors.js';
+import { checkOptionKeys } from '../../base/core/options.js';
+import { checkSignal } from '../../base/waiting/index.js';
+
+/** The work that a policy guards. Pass its signal on, for instance to `fetch`: it aborts when the caller gives up or the time is up. */
+export type Task<T> = (signal: AbortSignal | undefined) => T | Promise<T>;
+
+/** What a caller says of one call. Each policy uses what it needs, and passes on the rest. */
+export interface CallOptions {
+  /** Gives up when it aborts. */
+  readonly signal?: AbortSignal | undefined;
+  /** From 0, the most important, to 7. @defaultValue 0 */
+  readonly priority?: number | undefined;
+  /** Whose call it is, for limits for each user, address or tenant. @defaultValue `''`: all calls together */
+  readonly key?: string | undefined;
+}
+
+/**
+ * Guards calls: lets each through, makes it wait, or refuses it. All policies of `quorate/resilience` have this shape, and
+ * `wrap` puts them together.
+ */
+export interface Policy {
+  /** What it does, by which `wrap` checks the order. Leave it out for policies of your own, which may stand anywhere. */
+  readonly kind?: PolicyKind;
+  /**
+   * Runs a task.
+   *
+   * @throws what the task throws; a `QuorateError` with outcome `failed` when the policy refuses the call; the reason of the signal
+   */
+  run<T>(task: Task<T>, options?: CallOptions): Promise<T>;
+  /** What it has done and does now. */
+  status?(): object;
+}
+
+/** What a policy does. */
+export type PolicyKind =
+  | 'fallback'
+  | 'total-time-limit'
+  | 'retry'
+  | 'throttle'
+  | 'breaker'
+  | 'rate-limit'
+  | 'attempt-time-limit'
+  | 'concurrency-limit';
+
+/** Options of calls that wait for their turn. */
+export interface WaitOptions {
+  /** From 0, which is served first, to 7. @defaultValue 0 */
+  readonly priority?: number | undefined;
+  /** When to give up. @defaultValue that of the queue */
+  readonly timeoutMs?: number | undefined;
+  /** Gives up when it aborts. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The options that `wrap` has checked, and gives to its parts. */
+export class CheckedOptions {}
+
+/** The signal of a call of a policy that may begin. Warns of unknown options. @throws the reason of the signal */
+export function signalOf(options: CallOptions | undefined): AbortSignal | undefined {
+  if (options === undefined) return undefined;
+  if (options.constructor !== CheckedOptions) checkOptionKeys('run', options, 'signal priority key');
+  return checkSignal(options.signal);
+}
+
+/** The same for a call that may wait in a queue. */
+export function queuedSignalOf(options: CallOptions & WaitOptions): AbortSignal | undefined {
+  return checkSignal(checkOptionKeys('run', options, 'signal priority key timeoutMs').signal);
+}
+
+/** Why a policy refused a call. */
+export type RefusalCode = 'rate-limited' | 'circuit-open' | 'throttled' | 'switched-off' | 'limit-unavailable';
+
+/**
+ * A policy refused a call before it began, so the outcome is `failed`. `code` names the policy. Limits on what is open or waits
+ * refuse with `OverloadedError`.
+ */
+export class RefusedError extends QuorateError {
+  static override get name(): string {
+    return 'RefusedError';
+  }
+
+  /** After how many milliseconds a call may pass; undefined where that is not known. */
+  readonly retryAfterMs: number | undefined;
+
+  constructor(code: RefusalCode, message: string, retryAfterMs?: number) {
+    const when = retryAfterMs === undefined ? '' : `; try again after ${Math.ceil(retryAfterMs)} ms`;
+    super(code, message + when);
+    this.retryAfterMs = retryAfterMs;
+  }
+}

@@ -1,0 +1,148 @@
+import type { Clock } from '../../base/core/clock.js';
+import { OverloadedError } from '../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkClock } from '../../base/core/system.js';
+import { queuedSignalOf, type Policy, type Task, type WaitOptions } from './policy.js';
+import { WaitingQueue } from './waiting-queue.js';
+
+/** Options of {@link RequestScheduler}. */
+export interface RequestSchedulerOptions {
+  /** How many requests may be open at a time. */
+  readonly maxConcurrent: number;
+  /** How many may wait. @defaultValue 1000 */
+  readonly maxQueued?: number;
+  /** How long a request waits at most. @defaultValue 5000: users seldom wait longer */
+  readonly queueTimeoutMs?: number;
+  /** When requests wait longer than this, the queue is too long. @defaultValue 100 */
+  readonly targetDelayMs?: number;
+  /**
+   * How long the queue may be too long before requests are refused. @defaultValue 1000: a short burst is not an overload
+   */
+  readonly intervalMs?: number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+const KEYS = 'maxConcurrent maxQueued queueTimeoutMs targetDelayMs intervalMs clock';
+
+/** What {@link RequestScheduler.status} returns. */
+export interface RequestSchedulerStatus {
+  readonly underWay: number;
+  readonly queued: number;
+}
+
+/**
+ * Limits how many requests are open at a time, before a balancer or on a server. Others wait, the most important first.
+ *
+ * Requests are refused when the queue is full, and when some have waited longer than
+ * `targetDelayMs` during all of `intervalMs`: first one, then more and more often until the queue is short, always the
+ * newest of the least important (as CoDel does with packets; Nichols & Jacobson 2012, "Controlling Queue Delay"). Less
+ * important requests may wait until they time out while there are enough others.
+ */
+export class RequestScheduler implements Policy, AsyncDisposable {
+  readonly kind = 'concurrency-limit';
+  readonly #maxConcurrent: number;
+  readonly #targetDelayMs: number;
+  readonly #intervalMs: number;
+  readonly #clock: Clock;
+  readonly #queue: WaitingQueue<null, () => void>;
+  #underWay = 0;
+  /** Since when the queue has been too long; `null` while it is not. */
+  #since: number | null = null;
+  #shed = 0;
+  #shedAt = 0;
+
+  /** @throws InvalidOptionError */
+  constructor(options: RequestSchedulerOptions) {
+    checkOptions('options', options, 'an object with maxConcurrent');
+    checkOptionKeys('RequestScheduler', options, KEYS);
+    const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000, targetDelayMs = 100, intervalMs = 1000 } = options;
+    this.#clock = checkClock(options.clock);
+    this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
+    checkNumber('maxQueued', maxQueued, { min: 0 });
+    checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
+    this.#targetDelayMs = checkNumber('targetDelayMs', targetDelayMs, { min: 0 });
+    this.#intervalMs = checkNumber('intervalMs', intervalMs, { min: 1 });
+    this.#queue = new WaitingQueue('the request scheduler', maxQueued, queueTimeoutMs, this.#clock);
+  }
+
+  /** How many requests are open. */
+  get underWay(): number {
+    return this.#underWay;
+  }
+
+  /** How many requests wait. */
+  get queued(): number {
+    return this.#queue.length;
+  }
+
+  /**
+   * Waits for its turn. Call the function that it returns when the request is over.
+   *
+   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal, InvalidOptionError
+   */
+  async acquire(options: WaitOptions = {}): Promise<() => void> {
+    queuedSignalOf(options);
+    if (this.#queue.length === 0 && this.#underWay < this.#maxConcurrent) return this.#begin();
+    this.#shedIfStanding();
+    return await this.#queue.wait(null, options);
+  }
+
+  /** Runs a function when it is its turn. Rejects as {@link RequestScheduler.acquire} does, or as the function. */
+  async run<T>(request: Task<T>, options: WaitOptions = {}): Promise<T> {
+    const done = await this.acquire(options);
+    try {
+      return await request(options.signal);
+    } finally {
+      done();
+    }
+  }
+
+  /** How many requests are open, and how many wait. */
+  status(): RequestSchedulerStatus {
+    return { underWay: this.#underWay, queued: this.#queue.length };
+  }
+
+  /** Refuses all requests that wait. Open requests go on. May be called twice. */
+  close(): Promise<void> {
+    this.#queue.close();
+    return Promise.resolve();
+  }
+
+  /** The same as {@link RequestScheduler.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #begin(): () => void {
+    this.#underWay++;
+    let open = true;
+    return () => {
+      if (!open) return;
+      open = false;
+      this.#underWay--;
+      this.#queue.serve(() => (this.#underWay < this.#maxConcurrent ? this.#begin() : undefined));
+      this.#shedIfStanding(); // after that, so that nobody is refused for whom there is a place
+    };
+  }
+
+  #shedIfStanding(): void {
+    const now = this.#clock.now();
+    if (this.#queue.delayMs <= this.#targetDelayMs) {
+      this.#since = null;
+      return;
+    }
+    if (this.#since === null) {
+      this.#since = now;
+      this.#shed = 0;
+      this.#shedAt = now + this.#intervalMs;
+    }
+    while (now >= this.#shedAt && this.#queue.shed(-1, this.#tooSlow()))
+      this.#shedAt += this.#intervalMs / Math.sqrt(++this.#shed);
+  }
+
+  #tooSlow(): OverloadedError {
+    const limit = `${this.#targetDelayMs} ms (targetDelayMs)`;
+    return new OverloadedError('the waiting time in the request scheduler', limit);
+  }
+}

@@ -1,0 +1,61 @@
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { systemNow } from '../../base/core/system.js';
+import { TimeWindow } from './breaker/outcome-window.js';
+
+/** Options of {@link RetryBudget}. */
+export interface RetryBudgetOptions {
+  /** How many retries each request allows. @defaultValue 0.2, as in Finagle: when all fails, load grows by a fifth */
+  readonly ratio?: number;
+  /** How many retries a second are always allowed. @defaultValue 10, as in Finagle */
+  readonly minPerSecond?: number;
+  /** How long a request counts. @defaultValue 10000, as in Finagle */
+  readonly windowMs?: number;
+  /** Monotonic milliseconds. @defaultValue `performance.now` */
+  readonly now?: () => number;
+}
+
+/**
+ * Limits retries and hedges to a part of all requests, as Finagle's `RetryBudget`: when many requests fail, retries would
+ * multiply the load just then. Use one budget for all requests to the same servers.
+ *
+ * O(1).
+ */
+export class RetryBudget {
+  readonly #ratio: number;
+  readonly #reserve: number;
+  readonly #now: () => number;
+  /** Requests and retries; the retries are its failures. */
+  readonly #window: TimeWindow;
+
+  /** @throws InvalidOptionError */
+  constructor(options: RetryBudgetOptions = {}) {
+    checkOptions('options', options);
+    checkOptionKeys('RetryBudget', options, 'ratio minPerSecond windowMs now');
+    const { ratio = 0.2, minPerSecond = 10, windowMs = 10_000, now = systemNow } = options;
+    this.#ratio = checkNumber('ratio', ratio, { min: 0, max: 1000, integer: false });
+    checkNumber('minPerSecond', minPerSecond, { min: 0, integer: false });
+    checkNumber('windowMs', windowMs, { min: 1, integer: false });
+    this.#reserve = (minPerSecond * windowMs) / 1000;
+    this.#window = new TimeWindow(windowMs);
+    this.#now = checkFunction('now', now);
+  }
+
+  /** How many retries may be made now. */
+  get balance(): number {
+    this.#window.forget(this.#now());
+    const { calls, failures: retries } = this.#window;
+    return Math.floor(this.#reserve + this.#ratio * (calls - retries) - retries + 1e-9);
+  }
+
+  /** Counts a request, which allows retries. Not for the retries themselves. */
+  deposit(): void {
+    this.#window.add(false, this.#now());
+  }
+
+  /** Whether a retry may be made; if so it is counted. */
+  withdraw(): boolean {
+    if (this.balance < 1) return false;
+    this.#window.add(true, this.#now());
+    return true;
+  }
+}

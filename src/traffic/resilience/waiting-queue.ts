@@ -1,0 +1,143 @@
+import { LinkedMap } from '../../base/collections/linked-map.js';
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.js';
+import { checkNumber } from '../../base/core/options.js';
+import { checkSignal, Deadlines, watchLimit } from '../../base/waiting/index.js';
+import type { WaitOptions } from './policy.js';
+
+/** How many priorities there are: 0 to 7. */
+const PRIORITIES = 8;
+
+interface Waiter<Request, T> {
+  readonly request: Request;
+  readonly priority: number;
+  readonly since: number;
+  readonly timeoutMs: number;
+  readonly resolve: (value: T) => void;
+  readonly reject: (error: unknown) => void;
+  readonly signal: AbortSignal | undefined;
+  readonly unwatch: Cancel;
+}
+
+/**
+ * Who waits, in order of priority and then of arrival, up to a limit. When it is full the newest of the least important gives
+ * way to one that is more important. No call waits beyond its deadline. One timer for all, so O(log n).
+ */
+export class WaitingQueue<Request, T> {
+  readonly #what: string;
+  readonly #limit: number;
+  readonly #timeoutMs: number;
+  readonly #clock: Clock;
+  /** By priority, each in the order of arrival. */
+  readonly #waiting = Array.from({ length: PRIORITIES }, () => new LinkedMap<Waiter<Request, T>, Waiter<Request, T>>());
+  readonly #deadlines: Deadlines<Waiter<Request, T>>;
+  #length = 0;
+  #closed = false;
+
+  /** @param what - the queue, in errors */
+  constructor(what: string, limit: number, timeoutMs: number, clock: Clock) {
+    this.#what = what;
+    this.#limit = limit;
+    this.#timeoutMs = timeoutMs;
+    this.#clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#length,
+      isOpen: (waiter) => this.#waiting[waiter.priority]!.has(waiter),
+      expire: (waiter) => this.#refuse(waiter, new TimeoutError(what, waiter.timeoutMs, { outcome: 'failed' })),
+    });
+  }
+
+  /** How many wait. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /** How long anybody has been waiting, in milliseconds; 0 when nobody is. */
+  get delayMs(): number {
+    const now = this.#clock.now();
+    let since = now;
+    for (const { first } of this.#waiting) if (first !== undefined) since = Math.min(since, first.since);
+    return now - since;
+  }
+
+  /**
+   * Waits until it is served, and keeps the process alive meanwhile.
+   *
+   * @throws OverloadedError, TimeoutError with outcome `failed`, ClosedError, the reason of the signal, InvalidOptionError
+   */
+  wait(request: Request, options: WaitOptions = {}): Promise<T> {
+    const { priority = 0, timeoutMs = this.#timeoutMs, signal } = options;
+    checkNumber('priority', priority, { min: 0, max: PRIORITIES - 1 });
+    checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
+    checkSignal(signal);
+    if (this.#closed) throw new ClosedError(this.#what);
+    if (this.#length >= this.#limit && !this.shed(priority)) throw new OverloadedError(this.#what, this.#limit);
+    return new Promise<T>((resolve, reject) => {
+      const leave = (reason: unknown): void => this.#refuse(waiter, reason);
+      const unwatch = watchLimit({ clock: this.#clock, signal }, () => {}, leave);
+      const since = this.#clock.now();
+      const waiter: Waiter<Request, T> = { request, priority, since, timeoutMs, resolve, reject, signal, unwatch };
+      this.#waiting[priority]!.set(waiter, waiter);
+      this.#length++;
+      this.#deadlines.add(waiter, since + timeoutMs);
+    });
+  }
+
+  /**
+   * Serves those that are next, in order, as long as they can be.
+   *
+   * @param serve - undefined when nothing can be served by now, null when only this request cannot; what it throws is the answer
+   * to that request
+   */
+  serve(serve: (request: Request) => T | undefined | null): void {
+    if (this.#length === 0) return;
+    for (const waiters of this.#waiting)
+      for (const waiter of waiters.values()) {
+        const { request, resolve, signal } = waiter;
+        try {
+          checkSignal(signal); // others may have heard of it before the queue has
+          const value = serve(request);
+          if (value === undefined) return;
+          if (value === null) continue;
+          this.#remove(waiter);
+          resolve(value);
+        } catch (error) {
+          this.#refuse(waiter, error);
+        }
+      }
+  }
+
+  /**
+   * Refuses the newest of the least important requests, if they are less important than that. Returns whether there was one.
+   *
+   * @param error - what it is told. @defaultValue that the queue is full
+   */
+  shed(priority: number, error = new OverloadedError(this.#what, this.#limit)): boolean {
+    for (let least = PRIORITIES - 1; least > priority; least--) {
+      const newest = this.#waiting[least]!.last;
+      if (newest === undefined) continue;
+      this.#refuse(newest, error);
+      return true;
+    }
+    return false;
+  }
+
+  /** Refuses all, from now on too. */
+  close(): void {
+    this.#closed = true;
+    this.#deadlines.close();
+    for (const waiters of this.#waiting)
+      for (const waiter of waiters.values()) this.#refuse(waiter, new ClosedError(this.#what));
+  }
+
+  #refuse(waiter: Waiter<Request, T>, error: unknown): void {
+    this.#remove(waiter);
+    waiter.reject(error);
+  }
+
+  #remove(waiter: Waiter<Request, T>): void {
+    waiter.unwatch();
+    if (this.#waiting[waiter.priority]!.delete(waiter)) this.#length--;
+  }
+}

@@ -1,0 +1,105 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import {
+  CheckedOptions,
+  queuedSignalOf,
+  signalOf,
+  type CallOptions,
+  type Policy,
+  type PolicyKind,
+  type Task,
+} from './policy.js';
+
+/** Policies are in an order in which one of them defeats another. Code `policy-order`: the message names the right order. */
+export class PolicyOrderError extends QuorateError {
+  static override get name(): string {
+    return 'PolicyOrderError';
+  }
+
+  constructor(problem: string, order: readonly PolicyKind[]) {
+    super('policy-order', `${problem}; the right order is wrap(${order.map(nameOf).join(', ')})`);
+  }
+}
+
+/** The outermost first. Breakers and throttles may stand in any order: neither learns from what the other refuses. */
+const RANKS: Readonly<Record<PolicyKind, number>> = {
+  fallback: 0,
+  'total-time-limit': 1,
+  retry: 2,
+  throttle: 3,
+  breaker: 3,
+  'rate-limit': 4,
+  'attempt-time-limit': 5,
+  'concurrency-limit': 6,
+};
+
+/** What goes wrong when a policy is further in than it may. */
+const TOO_FAR_IN: Readonly<Partial<Record<PolicyKind, string>>> = {
+  fallback: 'it would hide failures from what is around it',
+  'total-time-limit': "it would begin again for each attempt (if you want that, use scope: 'attempt')",
+  retry: 'several attempts would look like one call from outside',
+  throttle: 'calls that it refuses would use up what is around it',
+  breaker: 'calls that hang, or are refused, would be judged wrongly',
+  'rate-limit': 'calls that wait for it would look slow, or take up places',
+  'attempt-time-limit': 'a place would be free while its call goes on',
+};
+const SHARED_TIME = "all attempts would share its time (if you want that, use scope: 'total')";
+
+/** Several policies around each call, made by {@link wrap}. */
+export class WrappedPolicy implements Policy {
+  /** The outermost first. */
+  readonly parts: readonly Policy[];
+
+  /** @throws InvalidOptionError, PolicyOrderError */
+  constructor(policies: readonly Policy[]) {
+    for (const [i, policy] of policies.entries())
+      if (typeof (policy as Partial<Policy> | undefined)?.run !== 'function')
+        throw new InvalidOptionError(`policy ${i + 1}`, policy, 'a policy, such as new CircuitBreaker()');
+    this.parts = policies.flatMap((policy) => (policy instanceof WrappedPolicy ? policy.parts : [policy]));
+    checkOrder(this.parts.flatMap(({ kind }) => (kind === undefined ? [] : [kind])));
+  }
+
+  /** Runs a task within all policies. Rejects as they do, or as the task. */
+  async run<T>(task: Task<T>, options: CallOptions = {}): Promise<T> {
+    const mayQueue = this.parts.some(({ kind }) => kind === 'concurrency-limit');
+    return await this.#runFrom(0, task, options, mayQueue ? queuedSignalOf(options) : signalOf(options));
+  }
+
+  /** What each part says of itself, the outermost first. */
+  status(): readonly { readonly kind: PolicyKind | undefined; readonly status: object | undefined }[] {
+    return this.parts.map((part) => ({ kind: part.kind, status: part.status?.() }));
+  }
+
+  async #runFrom<T>(place: number, task: Task<T>, options: CallOptions, signal: AbortSignal | undefined): Promise<T> {
+    const part = this.parts[place];
+    if (part === undefined) return await task(signal);
+    const checked = Object.assign(new CheckedOptions(), options, { signal });
+    return await part.run((inner) => this.#runFrom(place + 1, task, options, inner), checked);
+  }
+}
+
+/**
+ * Puts policies together, the outermost first: `wrap(retry, breaker, timeLimit).run(task)`. Policies that `wrap` returned may be
+ * parts, too.
+ *
+ * @throws PolicyOrderError when one would defeat another; InvalidOptionError
+ */
+export function wrap(...policies: readonly Policy[]): WrappedPolicy {
+  return new WrappedPolicy(policies);
+}
+
+function checkOrder(kinds: readonly PolicyKind[]): void {
+  const order = [...kinds].sort((a, b) => RANKS[a] - RANKS[b]);
+  for (const [i, inner] of kinds.entries()) {
+    const outer = kinds[i - 1];
+    if (outer === undefined) continue;
+    const problem = outer === 'attempt-time-limit' && inner === 'retry' ? SHARED_TIME : TOO_FAR_IN[inner];
+    if (RANKS[outer] > RANKS[inner])
+      throw new PolicyOrderError(`the ${nameOf(inner)} cannot be inside the ${nameOf(outer)}: ${problem}`, order);
+    if (outer === 'retry' && inner === 'retry')
+      throw new PolicyOrderError('a retry inside another multiplies the attempts', [...new Set(order)]);
+  }
+}
+
+function nameOf(kind: PolicyKind): string {
+  return kind.replaceAll('-', ' ');
+}

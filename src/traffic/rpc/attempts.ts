@@ -1,0 +1,211 @@
+import type { Clock } from '../../base/core/clock.js';
+import { meaningOf } from '../../base/core/error-meaning.js';
+import { isQuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { Waiter } from '../../io/requests/request.js';
+import { tracesRequests } from '../../io/requests/traced.js';
+import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.js';
+import { AttemptNodes, type Send } from '../balancer/layers/attempts.js';
+import { Hedge } from '../balancer/layers/hedge.js';
+import type { RetryBudget } from '../resilience/retry-budget.js';
+import { decodeOutput, encodeValue } from './codecs.js';
+import { streamsInput, streamsOutput } from './contract.js';
+import type { Endpoint } from './endpoint.js';
+import { noteCallError } from './errors.js';
+import type { Negotiation } from './negotiation.js';
+import type { OutgoingCall } from './outgoing-call.js';
+import type { CallBody } from './wire.js';
+
+/** A balancer of any kind; the key of the call is its context. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- most take no context, others a text
+export type AnyBalancer = Balancer<any>;
+
+/** What the calls of a client share. */
+export interface AttemptsOptions {
+  readonly endpoint: Endpoint;
+  readonly balancer: AnyBalancer;
+  readonly budget: RetryBudget;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly maxAttempts: number;
+  /** When an idempotent call is also sent to a second server; `undefined` for never. */
+  readonly hedgeMs: number | undefined;
+  /** Finds how values are written; `undefined` when all go as MessagePack. */
+  readonly negotiation: Negotiation | undefined;
+  /** No server could be picked. */
+  readonly onNoServer: () => void;
+}
+
+/** How long a call without a time limit waits for a server. */
+const START_MS = 5000;
+
+/** The longest time limit that can be sent: 285,000 years. */
+const FOR_EVER_MS = Number.MAX_SAFE_INTEGER;
+
+/** What an attempt gets that begins in the last moment: time passes between two looks at the clock. */
+const LEAST_MS = 1;
+
+/** Between two rounds of all servers. */
+const PAUSES = { backoffMs: 10, maxBackoffMs: 500 };
+
+/**
+ * The attempts of one call. Most need only the first, so that one hears of its end by itself, and what repeats is made
+ * only after it has failed: each further promise and closure shows in the rate of calls.
+ */
+export class Attempts implements Waiter {
+  readonly #options: AttemptsOptions;
+  readonly #input: unknown;
+  readonly #call: OutgoingCall;
+  readonly #start: number;
+  /** Of the first attempt. */
+  #lease: Lease | undefined;
+  #settle!: (output: unknown) => void;
+
+  constructor(options: AttemptsOptions, input: unknown, call: OutgoingCall) {
+    this.#options = options;
+    this.#input = input;
+    this.#call = call;
+    this.#start = options.clock.now();
+  }
+
+  /** Resolves with the output of the call. */
+  send(): Promise<unknown> {
+    const { budget, hedgeMs, balancer } = this.#options;
+    const call = this.#call;
+    budget.deposit();
+    if (hedgeMs !== undefined && call.idempotent && call.stream === 'none') return this.#hedge(hedgeMs);
+    const output = new Promise((resolve) => (this.#settle = resolve));
+    try {
+      if (balancer.acquire === undefined) this.#first(balancer.pick(call.key), call.timeoutMs);
+      else this.#sendInTurn().catch((error: unknown) => this.reject(error));
+    } catch (error) {
+      this.reject(error);
+    }
+    return output;
+  }
+
+  /** Waits for a server that is not full. */
+  async #sendInTurn(): Promise<void> {
+    const { key, timeoutMs, signal } = this.#call;
+    const limit = timeoutMs === Infinity ? { signal } : { timeoutMs: wholeMs(timeoutMs), signal };
+    this.#first(await this.#options.balancer.acquire!(key, limit), this.#leftMs);
+  }
+
+  #first(lease: Lease, leftMs: number): void {
+    const { endpoint, negotiation } = this.#options;
+    const { head, metadata, signal, stream } = this.#call;
+    this.#lease = lease;
+    if (stream === 'none' && negotiation === undefined && !tracesRequests()) {
+      const timeoutMs = wholeMs(leftMs);
+      const body: CallBody = [head.with(metadata), this.#input ?? null, timeoutMs];
+      endpoint.requests.begin(lease.node, body, { timeoutMs, signal }, this);
+    } else this.#request(lease.node, signal, leftMs).then(this.resolve.bind(this), this.reject.bind(this));
+  }
+
+  resolve(output: unknown): void {
+    try {
+      this.#lease!.done();
+      this.#settle(output);
+    } catch (error) {
+      this.#settle(Promise.reject(error)); // of a balancer, which the transport must not get
+    }
+  }
+
+  /** Not at once: all who listen to the transport hear first that a server is gone. */
+  reject(error: unknown): void {
+    const repeat = (): Promise<unknown> => {
+      const nodes = this.#nodes(this.#options.maxAttempts);
+      if (this.#lease !== undefined) {
+        nodes.note(this.#lease.node);
+        nodes.failed(this.#lease, error);
+      }
+      return this.#repeat(nodes, error);
+    };
+    this.#settle(Promise.resolve().then(repeat));
+  }
+
+  #hedge(delayMs: number): Promise<unknown> {
+    const nodes = this.#nodes(Math.max(2, this.#options.maxAttempts));
+    const send: Send<unknown> = (node, { signal }) => this.#request(node, signal);
+    const hedge = new Hedge(nodes, { send, delayMs, maxAttempts: 2, mayRepeat: (last) => mayRepeat(last, this.#call) });
+    return hedge.run().catch((error: unknown) => this.#repeat(nodes, error));
+  }
+
+  /** Goes on after an error, where that is safe. */
+  async #repeat(nodes: AttemptNodes<unknown>, error: unknown): Promise<unknown> {
+    const { random, onNoServer: onNoneLeft } = this.#options;
+    const call = this.#call;
+    const send = ({ node }: Lease): Promise<unknown> => this.#request(node, call.signal);
+    const repeating = { ...PAUSES, send, mayRepeat: (last: unknown) => mayRepeat(last, call), random, onNoneLeft };
+    try {
+      return await nodes.run(repeating, { error });
+    } catch (last) {
+      const told = last instanceof NoNodeError && last.nodes === 0 ? noServers(call) : last;
+      noteCallError(told);
+      throw told;
+    }
+  }
+
+  #nodes(maxAttempts: number): AttemptNodes<unknown> {
+    const { balancer, budget, clock } = this.#options;
+    const { key, timeoutMs, signal } = this.#call;
+    const deadline = timeoutMs === Infinity ? clock.now() + START_MS : this.#start + timeoutMs;
+    const rules = { budget, maxAttempts, clock, signal, deadline, isAnswer, wasNotTaken };
+    return new AttemptNodes<unknown>(balancer, key, rules);
+  }
+
+  get #leftMs(): number {
+    return Math.max(LEAST_MS, this.#start + this.#call.timeoutMs - this.#options.clock.now());
+  }
+
+  /** Sends the call to a server, in the best way that this one is known to take. */
+  #request(to: NodeId, signal: AbortSignal | undefined, leftMs = this.#leftMs): Promise<unknown> {
+    const { endpoint, negotiation } = this.#options;
+    const [input, call] = [this.#input, this.#call];
+    const { metadata, stream } = call;
+    const codecs = negotiation?.choose(to, call);
+    const options = { timeoutMs: wholeMs(leftMs), signal };
+    const value = streamsInput(stream) ? null : (input ?? null);
+    const sent = codecs === undefined ? value : encodeValue(codecs.input, value);
+    const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
+    const answer =
+      stream === 'none'
+        ? endpoint.requests.request(to, body, options)
+        : endpoint.streams.request(endpoint.requests, to, { body, input, call, options, codecs });
+    if (codecs === undefined) return answer;
+    return answer.then(
+      (output) => (streamsOutput(stream) ? output : decodeOutput(codecs.output, output)),
+      (error: unknown) => {
+        if (!negotiation!.isRefusal(error, to, call, codecs)) throw error;
+        return this.#request(to, signal);
+      },
+    );
+  }
+}
+
+function wholeMs(leftMs: number): number {
+  return Math.min(Math.ceil(leftMs), FOR_EVER_MS);
+}
+
+function noServers({ service }: OutgoingCall): NoNodeError {
+  const remedy =
+    'check the option servers: the name in registry.endpoints(name) must be one that a server has registered';
+  return new NoNodeError(0, `the service ${service} has no servers; ${remedy}`);
+}
+
+/** The call never reached a handler, so that it can go anywhere else. */
+function wasNotTaken(error: unknown): boolean {
+  return isQuorateError(error) && error.outcome === 'failed' && meaningOf(error).kind === 'not-taken';
+}
+
+/** It says something of the call, and nothing of the health of the server. */
+function isAnswer(error: unknown): boolean {
+  return !isQuorateError(error) || meaningOf(error).fault !== 'server';
+}
+
+/** Whether it is safe to send the call again, and another server may do better. A timeout leaves no time for that. */
+function mayRepeat(error: unknown, { idempotent, isTaken }: OutgoingCall): boolean {
+  if (isAnswer(error) || isTaken || isQuorateError(error, 'timeout')) return false;
+  const { duration, outcome } = meaningOf(error);
+  return duration === 'temporary' && (idempotent || outcome === 'failed');
+}

@@ -1,0 +1,193 @@
+import { tell } from '../../base/core/call-listener.js';
+import type { Clock } from '../../base/core/clock.js';
+import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
+import { Deadlines, onAbort } from '../../base/waiting/index.js';
+import { RequestError } from '../../io/requests/request.js';
+import { isCallError } from './errors.js';
+import { parseMetadata, type Metadata } from './metadata.js';
+import type { Call, Ended, Observable } from './middleware.js';
+
+/** What a handler knows of a call besides its input. Give it to calls that belong to this one: `{ within: context }`. */
+export interface CallContext extends Call {
+  /** The node that calls; over HTTP `'http'`. */
+  readonly from: string;
+  /** Aborts when the caller gives up or disconnects, when the time is up, and when the server stops. */
+  readonly signal: AbortSignal;
+  /** How much time the caller still has, in milliseconds; `Infinity` when it set no limit. */
+  readonly timeLeftMs: number;
+}
+
+/** The streams of a call, as a server has them. */
+export interface ServedStreams extends AsyncIterable<unknown> {
+  /** How many items were sent. */
+  readonly sent: number;
+  /** Lets the caller send. */
+  accept(): void;
+  /** Sends all items of a source. */
+  sendAll(items: AsyncIterable<unknown> | Iterable<unknown>): Promise<void>;
+  /** Ends both directions. */
+  fail(reason: unknown): void;
+}
+
+/** A call as it arrives at a server. */
+export interface ArrivedCall {
+  /** Who calls. */
+  readonly from: string;
+  /** As an object, or as text with a line `name:value` for each. */
+  readonly metadata: Metadata | string;
+  /** How much time the caller gives it, in milliseconds; `Infinity` for any. */
+  readonly timeoutMs: number;
+  /** Has the signal of the caller, which may be made when it is first asked for. */
+  readonly caller: { readonly signal: AbortSignal };
+  /** Its streams, when the caller wants any. */
+  readonly streams?: ServedStreams;
+}
+
+/**
+ * Writes the output of a call for its caller, and sends it if it can. The call ends only after that, so that logs,
+ * metrics and spans say what the caller got.
+ *
+ * @throws QuorateError that the caller gets instead
+ */
+export type Deliver = (output: unknown, call: ArrivedCall, context: ServedCall) => unknown;
+
+/** Those calls of a server whose handlers have asked for their signal. */
+export class Signals {
+  readonly clock: Clock;
+  readonly #calls = new Set<ServedCall>();
+  readonly #deadlines: Deadlines<ServedCall>;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+    this.#deadlines = new Deadlines({
+      clock,
+      count: () => this.#calls.size,
+      isOpen: (call) => this.#calls.has(call),
+      expire: (call) => call.expire(),
+    });
+  }
+
+  add(call: ServedCall, deadline: number): void {
+    this.#calls.add(call);
+    if (deadline < Infinity) this.#deadlines.add(call, deadline);
+  }
+
+  delete(call: ServedCall): void {
+    this.#calls.delete(call);
+  }
+
+  abortAll(reason: unknown): void {
+    this.#deadlines.close();
+    for (const call of this.#calls) call.abort(reason);
+  }
+}
+
+/** A deadline this near counts as reached: timers count whole milliseconds, and can fire a few too early. */
+const EARLY_MS = 5;
+
+/** The context of one call while it is served. */
+export class ServedCall implements CallContext, Observable {
+  readonly service: string;
+  readonly method: string;
+  /** Whether its handler was called: from then on it may have had an effect. */
+  hasBegun = false;
+  /** Whether middleware writes its error to a log. */
+  isLogged = false;
+  readonly #call: ArrivedCall;
+  readonly #deadline: number;
+  readonly #signals: Signals;
+  #metadata: Metadata | null = null;
+  #controller: AbortController | null = null;
+  #unwatch: (() => void) | null = null;
+  #observers: Ended[] | null = null;
+  #isOver = false;
+
+  constructor(service: string, method: string, call: ArrivedCall, signals: Signals) {
+    this.service = service;
+    this.method = method;
+    this.#call = call;
+    this.#deadline = signals.clock.now() + call.timeoutMs;
+    this.#signals = signals;
+  }
+
+  get metadata(): Metadata {
+    const { metadata } = this.#call;
+    return (this.#metadata ??= typeof metadata === 'string' ? parseMetadata(metadata) : metadata);
+  }
+
+  get from(): string {
+    return this.#call.from;
+  }
+
+  get streams(): ServedStreams | undefined {
+    return this.#call.streams;
+  }
+
+  get timeLeftMs(): number {
+    return Math.max(0, this.#deadline - this.#signals.clock.now());
+  }
+
+  /** Made when it is first asked for: most handlers never do, and a signal with a deadline costs more than the rest of a call. */
+  get signal(): AbortSignal {
+    this.#controller ??= this.#makeController();
+    return this.#controller.signal;
+  }
+
+  #makeController(): AbortController {
+    const controller = new AbortController();
+    const { signal } = this.#call.caller;
+    if (signal.aborted) controller.abort(signal.reason);
+    if (signal.aborted || this.#isOver) return controller;
+    this.#unwatch = onAbort(signal, () => controller.abort(signal.reason));
+    this.#signals.add(this, this.#deadline);
+    return controller;
+  }
+
+  /** The deadline has passed. The server ends the call by itself, since the message by which the caller cancels can be lost. */
+  expire(): void {
+    this.abort(this.#timeout());
+  }
+
+  #timeout(cause?: unknown): TimeoutError {
+    return new TimeoutError(`${this.service}/${this.method}`, this.#call.timeoutMs, { cause });
+  }
+
+  abort(reason: unknown): void {
+    this.#controller?.abort(reason);
+  }
+
+  /**
+   * What the caller is told of an error of the handler: when it stopped since its signal aborted, the reason of that. A further call that
+   * shares the deadline ends at the same moment as this one, so its timeout is that of this call, whichever timer fires first.
+   */
+  causeOf(error: unknown): unknown {
+    if (isCallError(error, 'timeout') && this.timeLeftMs < EARLY_MS) return this.#timeout(error);
+    const signal = this.#controller?.signal;
+    const hasStopped = signal?.aborted === true && (error as Partial<Error> | null | undefined)?.name === 'AbortError';
+    if (!hasStopped) return error;
+    if (isQuorateError(signal.reason)) return signal.reason;
+    return this.givenUp();
+  }
+
+  /** What a caller that no longer waits has got. */
+  givenUp(): QuorateError {
+    if (this.timeLeftMs < EARLY_MS) return this.#timeout();
+    return new RequestError('cancelled', 'the caller has given up', { outcome: 'unknown' });
+  }
+
+  observe(ended: Ended, isLog: boolean): boolean {
+    if (this.#isOver) return false;
+    (this.#observers ??= []).push(ended);
+    this.isLogged ||= isLog;
+    return true;
+  }
+
+  /** The caller has got an answer, or an error with this code. Middleware hears of it, the innermost first. */
+  end(code: string, error: unknown): void {
+    this.#isOver = true;
+    if (this.#observers !== null) for (const ended of this.#observers.reverse()) tell(() => ended(code, error));
+    if (this.#controller === null) return;
+    this.#unwatch?.();
+    this.#signals.delete(this);
+  }
+}

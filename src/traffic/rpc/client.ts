@@ -1,0 +1,132 @@
+import type { Clock } from '../../base/core/clock.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import type { LogOptions } from '../../base/core/report.js';
+import { checkClock, systemRandom } from '../../base/core/system.js';
+import type { Transport } from '../../base/core/transport.js';
+import { budgetOf } from '../balancer/layers/attempts.js';
+import { TwoChoicesByWeight } from '../balancer/power-of-two-choices.js';
+import type { RetryBudget } from '../resilience/retry-budget.js';
+import { Attempts, type AnyBalancer } from './attempts.js';
+import { checkCodecs, type CallCodec } from './codecs.js';
+import type { Methods, ServiceDefinition } from './contract.js';
+import { Endpoint } from './endpoint.js';
+import type { Middleware } from './middleware.js';
+import { Negotiation } from './negotiation.js';
+import type { OutgoingCall } from './outgoing-call.js';
+import { Servers, type RpcServers } from './servers.js';
+import { serviceClient, type ClientSettings, type ServiceClient } from './service-client.js';
+
+/** What {@link rpcClient} takes. */
+export interface RpcClientOptions extends LogOptions {
+  /** Reaches the servers; stays open when the client closes. */
+  readonly transport: Transport;
+  /** Who answers the calls: see {@link RpcServers}. */
+  readonly servers: RpcServers;
+  /** Around each call with all its attempts, the first outermost. @defaultValue none */
+  readonly middleware?: Iterable<Middleware<OutgoingCall>>;
+  /**
+   * How long a call may take with all its attempts, in milliseconds, unless it or its method says otherwise.
+   *
+   * @defaultValue 5000: longer than a restart of one server takes others to notice, and shorter than people wait
+   */
+  readonly timeoutMs?: number;
+  /** How often a call may reach a server. Attempts that no handler saw do not count. @defaultValue 3 */
+  readonly maxAttempts?: number;
+  /**
+   * After how many milliseconds without an answer an idempotent call is also sent to a second server: what 95 % of the calls do not reach.
+   *
+   * @defaultValue never
+   */
+  readonly hedgeMs?: number;
+  /** Limits repeated calls to a part of all. @defaultValue `new RetryBudget()`: a fifth, and 10 a second */
+  readonly budget?: RetryBudget;
+  /**
+   * Chooses the server of each call: a strategy or layers around one, empty.
+   *
+   * @defaultValue `PowerOfTwoChoices`, with `drawByWeight` while the weights of the servers differ
+   */
+  readonly balancer?: AnyBalancer;
+  /**
+   * How values are written, the best first, such as `protobufCodec(root)`. A call has the first that server and method know, too, and else
+   * MessagePack, which all know.
+   *
+   * @defaultValue none
+   */
+  readonly codecs?: Iterable<CallCodec>;
+  /** Called when a source of `servers` fails, or gives a list that is refused. @defaultValue `log` gets it */
+  readonly onError?: ((error: unknown) => void) | undefined;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+  /** Spreads the pauses between attempts, uniform in [0, 1). @defaultValue `systemRandom` */
+  readonly random?: () => number;
+}
+
+const KEYS =
+  'transport servers middleware timeoutMs maxAttempts hedgeMs budget balancer codecs onError log clock random';
+
+/** Calls services: see {@link rpcClient}. */
+export class RpcClient implements AsyncDisposable {
+  readonly #endpoint: Endpoint;
+  readonly #servers: Servers;
+  readonly #settings: ClientSettings;
+
+  /** @throws InvalidOptionError */
+  constructor(options: RpcClientOptions) {
+    const { transport } = checkOptions('options', options, 'an object with transport and servers');
+    checkOptionKeys('rpcClient', options, KEYS);
+    const { random = systemRandom, hedgeMs } = options;
+    const clock = checkClock(options.clock);
+    const balancer = options.balancer ?? new TwoChoicesByWeight([], random);
+    const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false });
+    if (hedgeMs !== undefined) checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false });
+    const middleware = checkList('middleware', options.middleware ?? [], 'functions');
+    const codecs = checkCodecs(options.codecs);
+    const negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
+    const budget = budgetOf(this, clock, options.budget);
+    this.#endpoint = Endpoint.of(transport, clock);
+    try {
+      this.#servers = new Servers(options, balancer, clock);
+    } catch (error) {
+      void this.#endpoint.removeClient(this);
+      throw error;
+    }
+    this.#endpoint.addClient(this);
+    const onNoServer = this.#servers.takeAll;
+    const endpoint = this.#endpoint;
+    const shared = { endpoint, balancer, budget, clock, random, maxAttempts, hedgeMs, negotiation, onNoServer };
+    const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
+    this.#settings = { middleware, timeoutMs, send: this.#servers.explaining(send) };
+  }
+
+  /** The functions of a service: `await client.service(stock).reserve({ item: 'a' })`. Make them once, not for each call. */
+  service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
+    return serviceClient(definition, this.#settings);
+  }
+
+  /** A server stops soon, and wants no further calls. @internal */
+  serverLeaves(server: NodeId): void {
+    this.#servers.leaves(server);
+  }
+
+  /** Ends the client. Calls under way reject when no other client or server uses the transport. Closing twice is harmless. */
+  async close(): Promise<void> {
+    this.#servers.close();
+    await this.#endpoint.removeClient(this);
+  }
+
+  /** The same as {@link RpcClient.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/**
+ * A client of services: finds their servers, chooses one for each call, and repeats on another one what is safe to repeat.
+ *
+ * @throws InvalidOptionError
+ */
+export function rpcClient(options: RpcClientOptions): RpcClient {
+  return new RpcClient(options);
+}

@@ -1,0 +1,132 @@
+import { messagePackCodec } from '../../base/codec/messagepack.js';
+import { isBytes } from '../../base/core/bytes.js';
+import type { Codec } from '../../base/core/codec.js';
+import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.js';
+import { checkList } from '../../base/core/options.js';
+import { reasonOf } from '../../base/core/reason.js';
+import { RequestError } from '../../io/requests/request.js';
+import { notEncodable } from './errors.js';
+
+/** A way to write the values of calls as bytes, such as {@link protobufCodec}. */
+export interface CallCodec {
+  /** The content type that names it, such as `application/json`. Client and server must mean the same by it. */
+  readonly type: string;
+  /** The codecs of a method; `undefined` when it has none, so that another way is used. */
+  of(service: string, method: string): MethodCodecs | undefined;
+}
+
+/** What writes and reads the values of one method. Of a method with streams it gets each item. */
+export interface MethodCodecs {
+  readonly input: Codec;
+  readonly output: Codec;
+}
+
+export const JSON_TYPE = 'application/json';
+
+export const json: Codec = {
+  encode(value) {
+    try {
+      const text = JSON.stringify(value, refuseLoss) as string | undefined;
+      return new TextEncoder().encode(text ?? 'null');
+    } catch (cause) {
+      if (isQuorateError(cause)) throw cause;
+      throw new QuorateError('not-encodable', 'JSON cannot hold a bigint, nor what holds itself', { cause });
+    }
+  },
+  decode(bytes) {
+    try {
+      return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
+    } catch (cause) {
+      throw new MalformedError('the value is not JSON', { cause });
+    }
+  },
+};
+
+/** Refuses what would arrive as another object. `value` is what `toJSON` has returned, so a `Buffer` shows only in its holder. */
+function refuseLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  const isBuffer = (value as { readonly type?: unknown }).type === 'Buffer' && isBytes(this[key]);
+  if (!isBuffer && value.constructor === Object) return value; // as most are
+  if (isBuffer || ArrayBuffer.isView(value) || value instanceof ArrayBuffer) {
+    const remedy = "send base64, or use MessagePack (httpClient: type: 'application/msgpack', except in streams)";
+    throw new QuorateError('not-encodable', `JSON has no bytes: ${remedy}`);
+  }
+  if (value instanceof Map || value instanceof Set)
+    throw new QuorateError('not-encodable', 'JSON has no Map or Set: send an array or a plain object');
+  return value;
+}
+
+const jsonCodecs: MethodCodecs = { input: json, output: json };
+
+/** Writes the values of calls as JSON, which has no bytes. For the option `codecs` of clients: all servers know it. */
+export function jsonCodec(): CallCodec {
+  return { type: JSON_TYPE, of: () => jsonCodecs };
+}
+
+/** Those that every server knows, by content type. They can hold any value, and so errors, too. */
+export const COMMON_CODECS: ReadonlyMap<string, Codec> = new Map([
+  [JSON_TYPE, json],
+  ['application/msgpack', messagePackCodec()],
+]);
+
+/** What a caller is told whose codec is not among those of a method. */
+export function unsupported(type: string, known: ReadonlyMap<string, unknown>): RequestError {
+  const remedy = `use ${[...known.keys()].join(' or ')}`;
+  return new RequestError('unsupported-type', `the content type ${type.slice(0, 80)} is not known here; ${remedy}`);
+}
+
+/** The option `codecs` of servers and clients. @throws InvalidOptionError */
+export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCodec[] {
+  const all = checkList('codecs', codecs, 'codecs');
+  for (const codec of all) {
+    const { type, of } = Object(codec) as Partial<CallCodec>;
+    if (typeof of !== 'function')
+      throw new InvalidOptionError('a codec in codecs', codec, 'one such as jsonCodec() returns');
+    if (typeof type !== 'string' || !CONTENT_TYPE.test(type))
+      throw new InvalidOptionError(
+        'the type of a codec',
+        type,
+        'a content type in lower case, such as application/cbor',
+      );
+  }
+  return all;
+}
+
+const CONTENT_TYPE = /^[a-z0-9.+-]+\/[a-z0-9.+-]+$/;
+
+/** A value as a codec writes it; `null` stays what it is, also for codecs without it. */
+export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
+  return value === undefined || value === null ? null : codec.encode(value);
+}
+
+/** @throws MalformedError */
+export function decodeValue(codec: Codec, value: unknown): unknown {
+  if (value === null) return null;
+  if (!isBytes(value)) throw new MalformedError('a value that a codec wrote must be bytes');
+  try {
+    return codec.decode(value);
+  } catch (cause) {
+    throw isQuorateError(cause)
+      ? cause
+      : new MalformedError(`the codec cannot read the value: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+/** The output of a handler for the client. It has happened, also when it cannot be sent. */
+export function encodeOutput(codec: Codec, output: unknown): unknown {
+  try {
+    return encodeValue(codec, output);
+  } catch (cause) {
+    throw notEncodable('the codec', cause);
+  }
+}
+
+/** The output of a server. The call has happened, also when the answer cannot be read. */
+export function decodeOutput(codec: Codec, output: unknown): unknown {
+  try {
+    return decodeValue(codec, output);
+  } catch (cause) {
+    const message = `the answer cannot be read: ${(cause as Error).message}`;
+    throw new MalformedError(message, { outcome: 'unknown', cause });
+  }
+}

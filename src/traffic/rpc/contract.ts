@@ -1,0 +1,192 @@
+import { InvalidOptionError, type Outcome } from '../../base/core/errors.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.js';
+import {
+  checkSchema,
+  describeIssues,
+  type SchemaInput,
+  type SchemaIssue,
+  type SchemaOutput,
+  type SchemaResult,
+  type StandardSchema,
+} from '../../base/core/standard-schema.js';
+import { isPromise } from '../../io/driver/check-methods.js';
+import { RequestError } from '../../io/requests/request.js';
+
+/** Any schema. */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- the type of each schema is inferred, and nothing narrower takes them all
+export type AnySchema = StandardSchema<any, any>;
+
+/** Which side sends any number of values in place of one. */
+export type StreamKind = 'none' | 'client' | 'server' | 'both';
+
+/** What {@link method} takes. */
+export interface MethodOptions<Input extends AnySchema, Output extends AnySchema, Stream extends StreamKind> {
+  /** Checks what servers get. @defaultValue none: the method takes no input */
+  readonly input?: Input;
+  /** Checks what clients get. @defaultValue none: the method returns nothing */
+  readonly output?: Output;
+  /**
+   * Whether it does no harm to call it twice. Clients then repeat a call also when it may have had an effect.
+   *
+   * @defaultValue false: they repeat only what certainly had none
+   */
+  readonly idempotent?: boolean;
+  /** How long a call may take with all its attempts, in milliseconds. @defaultValue that of the client; none for streams */
+  readonly timeoutMs?: number;
+  /** Which side sends a stream: each value of it is checked as `input` or `output` says. @defaultValue `'none'` */
+  readonly stream?: Stream;
+}
+
+/** One method of a service. Made by {@link method}. */
+export interface Method<
+  Input extends AnySchema = AnySchema,
+  Output extends AnySchema = AnySchema,
+  Stream extends StreamKind = StreamKind,
+> {
+  readonly input: Input;
+  readonly output: Output;
+  readonly idempotent: boolean;
+  readonly timeoutMs: number | undefined;
+  readonly stream: Stream;
+}
+
+/** The methods of a service, by name. */
+export type Methods = Readonly<Record<string, Method>>;
+
+/** What servers implement and clients call. Made by {@link defineService}. */
+export interface ServiceDefinition<M extends Methods = Methods> {
+  readonly name: string;
+  readonly methods: M;
+}
+
+/** What the caller of a method gives. */
+export type InputOf<M extends Method> = SchemaInput<M['input']>;
+/** What its handler gets, once the schema has checked it. */
+export type CheckedInputOf<M extends Method> = SchemaOutput<M['input']>;
+/** What its handler returns. */
+export type OutputOf<M extends Method> = SchemaInput<M['output']>;
+/** What its caller gets, once the schema has checked it. */
+export type CheckedOutputOf<M extends Method> = SchemaOutput<M['output']>;
+
+/** Whether the client sends a stream. */
+export function streamsInput(kind: StreamKind): boolean {
+  return kind === 'client' || kind === 'both';
+}
+
+/** Whether the server sends a stream. */
+export function streamsOutput(kind: StreamKind): boolean {
+  return kind === 'server' || kind === 'both';
+}
+
+const STREAMS: readonly StreamKind[] = ['none', 'client', 'server', 'both'];
+
+const UNCHECKED: StandardSchema = {
+  '~standard': { version: 1, vendor: 'quorate', validate: (value) => ({ value }) },
+};
+
+/** Whether a schema checks nothing. */
+export function isUnchecked(schema: AnySchema): boolean {
+  return schema === UNCHECKED;
+}
+
+/**
+ * A schema that checks nothing: it only tells the compiler what a value is. For values from processes that you trust; a schema of zod,
+ * valibot or arktype also checks them.
+ */
+export function type<T>(): StandardSchema<T> {
+  return UNCHECKED as StandardSchema<T>;
+}
+
+/**
+ * Describes a method of a service for {@link defineService}. Each value is checked where it arrives: the input by the server, the output
+ * by the client.
+ *
+ * @throws InvalidOptionError
+ */
+export function method<
+  Input extends AnySchema = StandardSchema<void>,
+  Output extends AnySchema = StandardSchema<void>,
+  Stream extends StreamKind = 'none',
+>(options: MethodOptions<Input, Output, Stream> = {}): Method<NoInfer<Input>, NoInfer<Output>, NoInfer<Stream>> {
+  const { input, output, idempotent = false, timeoutMs } = checkOptions('options', options);
+  checkOptionKeys('method', options, 'input output idempotent timeoutMs stream');
+  const stream = options.stream ?? ('none' as Stream);
+  if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, STREAMS.join(', '));
+  return Object.freeze({
+    input: input === undefined ? (type() as unknown as Input) : checkSchema('input', input),
+    output: output === undefined ? (type() as unknown as Output) : checkSchema('output', output),
+    idempotent: checkBoolean('idempotent', idempotent),
+    timeoutMs: timeoutMs === undefined ? undefined : checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
+    stream,
+  });
+}
+
+const SERVICE_NAME = /^[a-zA-Z][a-zA-Z0-9._-]{0,63}$/;
+const METHOD_NAME = /^[a-zA-Z][a-zA-Z0-9_]{0,63}$/;
+
+/**
+ * Defines a service: the one object that servers implement and clients call, without generated code.
+ *
+ * Methods may be added. To change what a method takes or returns in a way that present clients cannot bear, add one with another name.
+ *
+ * @param name - 1 to 64 letters, digits, dots, dashes and underscores
+ * @throws InvalidOptionError
+ */
+export function defineService<M extends Methods>(name: string, methods: M): ServiceDefinition<M> {
+  if (typeof name !== 'string' || !SERVICE_NAME.test(name)) {
+    const allowed = '1 to 64 letters, digits, dots, dashes and underscores, and begin with a letter';
+    throw new InvalidOptionError('name', name, allowed);
+  }
+  const entries: readonly [string, unknown][] = checkRecord('methods', methods, 'an object such as { get: method() }');
+  for (const [key, given] of entries) {
+    // A promise has `then`, and what is awaited must not look like one.
+    if (!METHOD_NAME.test(key) || key === 'then' || key in Object.prototype) {
+      const allowed = '1 to 64 letters, digits and underscores, begin with a letter, and not be then or constructor';
+      throw new InvalidOptionError('a name in methods', key, allowed);
+    }
+    checkSchema(`methods.${key}.input`, (Object(given) as Method).input);
+  }
+  return Object.freeze({ name, methods });
+}
+
+/** Where a value arrives. */
+type Side = 'input' | 'output';
+
+/**
+ * The value that a schema makes of another: at once when the schema answers at once.
+ *
+ * @throws RequestError with code `invalid-input`, outcome `failed`, or `invalid-output`, outcome `unknown`
+ */
+export function checkValue(
+  schema: AnySchema,
+  value: unknown,
+  side: Side,
+  outcome: Outcome = side === 'input' ? 'failed' : 'unknown',
+): unknown {
+  const result: unknown = schema['~standard'].validate(value);
+  if (isPromise(result)) return result.then((later) => valueOf(later as SchemaResult<unknown>, side, outcome));
+  return valueOf(result as SchemaResult<unknown>, side, outcome);
+}
+
+/** The items of a stream, each as its schema gives it. When one is refused, the handler has begun with those before. */
+export async function* checkedItems(
+  items: AsyncIterable<unknown>,
+  schema: AnySchema,
+  side: Side = 'input',
+): AsyncGenerator<unknown, void, undefined> {
+  for await (const item of items) yield isUnchecked(schema) ? item : await checkValue(schema, item, side, 'unknown');
+}
+
+function valueOf(result: SchemaResult<unknown>, side: Side, outcome: Outcome): unknown {
+  if (result.issues === undefined) return result.value;
+  const { issues } = result;
+  throw new RequestError(`invalid-${side}`, `the ${side} of the call is wrong: ${describeIssues(issues)}`, {
+    outcome,
+    details: { issues: issues.map(plainIssue) },
+  });
+}
+
+function plainIssue({ message, path = [] }: SchemaIssue): object {
+  const keys = path.map((part) => (typeof part === 'object' ? part.key : part));
+  return { message, path: keys.map((key) => (typeof key === 'symbol' ? String(key) : key)) };
+}

@@ -1,0 +1,107 @@
+import type { Clock } from '../../base/core/clock.js';
+import { MalformedError, QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkOptions } from '../../base/core/options.js';
+import type { Transport } from '../../base/core/transport.js';
+import { ChannelRequests, RequestError } from '../../io/requests/request.js';
+import { unsent, type RequestContext } from '../../io/requests/serve.js';
+import type { Deliver } from './call-context.js';
+import type { RpcClient } from './client.js';
+import { notEncodable } from './errors.js';
+import type { RpcServer } from './server.js';
+import { Streams } from './streams/streams.js';
+
+/** The channel of all calls. */
+const CHANNEL = 'rpc';
+
+/** What a server that stops tells its clients, as a request. */
+export const LEAVING = { leaving: true };
+
+const endpoints = new WeakMap<Transport, Endpoint>();
+
+/** The calls of one transport, in both directions: a server and any number of clients share them. */
+export class Endpoint {
+  readonly requests: ChannelRequests;
+  readonly #transport: Transport;
+  readonly #clock: Clock;
+  readonly #clients = new Set<RpcClient>();
+  #server: RpcServer | null = null;
+  #streams: Streams | null = null;
+
+  private constructor(transport: Transport, clock: Clock) {
+    this.#transport = transport;
+    this.#clock = clock;
+    this.requests = new ChannelRequests(transport.channel(CHANNEL), {
+      clock,
+      handler: (body, context) => this.#answer(body, context),
+      onError: () => {}, // the RPC server has reported it, with the reason
+    });
+  }
+
+  /** That of a transport, made on first use. @throws InvalidOptionError */
+  static of(transport: Transport, clock: Clock): Endpoint {
+    checkOptions('transport', transport, 'a transport, such as that of openTcpTransport');
+    const endpoint = endpoints.get(transport) ?? new Endpoint(transport, clock);
+    endpoints.set(transport, endpoint);
+    return endpoint;
+  }
+
+  /** @throws QuorateError with code `already-served` */
+  serve(server: RpcServer): void {
+    if (this.#server !== null && !this.#server.isClosed) {
+      const remedy = 'give all services to one server, or close the first one';
+      throw new QuorateError('already-served', `another RPC server listens on this transport; ${remedy}`);
+    }
+    this.#server = server;
+  }
+
+  addClient(client: RpcClient): void {
+    this.#clients.add(client);
+  }
+
+  /** A server that has closed goes on refusing calls, so that callers learn of it at once. */
+  async removeClient(client: RpcClient): Promise<void> {
+    this.#clients.delete(client);
+    if (this.#clients.size > 0 || this.#server !== null) return;
+    endpoints.delete(this.#transport);
+    this.#streams?.stop();
+    await this.requests.close();
+  }
+
+  /** The streams of the transport. @throws QuorateError with code `not-supported` when it has none */
+  get streams(): Streams {
+    return (this.#streams ??= new Streams(this.#transport, this.#clock));
+  }
+
+  /** Sends the output of a call that came on this transport. */
+  readonly deliver: Deliver = (output, call, context) => {
+    const caller = call.caller as RequestContext;
+    let reason: ReturnType<ChannelRequests['tryReply']>;
+    try {
+      reason = this.requests.tryReply(caller, output);
+    } catch (cause) {
+      throw notEncodable('the codec of the transport', cause);
+    }
+    if (reason === null) return null;
+    if (reason === 'cancelled') throw context.givenUp();
+    const { code, message, outcome, details } = unsent(reason, caller.run, caller.id);
+    throw new RequestError(code, message, { outcome, details });
+  };
+
+  /** The peers that are connected now. */
+  connected(): Set<NodeId> {
+    const { peers } = this.#transport.status();
+    return new Set(peers.filter(({ connected }) => connected).map(({ id }) => id));
+  }
+
+  #answer(body: unknown, context: RequestContext): unknown {
+    if (Array.isArray(body)) {
+      if (this.#server !== null) return this.#server.answerRequest(body, context, this);
+      throw new RequestError('not-served', 'this node serves no calls');
+    }
+    if ((Object(body) as Partial<typeof LEAVING>).leaving !== true)
+      throw new MalformedError('the request is not a call');
+    for (const client of this.#clients) client.serverLeaves(context.from);
+    return null;
+  }
+}

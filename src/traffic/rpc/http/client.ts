@@ -1,0 +1,256 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { Interruptible, onAbort, unlessAborted, watchLimit } from '../../../base/waiting/index.js';
+import type { Fetch } from '../../http/balanced-fetch.js';
+import {
+  checkCodecs,
+  COMMON_CODECS,
+  decodeOutput,
+  json,
+  JSON_TYPE,
+  type CallCodec,
+  type MethodCodecs,
+} from '../codecs.js';
+import { streamsInput, type Methods, type ServiceDefinition } from '../contract.js';
+import { noteCallError } from '../errors.js';
+import { formatMetadata } from '../metadata.js';
+import type { Middleware } from '../middleware.js';
+import { Negotiation } from '../negotiation.js';
+import type { OutgoingCall } from '../outgoing-call.js';
+import { serviceClient, type ServiceClient } from '../service-client.js';
+import { sendEach } from '../streams/send-each.js';
+import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
+import { callError, foreign, MAX_TIMEOUT, readError, TIMEOUT, typeOf } from './wire.js';
+
+/** What {@link httpClient} takes. */
+export interface HttpClientOptions {
+  /** Sends requests with paths, such as that of `balancedFetch({ servers })`, which finds servers and repeats. */
+  readonly fetch: Fetch;
+  /** What paths begin with: the `prefix` of the server. @defaultValue `''` */
+  readonly prefix?: string;
+  /** Around each call, the first outermost. @defaultValue none */
+  readonly middleware?: Iterable<Middleware<OutgoingCall>>;
+  /** How long a call may take, in milliseconds, unless it or its method says otherwise. @defaultValue 5000 */
+  readonly timeoutMs?: number;
+  /** How values are sent. Only MessagePack has bytes. @defaultValue `'application/json'` */
+  readonly type?: 'application/json' | 'application/msgpack';
+  /** Other ways to send them, the best first, such as `protobufCodec(root)`; `type` is for what server or method do not know. @defaultValue none */
+  readonly codecs?: Iterable<CallCodec>;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** Calls services over HTTP. Made by {@link httpClient}. */
+export interface HttpClient {
+  /** The functions of a service. Make them once, not for each call. */
+  service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M>;
+}
+
+/**
+ * A client of services that `httpHandler` serves. Idempotent methods are sent as `PUT`, by which `balancedFetch` and proxies know that they
+ * may repeat them, all others as `POST`. Streams are JSON, and those of the client need a `fetch` that can send them, as that of Node.js: others
+ * are refused with the code `not-supported`. Browsers have no answer before all was sent.
+ *
+ * @throws InvalidOptionError
+ */
+export function httpClient(options: HttpClientOptions): HttpClient {
+  const { fetch, prefix = '', type = JSON_TYPE } = checkOptions('options', options, 'an object with fetch');
+  checkOptionKeys('httpClient', options, 'fetch prefix middleware timeoutMs type codecs clock');
+  checkFunction('fetch', fetch);
+  const common = COMMON_CODECS.get(type);
+  if (common === undefined) throw new InvalidOptionError('type', type, [...COMMON_CODECS.keys()].join(' or '));
+  const clock = checkClock(options.clock);
+  const negotiation = new Negotiation(checkCodecs(options.codecs), clock);
+  const sender: Sender = { fetch, prefix, clock, negotiation, common: { type, input: common, output: common } };
+  const settings = {
+    middleware: checkList('middleware', options.middleware ?? [], 'functions'),
+    timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),
+    send: (input: unknown, call: OutgoingCall) => send(input, call, sender),
+  };
+  return { service: (definition) => serviceClient(definition, settings) };
+}
+
+/** What sends the calls of a client. */
+interface Sender {
+  readonly fetch: Fetch;
+  readonly prefix: string;
+  readonly clock: Clock;
+  readonly negotiation: Negotiation;
+  /** For what `negotiation` has no codec. */
+  readonly common: MethodCodecs & { readonly type: string };
+}
+
+async function send(input: unknown, call: OutgoingCall, sender: Sender): Promise<unknown> {
+  const { service, method, metadata, timeoutMs, signal } = call;
+  formatMetadata(metadata); // which checks it
+  const controller = new AbortController();
+  const unwatch = watchLimit(
+    { clock: sender.clock, timeoutMs, signal },
+    () => controller.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),
+    (reason) => controller.abort(reason),
+  );
+  try {
+    if (call.stream !== 'none') return await callWithStreams(input, call, sender, controller);
+    return await unlessAborted(request(input, call, sender, controller.signal), controller.signal);
+  } catch (cause) {
+    const error = callError(cause, controller.signal);
+    noteCallError(error);
+    throw error;
+  } finally {
+    unwatch();
+    if (call.stream !== 'none') controller.abort(new ClosedError('the stream'));
+  }
+}
+
+/** Sends a call in the best way that the server is known to take. */
+async function request(input: unknown, call: OutgoingCall, sender: Sender, signal: AbortSignal): Promise<unknown> {
+  const { negotiation, common } = sender;
+  const agreed = negotiation.choose('', call);
+  const { type, input: inputCodec, output: outputCodec } = agreed ?? common;
+  const accept = COMMON_CODECS.has(type) ? type : `${type}, ${JSON_TYPE}`; // for errors
+  try {
+    const body = input === undefined ? undefined : inputCodec.encode(input);
+    const response = await post(call, sender, { type, accept, body, signal });
+    if (typeOf(response) !== type) throw foreign(response);
+    return decodeOutput(outputCodec, await bytesOf(response));
+  } catch (error) {
+    if (agreed === undefined || !negotiation.isRefusal(error, '', call, agreed)) throw error;
+    return request(input, call, sender, signal);
+  }
+}
+
+/** What a request has besides the call. */
+interface Post {
+  /** The content type of the body. */
+  readonly type: string;
+  readonly accept: string;
+  readonly body: Uint8Array | ReadableStream | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Sends a call. @throws what the server answers in place of an output */
+async function post(call: OutgoingCall, { fetch, prefix }: Sender, request: Post): Promise<Response> {
+  const { service, method, metadata, timeoutMs, idempotent } = call;
+  const { type, accept, body, signal } = request;
+  const init: RequestInit & { readonly duplex?: 'half' } = {
+    method: idempotent ? 'PUT' : 'POST',
+    headers: {
+      ...metadata,
+      accept,
+      'content-type': type,
+      ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT]: String(Math.ceil(timeoutMs)) }),
+    },
+    signal,
+    ...(body !== undefined && { body: body as BodyInit }),
+    ...(body instanceof ReadableStream && { duplex: 'half' }),
+  };
+  const response = await fetch(`${prefix}/${service}/${method}`, init);
+  if (response.ok) return response;
+  const codec = COMMON_CODECS.get(typeOf(response) ?? '');
+  throw (codec && readError(codec.decode(await bytesOf(response)))) ?? foreign(response);
+}
+
+/** The whole body. */
+async function bytesOf(response: Response): Promise<Uint8Array> {
+  return new Uint8Array(await response.arrayBuffer());
+}
+
+/** The largest item that a client takes, in bytes, as over TCP. */
+const MAX_ITEM_BYTES = 8 << 20;
+
+/**
+ * Makes a call with streams. Resolves when it is over, with the output that is not streamed, if there is one.
+ *
+ * @param over - aborts the call when the stream of the client fails; is to be aborted afterwards, since the server may have answered before it had
+ * all items
+ */
+async function callWithStreams(
+  input: unknown,
+  call: OutgoingCall,
+  sender: Sender,
+  over: AbortController,
+): Promise<unknown> {
+  const { stream: kind, onItems } = call;
+  const { signal } = over;
+  const sendsItems = streamsInput(kind);
+  const body = sendsItems
+    ? linesOf(input as AsyncIterable<unknown>, over, sender.clock)
+    : input === undefined
+      ? undefined
+      : json.encode(input);
+  const response = await post(call, sender, {
+    type: sendsItems ? LINES_TYPE : JSON_TYPE,
+    accept: onItems === undefined ? JSON_TYPE : `${LINES_TYPE}, ${JSON_TYPE}`,
+    body,
+    signal,
+  });
+  if (typeOf(response) !== (onItems === undefined ? JSON_TYPE : LINES_TYPE)) throw foreign(response);
+  if (onItems === undefined) return decodeOutput(json, await bytesOf(response));
+  return new Promise<void>((resolve, reject) => {
+    onAbort(signal, () => reject(signal.reason));
+    onItems(itemsOf(response, signal, resolve, reject));
+  });
+}
+
+/** What the client streams, as a body. */
+function linesOf(
+  items: AsyncIterable<unknown> | Iterable<unknown>,
+  over: AbortController,
+  clock: Clock,
+): ReadableStream {
+  if (!canStreamBodies()) {
+    const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
+    throw new QuorateError('not-supported', `fetch of this platform cannot send a stream; ${remedy}`);
+  }
+  const sending = new Interruptible();
+  const stopped = new ClosedError('the stream');
+  const stop = (): void => sending.end(stopped);
+  const lines = new LineWriter(clock, stop);
+  onAbort(over.signal, stop);
+  sendEach(items, sending, (item) => sending.wait(() => lines.write(item))).then(
+    () => lines.end(),
+    (error: unknown) => error !== stopped && over.abort(error), // a server that has read enough still answers
+  );
+  return lines.body;
+}
+
+/** Others would send the text `[object ReadableStream]`. */
+function canStreamBodies(): boolean {
+  let isRead = false;
+  const init = {
+    method: 'POST',
+    body: new ReadableStream(),
+    get duplex() {
+      isRead = true;
+      return 'half';
+    },
+  };
+  return !new Request('http://localhost', init).headers.has('content-type') && isRead;
+}
+
+/** The items in the answer of a server. */
+async function* itemsOf(
+  response: Response,
+  signal: AbortSignal,
+  ended: () => void,
+  failed: (error: unknown) => void,
+): AsyncGenerator<unknown, void, undefined> {
+  let count = 0;
+  try {
+    for await (const line of new LineReader(response.body, MAX_ITEM_BYTES)) {
+      const { result, error, end } = Object(line) as Readonly<Record<string, unknown>>;
+      if (error !== undefined) throw readError(error) ?? foreign(response);
+      if (end === count) return ended();
+      if (end !== undefined) break;
+      count++;
+      yield result;
+    }
+    throw new QuorateError('connection-lost', 'the stream broke off', { outcome: 'unknown' });
+  } catch (cause) {
+    const error = callError(cause, signal);
+    failed(error);
+    throw error;
+  }
+}

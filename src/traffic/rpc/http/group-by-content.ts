@@ -1,0 +1,85 @@
+import { checkList, checkOptions } from '../../../base/core/options.js';
+import { headerKey, type HttpRequest } from '../../balancer/keys/http-request.js';
+
+/** A group of servers, and which requests it gets: those for which all that is given here is so. */
+export interface ContentRule<Group> {
+  /** The host without its port: `shop.example`, or `*.example` for all below it. */
+  readonly host?: string;
+  /** What the path begins with, such as `/v2/`. */
+  readonly path?: string;
+  /** Header fields by name, each with its whole value. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** The language that the client likes best of those in the rules, such as `de`, which also stands for `de-CH`. */
+  readonly language?: string;
+  /** What stands for the group, such as a `reverseProxy`, a `balancedFetch` or a client. */
+  readonly group: Group;
+}
+
+type Test = (request: HttpRequest) => boolean;
+
+/**
+ * Returns a function that finds the group of a request: that of the first rule that fits, or else the fallback. Takes requests of `fetch`
+ * and of Node.js.
+ *
+ * @throws InvalidOptionError
+ */
+export function groupByContent<Group>(
+  rules: Iterable<ContentRule<Group>>,
+  fallback: Group,
+): (request: HttpRequest) => Group {
+  const all = checkList('rules', rules, 'rules').map((rule) => checkOptions('a rule', rule));
+  const languages = all.flatMap(({ language }) => (language === undefined ? [] : [language.toLowerCase()]));
+  const tests = all.map((rule) => testsOf(rule, languages));
+  return (request) => {
+    const found = tests.findIndex((each) => each.every((test) => test(request)));
+    return found === -1 ? fallback : all[found]!.group;
+  };
+}
+
+function testsOf({ host, path, headers = {}, language }: ContentRule<unknown>, languages: readonly string[]): Test[] {
+  const tests = Object.entries(headers).map(([name, value]): Test => {
+    const field = headerKey(name);
+    return (request) => field(request) === value;
+  });
+  if (path !== undefined) tests.push((request) => pathOf(request).startsWith(path));
+  if (host !== undefined) tests.push((request) => fitsHost(host.toLowerCase(), hostOf(request)));
+  if (language !== undefined) {
+    const accepted = headerKey('accept-language');
+    tests.push((request) => bestLanguage(accepted(request) ?? '', languages) === language.toLowerCase());
+  }
+  return tests;
+}
+
+/** That of a request of Node.js is a path already, which a URL would take for a host when it begins with two slashes. */
+function pathOf({ url = '/' }: HttpRequest): string {
+  return url.startsWith('/') ? url : new URL(url).pathname;
+}
+
+const hostField = headerKey('host');
+
+function hostOf(request: HttpRequest): string {
+  const { url = '/' } = request;
+  const host = hostField(request) ?? (url.startsWith('/') ? '' : new URL(url).host);
+  return host.toLowerCase().replace(/:\d+$/, '');
+}
+
+function fitsHost(wanted: string, host: string): boolean {
+  return wanted.startsWith('*.') ? host.endsWith(wanted.slice(1)) : host === wanted;
+}
+
+/** The language of these that a field `Accept-Language` ranks highest; of equal ones that which it names first. */
+function bestLanguage(field: string, languages: readonly string[]): string | undefined {
+  const ranges = field.toLowerCase().split(',').map(rangeOf);
+  const liked = ranges.filter(({ quality }) => quality > 0).sort((a, b) => b.quality - a.quality);
+  for (const { name } of liked) {
+    const found = languages.find((language) => name === language || name.startsWith(`${language}-`));
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+function rangeOf(text: string): { readonly name: string; readonly quality: number } {
+  const [name = '', ...parameters] = text.split(';').map((part) => part.trim());
+  const quality = parameters.find((parameter) => parameter.startsWith('q='));
+  return { name, quality: quality === undefined ? 1 : Number(quality.slice(2)) || 0 };
+}

@@ -1,0 +1,215 @@
+import { readBody } from '../../../base/core/body.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import type { Codec } from '../../../base/core/codec.js';
+import { httpStatusOf, meaningOf } from '../../../base/core/error-meaning.js';
+import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter, type LogOptions } from '../../../base/core/report.js';
+import { deferred, Interruptible, withLimit } from '../../../base/waiting/index.js';
+import { isPromise } from '../../../io/driver/check-methods.js';
+import { RequestError } from '../../../io/requests/request.js';
+import type { Deliver, ServedStreams } from '../call-context.js';
+import { COMMON_CODECS, decodeValue, JSON_TYPE, unsupported } from '../codecs.js';
+import { streamsInput, streamsOutput, type StreamKind } from '../contract.js';
+import { notEncodable } from '../errors.js';
+import type { Metadata } from '../metadata.js';
+import type { Route } from '../routes.js';
+import type { RpcServer } from '../server.js';
+import { sendEach } from '../streams/send-each.js';
+import { LineReader, LINES_TYPE, LineWriter } from './lines.js';
+import { answerType, parseTimeout, TIMEOUT, toldOf, typeOf, writeError } from './wire.js';
+
+/** Options of {@link httpHandler}. */
+export interface HttpHandlerOptions extends LogOptions {
+  /** What paths begin with before the name of the service, such as `/api`. @defaultValue `''` */
+  readonly prefix?: string;
+  /** The largest body, and of a stream the largest item, in bytes. @defaultValue 8 MiB, as for messages over TCP */
+  readonly maxBodyBytes?: number;
+  /**
+   * Called when a request cannot be made into a call through no fault of the client, as when a framework has read the
+   * body. Errors of calls go to the `onError` of the server.
+   *
+   * @defaultValue `log` gets it
+   */
+  readonly onError?: ((error: unknown) => void) | undefined;
+}
+
+/**
+ * Answers calls over HTTP: `POST /service/method` with the input as JSON, MessagePack or what the option `codecs` of the server has, named by
+ * the content type. The answer is the output in the same form, or in one that the header field `accept` asks for; or `{ code, message,
+ * outcome, details }` with a status from 400 up. Header fields are the metadata, and `timeout-ms` is the time that the caller gives.
+ *
+ * Streams are lines of JSON (`application/x-ndjson`): an item each in requests, and `{"result": item}` in answers, of which the last line is
+ * `{"end": count}` or `{"error": error}`.
+ *
+ * Returns a function as `fetch` has it. With Node.js serve it by `fetchListener` of `quorate/http/node`.
+ *
+ * @throws InvalidOptionError
+ */
+export function httpHandler(
+  server: RpcServer,
+  options: HttpHandlerOptions = {},
+): (request: Request) => Promise<Response> {
+  const { prefix = '' } = checkOptions('options', options);
+  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes onError log');
+  if (prefix !== '' && !/^\/.*[^/]$/.test(prefix)) {
+    throw new InvalidOptionError('prefix', prefix, 'a path that begins with a slash and does not end with one');
+  }
+  const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
+  const report = reporter(options, 'an HTTP request could not be made into a call');
+  return async (request) => {
+    try {
+      return await answer(server, request, prefix, maxBodyBytes);
+    } catch (error) {
+      if (!isQuorateError(error) && !request.signal.aborted && meaningOf(error).kind === 'other') report(error);
+      return refuse(error, request);
+    }
+  };
+}
+
+async function answer(server: RpcServer, request: Request, prefix: string, maxBodyBytes: number): Promise<Response> {
+  const path = pathOf(request, prefix);
+  const { codecs, stream } = server.route(path);
+  const timeoutMs = parseTimeout(request.headers.get(TIMEOUT));
+  const metadata: Metadata = Object.fromEntries(request.headers);
+  const input = streamsInput(stream) ? null : await readInput(request, codecs, maxBodyBytes);
+  const { clock } = server;
+  const streams = stream === 'none' ? undefined : streamsOf(request, stream, maxBodyBytes, clock);
+  const call = { from: 'http', metadata, timeoutMs, caller: request, ...(streams && { streams }) };
+  if (streams !== undefined && streamsOutput(stream))
+    return streams.answer(server.answer(path, input, call), timeoutMs);
+  let limit: AbortSignal | undefined;
+  const deliver: Deliver = (output, _, context) => {
+    if (limit?.aborted === true || request.signal.aborted) throw context.givenUp();
+    const type = answerType(request, codecs);
+    return accept(output, type, codecs.get(type)!.output);
+  };
+  const answered = server.answerBy(deliver, path, input, call) as Response | Promise<Response>;
+  if (timeoutMs === Infinity || !isPromise(answered)) return answered;
+  const waiting = { clock, timeoutMs, signal: request.signal, what: 'the call' };
+  answered.catch(() => {}); // the server has reported it; nobody awaits it if the client has left already
+  return withLimit(waiting, (signal) => ((limit = signal), answered));
+}
+
+/** `service/method`. */
+function pathOf(request: Request, prefix: string): string {
+  const { pathname } = new URL(request.url);
+  const [, service = '', method = '', more] = pathname.startsWith(`${prefix}/`)
+    ? pathname.slice(prefix.length).split('/')
+    : [];
+  if (more !== undefined || method === '') throw new RequestError('unknown-method', 'paths are /service/method');
+  if (request.method === 'POST' || request.method === 'PUT') return `${service}/${method}`;
+  throw new RequestError('method-not-allowed', 'calls are POST requests');
+}
+
+async function readInput(request: Request, codecs: Route['codecs'], maxBytes: number): Promise<unknown> {
+  const type = typeOf(request);
+  const codec = codecs.get(type ?? JSON_TYPE)?.input;
+  if (codec === undefined) throw unsupported(type!, codecs);
+  const bytes = await readBody(request.body, maxBytes, 'send less, or raise maxBodyBytes of httpHandler');
+  // Pages of other sites can have a browser send a body without a type, and with the cookies of this one.
+  if (bytes.length > 0 && type === undefined) throw unsupported('none', codecs);
+  // A message of Protobuf may take no bytes.
+  return bytes.length === 0 && COMMON_CODECS.has(type ?? JSON_TYPE) ? null : decodeValue(codec, bytes);
+}
+
+/** @throws RequestError with code `unsupported-type` when the client is to stream, and sends another body */
+function streamsOf(request: Request, kind: StreamKind, maxItemBytes: number, clock: Clock): HttpStreams {
+  const type = typeOf(request);
+  if (streamsInput(kind) && type !== LINES_TYPE) throw unsupported(type ?? 'none', new Map([[LINES_TYPE, null]]));
+  return new HttpStreams(streamsInput(kind) ? request.body : null, maxItemBytes, clock);
+}
+
+/** The call has happened, also when its output cannot be sent. */
+function accept(output: unknown, type: string, codec: Codec): Response {
+  try {
+    const isNothing = (output === undefined || output === null) && !COMMON_CODECS.has(type);
+    return respond(200, isNothing ? new Uint8Array(0) : codec.encode(output ?? null), type);
+  } catch (cause) {
+    throw notEncodable(type, cause);
+  }
+}
+
+function refuse(error: unknown, request: Request): Response {
+  const told = toldOf(error);
+  const type = answerType(request, COMMON_CODECS);
+  const codec = COMMON_CODECS.get(type)!;
+  const bytes = writeError(told, (body) => codec.encode(body));
+  return respond(httpStatusOf(told), bytes, type);
+}
+
+function respond(status: number, body: Uint8Array, type: string): Response {
+  return new Response(body as Uint8Array<ArrayBuffer>, { status, headers: { 'content-type': type } });
+}
+
+/** How often an answer has at least an empty line: proxies often give up after a minute of silence. */
+const TOUCH_MS = 15_000;
+
+/** The streams of a call over HTTP, as a server has them: the items of the client are lines of the request, its own are lines of the answer. */
+class HttpStreams implements ServedStreams {
+  sent = 0;
+  readonly #output: LineWriter;
+  /** Resolves when the handler has begun to answer. */
+  readonly #begun = deferred();
+  readonly #input: LineReader;
+  readonly #clock: Clock;
+  readonly #sending = new Interruptible();
+  #stopTouching: Cancel | undefined;
+
+  constructor(body: Request['body'], maxItemBytes: number, clock: Clock) {
+    this.#input = new LineReader(body, maxItemBytes);
+    this.#clock = clock;
+    this.#output = new LineWriter(clock, () => this.fail(new ClosedError('the stream, whose reader has left,')));
+  }
+
+  /**
+   * The response with what the handler streams.
+   *
+   * @param answered - ends with the call
+   * @throws what the call was refused with before it began to stream; later errors are the last line
+   */
+  async answer(answered: unknown, timeoutMs: number): Promise<Response> {
+    const ended = Promise.resolve(answered);
+    ended.then(() => this.#begun.resolve(), this.#begun.reject);
+    await withLimit({ clock: this.#clock, timeoutMs, what: 'the call' }, () => this.#begun.promise);
+    ended.then(
+      () => this.#output.end({ end: this.sent }),
+      (error: unknown) => writeError(toldOf(error), (body) => this.#output.end({ error: body })),
+    );
+    return new Response(this.#output.body, { headers: { 'content-type': LINES_TYPE } });
+  }
+
+  /** Nothing to do: the request is read when its items are. */
+  accept(): void {}
+
+  async sendAll(items: AsyncIterable<unknown> | Iterable<unknown>): Promise<void> {
+    this.#begun.resolve();
+    this.#touchLater();
+    try {
+      await sendEach(items, this.#sending, (item) => this.#send(item));
+    } finally {
+      this.#stopTouching?.();
+    }
+  }
+
+  async #send(item: unknown): Promise<void> {
+    await this.#sending.wait(() => this.#output.write({ result: item ?? null }));
+    this.sent++;
+  }
+
+  #touchLater(): void {
+    this.#stopTouching = this.#clock.after(TOUCH_MS, () => {
+      this.#output.touch();
+      this.#touchLater();
+    });
+  }
+
+  fail(reason: unknown): void {
+    this.#sending.end(reason);
+    this.#input.fail(reason);
+  }
+
+  [Symbol.asyncIterator](): AsyncIterator<unknown> {
+    return this.#input[Symbol.asyncIterator]();
+  }
+}

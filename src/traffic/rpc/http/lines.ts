@@ -1,0 +1,166 @@
+import { Gathered } from '../../../base/core/body.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { MalformedError, QuorateError } from '../../../base/core/errors.js';
+import { soon } from '../../../base/waiting/index.js';
+import { json } from '../codecs.js';
+
+/** The content type of streams: a line of JSON for each item. */
+export const LINES_TYPE = 'application/x-ndjson';
+
+/** How much of a stream may wait to be read from a body, in bytes. One item may exceed it. */
+const BUFFERED_BYTES = 1 << 16;
+
+const NEWLINE = 10;
+
+/** A body of lines, written as fast as it is read. All that is written in one turn of the event loop is one piece. */
+export class LineWriter {
+  readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
+  readonly #clock: Clock;
+  readonly #waiting = new Gathered();
+  #controller!: ReadableStreamDefaultController<Uint8Array>;
+  #isOver = false;
+  #isFlushing = false;
+  #wake: () => void = () => {};
+
+  /** @param onLeft - the reader has left the body */
+  constructor(clock: Clock, onLeft: () => void) {
+    this.#clock = clock;
+    const source: UnderlyingDefaultSource<Uint8Array<ArrayBuffer>> = {
+      start: (controller) => void (this.#controller = controller),
+      pull: () => this.#flushSoon(),
+      cancel: () => {
+        this.#isOver = true;
+        this.#wake();
+        onLeft();
+      },
+    };
+    this.body = new ReadableStream(source, { highWaterMark: BUFFERED_BYTES, size: ({ length }) => length });
+  }
+
+  /** Writes a value, and waits until there is room for the next one. @throws QuorateError with code `not-encodable` */
+  async write(value: unknown): Promise<void> {
+    this.#add(lineOf(value));
+    while (this.#waiting.length >= BUFFERED_BYTES && !this.#isOver)
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+  }
+
+  /** Writes an empty line, unless something waits to be read. */
+  touch(): void {
+    if (this.#waiting.length === 0 && this.#controller.desiredSize === BUFFERED_BYTES)
+      this.#add(Uint8Array.of(NEWLINE));
+  }
+
+  /** Ends the body, after a last value if there is one. */
+  end(last?: unknown): void {
+    if (this.#isOver) return;
+    if (last !== undefined) this.#waiting.add(lineOf(last));
+    if (this.#waiting.length > 0) this.#controller.enqueue(this.#waiting.take());
+    this.#isOver = true;
+    this.#controller.close();
+  }
+
+  #add(line: Uint8Array): void {
+    if (this.#isOver) return;
+    this.#waiting.add(line);
+    this.#flushSoon();
+  }
+
+  #flushSoon(): void {
+    if (this.#isFlushing || this.#waiting.length === 0) return;
+    this.#isFlushing = true;
+    soon(this.#clock, this.#flush);
+  }
+
+  readonly #flush = (): void => {
+    this.#isFlushing = false;
+    if (this.#isOver || this.#waiting.length === 0 || this.#controller.desiredSize! <= 0) return;
+    this.#controller.enqueue(this.#waiting.take());
+    this.#wake();
+  };
+}
+
+function lineOf(value: unknown): Uint8Array {
+  const text = json.encode(value ?? null);
+  const line = new Uint8Array(text.length + 1);
+  line.set(text);
+  line[text.length] = NEWLINE;
+  return line;
+}
+
+/** The values in the lines of a body, each read when it is asked for. */
+export class LineReader implements AsyncIterable<unknown> {
+  readonly #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
+  readonly #maxBytes: number;
+  #failure: { readonly reason: unknown } | undefined;
+
+  /** @param maxBytes - how many one line may have */
+  constructor(body: ReadableStream<Uint8Array> | null, maxBytes: number) {
+    this.#reader = body?.getReader();
+    this.#maxBytes = maxBytes;
+  }
+
+  /** Ends the reading, also while it waits for a line. */
+  fail(reason: unknown): void {
+    this.#failure ??= { reason };
+    this.#cancel();
+  }
+
+  #cancel(): void {
+    void this.#reader?.cancel().catch(() => {});
+  }
+
+  /** @throws what it has failed with; MalformedError; QuorateError with code `too-large` */
+  async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void, undefined> {
+    const line = new Gathered();
+    try {
+      for (let chunk = await this.#read(); chunk !== undefined; chunk = await this.#read()) {
+        let start = 0;
+        for (let end = chunk.indexOf(NEWLINE); end !== -1; end = chunk.indexOf(NEWLINE, start)) {
+          const bytes = this.#complete(line, chunk.subarray(start, end));
+          start = end + 1;
+          if (!isBlank(bytes)) yield valueOf(bytes);
+        }
+        this.#gather(line, chunk.subarray(start));
+      }
+      const last = line.take();
+      if (!isBlank(last)) yield valueOf(last);
+    } finally {
+      this.#cancel();
+    }
+  }
+
+  /** A line with its last piece; most have only one, and need no copy. */
+  #complete(line: Gathered, piece: Uint8Array): Uint8Array {
+    if (line.length === 0 && piece.length <= this.#maxBytes) return piece;
+    this.#gather(line, piece);
+    return line.take();
+  }
+
+  #gather(line: Gathered, piece: Uint8Array): void {
+    if (line.length + piece.length > this.#maxBytes) {
+      const remedy = 'send smaller items, or for those of clients raise maxBodyBytes of httpHandler';
+      const message = `an item of the stream has more than ${this.#maxBytes} bytes; ${remedy}`;
+      throw new QuorateError('too-large', message, { outcome: 'unknown' });
+    }
+    line.add(piece);
+  }
+
+  async #read(): Promise<Uint8Array | undefined> {
+    const read = await this.#reader?.read();
+    if (this.#failure !== undefined) throw this.#failure.reason;
+    return read?.value;
+  }
+}
+
+/** Senders write empty lines so that nothing between takes a quiet stream for a dead one. */
+function isBlank(line: Uint8Array): boolean {
+  return line.length === 0 || (line.length === 1 && line[0] === 13);
+}
+
+function valueOf(line: Uint8Array): unknown {
+  try {
+    return json.decode(line);
+  } catch (cause) {
+    throw new MalformedError('a line of the stream is not JSON', { outcome: 'unknown', cause });
+  }
+}

@@ -1,0 +1,73 @@
+import { InvalidOptionError } from '../../base/core/errors.js';
+
+/**
+ * What travels beside the input of a call: short texts by lower-case names. Over HTTP they are header fields. Those whose names begin
+ * with `global-` go on to the calls that a handler makes, as `traceparent` and `tracestate` do; all others end at the server.
+ */
+export type Metadata = Record<string, string>;
+
+/** Servers behind proxies refuse more. */
+const MAX_LENGTH = 8192;
+
+const NAME = /^[a-z0-9][a-z0-9._-]*$/;
+const VALUE = /^[\x20-\x7e]*$/;
+
+/** What was written last, as names and values in turn: many calls have the same metadata. */
+let lastEntries: readonly string[] = [];
+let lastText = '';
+
+/**
+ * Metadata as one text, with a line `name:value` for each: an object of texts takes several times as long to encode and decode.
+ *
+ * @throws InvalidOptionError
+ */
+export function formatMetadata(metadata: Readonly<Metadata>): string {
+  if (isLast(metadata)) return lastText;
+  const entries = Object.entries(metadata);
+  for (const [name, value] of entries) checkEntry(name, value);
+  const text = entries.map(([name, value]) => `${name}:${value}\n`).join('');
+  if (text.length > MAX_LENGTH)
+    throw new InvalidOptionError('metadata', metadata, `${MAX_LENGTH} characters or less, not ${text.length}`);
+  lastEntries = entries.flat();
+  return (lastText = text);
+}
+
+function isLast(metadata: Readonly<Metadata>): boolean {
+  let at = 0;
+  for (const name in metadata) {
+    if (lastEntries[at] !== name || lastEntries[at + 1] !== metadata[name]) return false;
+    at += 2;
+  }
+  return at === lastEntries.length;
+}
+
+/** Each by itself: a line break in one would add metadata that the caller did not mean. */
+function checkEntry(name: string, value: string): void {
+  if (!NAME.test(name)) throw new InvalidOptionError('a name in metadata', name, 'lower-case letters, digits and -._');
+  if (VALUE.test(value)) return;
+  const allowed = 'printable ASCII text; encode other text, for instance as base64';
+  throw new InvalidOptionError(`metadata.${name}`, value, allowed);
+}
+
+/** The metadata in a text from outside. What is no line of a name and a value is left out. */
+export function parseMetadata(text: string): Metadata {
+  const metadata: Metadata = {};
+  for (const line of text.split('\n')) {
+    const colon = line.indexOf(':');
+    if (colon > 0) metadata[line.slice(0, colon)] = line.slice(colon + 1);
+  }
+  return metadata;
+}
+
+/**
+ * Adds what goes on from a call to those that its handler makes, unless it is there already. Header fields of HTTP may have what metadata
+ * may not: that is left out, or each of those calls would fail.
+ */
+export function passOn(from: Readonly<Metadata>, to: Metadata): void {
+  for (const name in from) {
+    const goesOn = name.startsWith('global-') || name === 'traceparent' || name === 'tracestate';
+    if (!goesOn || !NAME.test(name)) continue;
+    const value = String(from[name]).replaceAll('\t', ' ');
+    if (VALUE.test(value)) to[name] ??= value;
+  }
+}

@@ -1,0 +1,69 @@
+import { tell } from '../../base/core/call-listener.js';
+import { isQuorateError } from '../../base/core/errors.js';
+import { isPromise } from '../../io/driver/check-methods.js';
+import type { Metadata } from './metadata.js';
+
+/** What is known of a call on both sides. */
+export interface Call {
+  readonly service: string;
+  readonly method: string;
+  /** What travels beside the input. Middleware may change it. */
+  readonly metadata: Metadata;
+}
+
+/** Answers a call: by a value, a promise of one, or by throwing. */
+export type Handler<Context extends Call> = (input: unknown, context: Context) => unknown;
+
+/**
+ * Something around each call: takes the handler inside, and returns one that does more. In a list the first is outermost: it sees the
+ * input first, and the answer last. Servers check the input after all middleware.
+ */
+export type Middleware<Context extends Call> = (next: Handler<Context>) => Handler<Context>;
+
+/** A {@link Middleware} that servers and clients can have. */
+export type CommonMiddleware = <Context extends Call>(next: Handler<Context>) => Handler<Context>;
+
+/** The handler with all middleware around it. */
+export function compose<Context extends Call>(
+  middleware: readonly Middleware<Context>[],
+  handler: Handler<Context>,
+): Handler<Context> {
+  return middleware.reduceRight((next, around) => around(next), handler);
+}
+
+/**
+ * How a call ended.
+ *
+ * @param code - `ok`, or the code of the error that the caller got
+ * @param error - why; `undefined` for an answer, and `null` if it was `undefined` that was thrown
+ */
+export type Ended = (code: string, error: unknown) => void;
+
+/** The context of a server, which alone knows whether the output could be sent. */
+export interface Observable {
+  /** Has `ended` called when the caller has its answer. Returns false if that is past. */
+  observe(ended: Ended, isLog: boolean): boolean;
+}
+
+/**
+ * Runs a handler, and calls `ended` with what the caller got. Makes no promise where the handler makes none: that would
+ * cost more than most middleware.
+ *
+ * @param isLog - whether `ended` writes the error to a log, so that the server need not warn of it
+ */
+export function whenEnded(call: Call, run: () => unknown, ended: Ended, isLog = false): unknown {
+  if ((call as Partial<Observable>).observe?.(ended, isLog) === true) return run();
+  const answered = (): void => tell(() => ended('ok', undefined));
+  const failed = (error: unknown): void =>
+    tell(() => ended(isQuorateError(error) ? error.code : 'internal', error ?? null));
+  let result: unknown;
+  try {
+    result = run();
+  } catch (error) {
+    failed(error);
+    throw error;
+  }
+  if (isPromise(result)) result.then(answered, failed);
+  else answered();
+  return result;
+}

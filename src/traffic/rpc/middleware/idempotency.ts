@@ -1,0 +1,98 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { LinkedMap } from '../../../base/collections/linked-map.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { crc32 } from '../../../base/core/crc32.js';
+import { isQuorateError, OverloadedError } from '../../../base/core/errors.js';
+import { isPlain } from '../../../base/core/is-plain.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { RequestError } from '../../../io/requests/request.js';
+import type { CallContext } from '../call-context.js';
+import type { Middleware } from '../middleware.js';
+
+/** Options of {@link idempotencyKeys}. */
+export interface IdempotencyKeysOptions {
+  /** How long an answer is kept after the call has begun, in milliseconds. @defaultValue 86400000: a day, so that people can try again */
+  readonly ttlMs?: number;
+  /** How many answers are kept; beyond it the oldest are forgotten. @defaultValue 10000 */
+  readonly maxKeys?: number;
+  /**
+   * Whose key it is: others with the same key have calls of their own.
+   *
+   * @defaultValue the metadata `authorization`, and the node that calls
+   */
+  readonly owner?: (context: CallContext) => string;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+interface Kept {
+  readonly name: string;
+  readonly inputSum: number;
+  readonly until: number;
+  readonly answer: Promise<unknown>;
+  isOver: boolean;
+}
+
+function ownerOf({ metadata, from }: CallContext): string {
+  return `${from} ${metadata.authorization ?? ''}`;
+}
+
+/** A value with its fields in one order: clients in other languages may write them in another one each time. */
+function ordered(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(ordered);
+  if (typeof value !== 'object' || value === null || !isPlain(value)) return value;
+  const fields = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(fields.map(([name, field]) => [name, ordered(field)]));
+}
+
+/**
+ * Lets a client repeat a call without doing it twice: calls with the same metadata `idempotency-key` have one answer, also while the first is
+ * under way. A call that failed without an effect runs again. The key with another input is refused with the code `key-reused`.
+ *
+ * Answers are in the memory of this server, so a client must repeat the call there.
+ *
+ * @throws InvalidOptionError
+ */
+export function idempotencyKeys(options: IdempotencyKeysOptions = {}): Middleware<CallContext> {
+  const { owner = ownerOf } = checkOptions('options', options);
+  checkOptionKeys('idempotencyKeys', options, 'ttlMs maxKeys owner clock');
+  const ttlMs = checkNumber('ttlMs', options.ttlMs ?? 86_400_000, { min: 1, integer: false });
+  const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 10_000, { min: 1 });
+  const clock = checkClock(options.clock);
+  const codec = messagePackCodec();
+  const calls = new LinkedMap<string, Kept>();
+
+  const makeRoom = (now: number): void => {
+    for (const { name, until, isOver } of calls.values()) {
+      if (until > now && calls.size < maxKeys) break;
+      if (until <= now || isOver) calls.delete(name);
+    }
+    if (calls.size >= maxKeys) throw new OverloadedError('calls with an idempotency key', maxKeys);
+  };
+
+  return (next) => (input, context) => {
+    const key = context.metadata['idempotency-key'];
+    if (key === undefined || key === '') return next(input, context);
+    const now = clock.now();
+    const name = JSON.stringify([context.service, context.method, owner(context), key]); // texts alone could run into each other
+    const inputSum = crc32(codec.encode(ordered(input ?? null)));
+    const known = calls.get(name);
+    if (known !== undefined && known.until > now) {
+      if (known.inputSum === inputSum) return known.answer;
+      throw new RequestError('key-reused', 'the idempotency key belongs to a call with another input; use a new one');
+    }
+    makeRoom(now);
+    const answer = Promise.resolve().then(() => next(input, context));
+    const kept: Kept = { name, inputSum, until: now + ttlMs, answer, isOver: false };
+    calls.set(name, kept);
+    answer.then(
+      () => (kept.isOver = true),
+      (error: unknown) => {
+        kept.isOver = true;
+        if (isQuorateError(error) && error.outcome === 'failed') calls.delete(name);
+      },
+    );
+    return answer;
+  };
+}

@@ -1,0 +1,31 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { Policy } from '../../resilience/policy.js';
+import type { CallContext } from '../call-context.js';
+import type { Middleware } from '../middleware.js';
+
+/** Options of {@link limited}. */
+export interface LimitedOptions {
+  /** Whose call it is, for limits for each user or address. @defaultValue none: all calls share the limit */
+  readonly key?: (context: CallContext) => string;
+  /** From 0, the most important, to 7. @defaultValue 0 for all */
+  readonly priority?: (context: CallContext) => number;
+}
+
+/**
+ * Has a policy of `quorate/resilience`, such as a rate limit, run each call, or refuse it. Put limits for all before `authentication`, and
+ * those for each user behind it.
+ *
+ * @throws InvalidOptionError
+ */
+export function limited(policy: Policy, options: LimitedOptions = {}): Middleware<CallContext> {
+  const { key, priority } = checkOptions('options', options);
+  checkOptionKeys('limited', options, 'key priority');
+  if (typeof (Object(policy) as Partial<Policy>).run !== 'function') {
+    throw new InvalidOptionError('policy', policy, 'an object with run, such as a RateLimiter of quorate/resilience');
+  }
+  return (next) => (input, context) => {
+    const { signal } = context;
+    return policy.run(() => next(input, context), { signal, key: key?.(context), priority: priority?.(context) });
+  };
+}

@@ -1,0 +1,61 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkFunction, checkOptionKeys } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { checkClock } from '../../../base/core/system.js';
+import { whenEnded, type CommonMiddleware } from '../middleware.js';
+
+/** What is logged of a call. Plain data, but for the error. */
+export interface CallRecord {
+  readonly service: string;
+  readonly method: string;
+  readonly durationMs: number;
+  /** `ok`, or the code of the error that the caller got; `internal` for errors without one. */
+  readonly code: string;
+  /** The trace, when there is one. */
+  readonly traceparent?: string;
+  /** What the call was rejected with. */
+  readonly error?: unknown;
+  /** The message of `error`, which a logger of JSON would leave out. */
+  readonly message?: string;
+  /** The stack of `error`, if the code is `internal`. */
+  readonly stack?: string;
+}
+
+/** Options of {@link logging}. */
+export interface LoggingOptions {
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/**
+ * Writes a line for each call when it ends. For servers and clients. Inputs, outputs and other metadata are left out, since they may hold
+ * secrets.
+ *
+ * @param write - for instance `(record) => logger.info(record)`
+ */
+export function logging(write: (record: CallRecord) => void, options: LoggingOptions = {}): CommonMiddleware {
+  checkFunction('write', write);
+  const clock = checkClock(checkOptionKeys('logging', options, 'clock').clock);
+  return (next) => (input, call) => {
+    const start = clock.now();
+    return whenEnded(
+      call,
+      () => next(input, call),
+      (code, error) => {
+        const { service, method, metadata } = call;
+        const { traceparent } = metadata;
+        const stack = code === 'internal' && error instanceof Error ? error.stack : undefined;
+        write({
+          service,
+          method,
+          durationMs: clock.now() - start,
+          code,
+          ...(traceparent === undefined ? {} : { traceparent }),
+          ...(error === undefined ? {} : { error, message: reasonOf(error) }),
+          ...(stack === undefined ? {} : { stack }),
+        });
+      },
+      true,
+    );
+  };
+}

@@ -1,0 +1,87 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { DURATIONS_MS } from '../../../base/core/durations.js';
+import { checkOptionKeys } from '../../../base/core/options.js';
+import { checkClock } from '../../../base/core/system.js';
+import { whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
+
+/** What {@link callMetrics} counted of one method. */
+export interface MethodMetrics {
+  /** Calls that have begun and not ended. */
+  readonly running: number;
+  /** Calls that have ended. */
+  readonly calls: number;
+  /** Those of them that were rejected, by the code that the caller got. */
+  readonly errors: Readonly<Record<string, number>>;
+  /** How long all of them took together, in milliseconds. */
+  readonly totalMs: number;
+  /** How many took so long or less, for each limit of {@link DURATIONS_MS}. */
+  readonly within: readonly number[];
+}
+
+/** Codes come from servers, too. Further ones count as `other`. */
+const MAX_CODES = 64;
+
+/** Middleware that counts. Made by {@link callMetrics}. */
+export interface CallMetrics extends CommonMiddleware {
+  /** What was counted so far, by `service/method`. */
+  status(): Readonly<Record<string, MethodMetrics>>;
+}
+
+class Counts {
+  running = 0;
+  calls = 0;
+  totalMs = 0;
+  readonly errors = new Map<string, number>();
+  /** Calls by the first limit that they kept to. */
+  readonly durations = new Float64Array(DURATIONS_MS.length + 1);
+
+  add(ms: number, code: string, error: unknown): void {
+    this.running--;
+    this.calls++;
+    this.totalMs += ms;
+    let place = 0;
+    while (ms > DURATIONS_MS[place]!) place++;
+    this.durations[place]!++;
+    if (error === undefined) return;
+    const known = this.errors.has(code) || this.errors.size < MAX_CODES ? code : 'other';
+    this.errors.set(known, (this.errors.get(known) ?? 0) + 1);
+  }
+
+  snapshot(): MethodMetrics {
+    const { running, calls, totalMs } = this;
+    let sum = 0;
+    const within = DURATIONS_MS.map((_, place) => (sum += this.durations[place]!));
+    return { running, calls, totalMs, errors: Object.fromEntries(this.errors), within };
+  }
+}
+
+/**
+ * Counts calls, errors and durations of each method, for servers and clients: give it as middleware, and read `status()` when your
+ * monitoring asks.
+ */
+export function callMetrics(options: { readonly clock?: Clock } = {}): CallMetrics {
+  const clock = checkClock(checkOptionKeys('callMetrics', options, 'clock').clock);
+  const methods = new Map<string, Counts>();
+  const countsOf = ({ service, method }: Call): Counts => {
+    const name = `${service}/${method}`;
+    const counts = methods.get(name) ?? new Counts();
+    methods.set(name, counts);
+    return counts;
+  };
+  const middleware: CommonMiddleware = (next) => {
+    let counts: Counts | undefined; // each method has its own chain of handlers
+    return (input, call) => {
+      const own = (counts ??= countsOf(call));
+      const start = clock.now();
+      own.running++;
+      return whenEnded(
+        call,
+        () => next(input, call),
+        (code, error) => own.add(clock.now() - start, code, error),
+      );
+    };
+  };
+  const status = (): Readonly<Record<string, MethodMetrics>> =>
+    Object.fromEntries(Array.from(methods, ([name, counts]) => [name, counts.snapshot()]));
+  return Object.assign(middleware, { status });
+}

@@ -1,0 +1,111 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { checkClock, systemRandom } from '../../../base/core/system.js';
+import { whenEnded, type Call, type CommonMiddleware } from '../middleware.js';
+
+/** One call as a part of a trace. */
+export interface Span extends TraceContext {
+  /** `service/method`. */
+  readonly name: string;
+  /** The span of the caller; `null` for the first one of a trace. */
+  readonly parentId: string | null;
+  /** When it began, in milliseconds since the Unix epoch. */
+  readonly startMs: number;
+  readonly durationMs: number;
+  /** What the call was rejected with; `undefined` when it was answered. */
+  readonly error: unknown;
+  /** The code of the error that the caller got. Absent when the call was answered. */
+  readonly code?: string;
+  /** The message of `error`, which JSON would leave out. */
+  readonly message?: string;
+}
+
+/** Options of {@link tracing}. */
+export interface TracingOptions {
+  /** Called at the end of each call whose trace is recorded. @defaultValue none: the trace is only passed on */
+  readonly onSpan?: (span: Span) => void;
+  /** Whether a trace that begins here is recorded. @defaultValue always true */
+  readonly isSampled?: (call: Call) => boolean;
+  /** Draws the ids, uniform in [0, 1). @defaultValue `systemRandom` */
+  readonly random?: () => number;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/**
+ * Gives each call a place in a trace, by the metadata `traceparent` (W3C Trace Context). For servers and clients; calls `within` a context
+ * go on with its trace.
+ */
+export function tracing(options: TracingOptions = {}): CommonMiddleware {
+  const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);
+  checkOptionKeys('tracing', options, 'onSpan isSampled random clock');
+  const clock = checkClock(options.clock);
+  return (next) => (input, call) => {
+    const { metadata } = call;
+    const parent = parseTraceparent(metadata.traceparent);
+    if (parent === null) delete metadata.tracestate; // it belongs to what cannot be read
+    const trace: TraceContext = {
+      traceId: parent?.traceId ?? randomId(32, random),
+      spanId: randomId(16, random),
+      sampled: parent?.sampled ?? isSampled(call),
+      random: parent?.random ?? true,
+    };
+    metadata.traceparent = formatTraceparent(trace);
+    if (onSpan === undefined || !trace.sampled) return next(input, call);
+    const [start, startMs] = [clock.now(), clock.wall()];
+    const about = { ...trace, name: `${call.service}/${call.method}`, parentId: parent?.spanId ?? null, startMs };
+    return whenEnded(
+      call,
+      () => next(input, call),
+      (code, error) =>
+        onSpan({
+          ...about,
+          durationMs: clock.now() - start,
+          error,
+          ...(error !== undefined && { code, message: reasonOf(error) }),
+        }),
+    );
+  };
+}
+
+/** Where a call belongs in a trace, as the header field `traceparent` of W3C Trace Context says it. */
+export interface TraceContext {
+  /** 32 hexadecimal digits, the same for all calls of a trace. */
+  readonly traceId: string;
+  /** 16 hexadecimal digits: the call itself. */
+  readonly spanId: string;
+  /** Whether the trace is recorded. */
+  readonly sampled: boolean;
+  /** Whether the id of the trace was drawn at random. */
+  readonly random: boolean;
+}
+
+const FORM = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/;
+const ZEROS = /^0+$/;
+
+/** What a `traceparent` says; `null` when it is invalid, so that a new trace begins. */
+export function parseTraceparent(text: string | undefined): TraceContext | null {
+  const [, version, traceId = '', spanId = '', flags = '', more] = FORM.exec(text ?? '') ?? [];
+  if (version === undefined || version === 'ff' || (version === '00' && more !== undefined)) return null;
+  if (ZEROS.test(traceId) || ZEROS.test(spanId)) return null;
+  const bits = Number.parseInt(flags, 16);
+  return { traceId, spanId, sampled: (bits & 1) === 1, random: (bits & 2) === 2 };
+}
+
+/** The text form of a place in a trace. */
+export function formatTraceparent({ traceId, spanId, sampled, random }: TraceContext): string {
+  return `00-${traceId}-${spanId}-0${Number(sampled) + 2 * Number(random)}`;
+}
+
+/** So many random hexadecimal digits, a multiple of 8; never only zeros. */
+export function randomId(digits: number, random: () => number): string {
+  for (;;) {
+    let id = '';
+    while (id.length < digits)
+      id += Math.floor(random() * 2 ** 32)
+        .toString(16)
+        .padStart(8, '0');
+    if (!ZEROS.test(id)) return id;
+  }
+}

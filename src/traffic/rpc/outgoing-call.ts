@@ -1,0 +1,86 @@
+import { InvalidOptionError, TimeoutError } from '../../base/core/errors.js';
+import { checkSignal } from '../../base/waiting/index.js';
+import type { Method, StreamKind } from './contract.js';
+import { passOn, type Metadata } from './metadata.js';
+import type { Call } from './middleware.js';
+import type { Head } from './wire.js';
+
+/** Options of one call. */
+export interface CallOptions {
+  /** Gives the call up, here and on the server. It may have had an effect all the same. */
+  readonly signal?: AbortSignal | undefined;
+  /**
+   * How long the call may take with all its attempts, in milliseconds. The server learns how much is left.
+   *
+   * @defaultValue that of the method, or of the client
+   */
+  readonly timeoutMs?: number | undefined;
+  /** What travels beside the input: see {@link Metadata}. @defaultValue none */
+  readonly metadata?: Readonly<Metadata> | undefined;
+  /**
+   * The context of the handler that makes this call. The call then has at most the time that is left there, ends with it, and takes its
+   * trace and its `global-` metadata along. To let it outlive the handler give only those: `within: { metadata: context.metadata }`.
+   *
+   * @defaultValue none
+   */
+  readonly within?: Within | undefined;
+  /** What a balancer that hashes chooses the server by. @defaultValue none */
+  readonly key?: string | undefined;
+}
+
+/** What a call takes over from the one that it belongs to. */
+export interface Within {
+  readonly metadata?: Readonly<Metadata> | undefined;
+  readonly timeLeftMs?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
+const NO_OPTIONS: CallOptions = {};
+
+/** A method with its names. */
+export interface CalledMethod {
+  readonly service: string;
+  readonly name: string;
+  readonly head: Head;
+  readonly method: Method;
+}
+
+/** A call on its way out, as the middleware of a client sees it. */
+export class OutgoingCall implements Call {
+  readonly service: string;
+  readonly method: string;
+  /** @internal */
+  readonly head: Head;
+  readonly metadata: Metadata;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly key: string | undefined;
+  /** Whether it may be repeated when it may have had an effect. */
+  readonly idempotent: boolean;
+  /** Which side sends a stream. */
+  readonly stream: StreamKind;
+  /** Takes what the server streams. @internal */
+  onItems: ((items: AsyncIterable<unknown>) => void) | undefined = undefined;
+  /** Whether a server has begun with its streams, so that it cannot be repeated. @internal */
+  isTaken = false;
+
+  /** Of two signals it takes that of the options. @throws TimeoutError with outcome `failed` when no time is left; the reason of the signal; InvalidOptionError */
+  constructor({ service, name, head, method }: CalledMethod, defaultMs: number, options: CallOptions = NO_OPTIONS) {
+    const { within, metadata, key } = options;
+    this.stream = method.stream;
+    const ownMs = options.timeoutMs ?? method.timeoutMs ?? (method.stream === 'none' ? defaultMs : Infinity);
+    this.service = service;
+    this.method = name;
+    this.head = head;
+    this.metadata = { ...metadata };
+    this.timeoutMs = within?.timeLeftMs === undefined ? ownMs : Math.min(ownMs, within.timeLeftMs);
+    this.signal = checkSignal(options.signal ?? within?.signal);
+    this.key = key;
+    this.idempotent = method.idempotent;
+    if (within?.metadata !== undefined) passOn(within.metadata, this.metadata);
+    if (this.timeoutMs > 0) return;
+    if (Number.isNaN(this.timeoutMs))
+      throw new InvalidOptionError('timeoutMs', ownMs, 'a number of milliseconds, or Infinity for no limit');
+    throw new TimeoutError(`${service}/${name}`, 0, { outcome: 'failed' });
+  }
+}

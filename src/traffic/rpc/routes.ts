@@ -1,0 +1,140 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { checkOptions } from '../../base/core/options.js';
+import { onAbort } from '../../base/waiting/index.js';
+import { isPromise } from '../../io/driver/check-methods.js';
+import { RequestError } from '../../io/requests/request.js';
+import { ServedCall, type CallContext } from './call-context.js';
+import { COMMON_CODECS, type CallCodec, type MethodCodecs } from './codecs.js';
+import {
+  checkedItems,
+  checkValue,
+  isUnchecked,
+  type CheckedInputOf,
+  type Method,
+  type Methods,
+  type OutputOf,
+  type ServiceDefinition,
+  type StreamKind,
+} from './contract.js';
+import { compose, type Handler, type Middleware } from './middleware.js';
+
+/**
+ * Answers a method. Throw a `RequestError` to answer with a code of your own; its outcome `failed`, the default, says that the call had
+ * no effect. Other errors reach the caller as `internal`, without their text.
+ */
+export type MethodHandler<M extends Method> = M['stream'] extends 'none'
+  ? (input: CheckedInputOf<M>, context: CallContext) => OutputOf<M> | Promise<OutputOf<M>>
+  : StreamHandler<M>;
+
+/** The same for a method with streams: the input, the output or both are async iterables. */
+export type StreamHandler<M extends Method> = (
+  input: M['stream'] extends 'server' ? CheckedInputOf<M> : AsyncIterable<CheckedInputOf<M>>,
+  context: CallContext,
+) => M['stream'] extends 'client'
+  ? OutputOf<M> | Promise<OutputOf<M>>
+  : AsyncIterable<OutputOf<M>> | Iterable<OutputOf<M>> | Promise<AsyncIterable<OutputOf<M>> | Iterable<OutputOf<M>>>;
+
+/** A handler for each method of a service. */
+export type Handlers<M extends Methods> = { readonly [Name in keyof M]: MethodHandler<M[Name]> };
+
+/** A service with its handlers. Made by {@link implement}. */
+export interface Implementation {
+  readonly service: ServiceDefinition;
+  /** By the names of the methods. */
+  readonly handlers: Readonly<Record<string, (input: never, context: CallContext) => unknown>>;
+}
+
+/** Gives each method of a service its handler. @throws InvalidOptionError when one is missing */
+export function implement<M extends Methods>(service: ServiceDefinition<M>, handlers: Handlers<M>): Implementation {
+  checkOptions('handlers', handlers, 'an object with a function for each method');
+  for (const name of Object.keys(service.methods)) {
+    const handler: unknown = handlers[name];
+    if (typeof handler !== 'function') throw new InvalidOptionError(`handlers.${name}`, handler, 'a function');
+  }
+  return { service, handlers };
+}
+
+/** What answers the calls of a method. */
+export interface Route {
+  readonly service: string;
+  readonly method: string;
+  readonly stream: StreamKind;
+  /** With all middleware around it. */
+  readonly handler: Handler<CallContext>;
+  /** What can write its values, by content type. */
+  readonly codecs: ReadonlyMap<string, MethodCodecs>;
+}
+
+/** The routes of all methods, by `service/method`. @throws InvalidOptionError */
+export function routesOf(
+  implementations: readonly Implementation[],
+  middleware: readonly Middleware<CallContext>[],
+  codecs: readonly CallCodec[],
+): ReadonlyMap<string, Route> {
+  const routes = new Map<string, Route>();
+  for (const { service, handlers } of implementations) {
+    for (const [name, method] of Object.entries(service.methods)) {
+      const path = `${service.name}/${name}`;
+      if (routes.has(path)) throw new InvalidOptionError('services', path, 'there once');
+      const handler = compose(middleware, checked(method, handlers[name] as Handler<CallContext>));
+      const own = codecsOf(codecs, service.name, name);
+      routes.set(path, { service: service.name, method: name, stream: method.stream, handler, codecs: own });
+    }
+  }
+  return routes;
+}
+
+function codecsOf(codecs: readonly CallCodec[], service: string, method: string): Route['codecs'] {
+  const found = new Map<string, MethodCodecs>();
+  for (const codec of codecs) {
+    const own = codec.of(service, method);
+    if (own !== undefined && !found.has(codec.type)) found.set(codec.type, own);
+  }
+  for (const [type, codec] of COMMON_CODECS) if (!found.has(type)) found.set(type, { input: codec, output: codec });
+  return found;
+}
+
+/** A handler that gets only input which the schema has passed. */
+function checked(method: Method, handler: Handler<CallContext>): Handler<CallContext> {
+  const { input: schema, stream } = method;
+  if (stream !== 'none') return streaming(method, handler);
+  const begin: Handler<CallContext> = (input, context) => {
+    served(context).hasBegun = true; // from now on it may have an effect
+    return handler(input, context);
+  };
+  if (isUnchecked(schema)) return begin;
+  return (input, context) => {
+    const value = checkValue(schema, input, 'input');
+    return isPromise(value) ? value.then((later) => begin(later, context)) : begin(value, context);
+  };
+}
+
+/** The same for a method with streams: the call ends with them, also for middleware. */
+function streaming({ input: schema, stream }: Method, handler: Handler<CallContext>): Handler<CallContext> {
+  return async (input, context) => {
+    const call = served(context);
+    const { streams } = call;
+    if (streams === undefined) {
+      throw new RequestError('not-supported', 'this method sends or takes a stream, which the caller did not open');
+    }
+    const given = stream === 'server' ? await checkValue(schema, input, 'input') : checkedItems(streams, schema);
+    const { signal } = context;
+    const unwatch = onAbort(signal, () => streams.fail(signal.reason));
+    try {
+      signal.throwIfAborted();
+      call.hasBegun = true;
+      if (stream !== 'server') streams.accept();
+      const output = await handler(given, context);
+      if (stream === 'client') return output;
+      await streams.sendAll(output as AsyncIterable<unknown>);
+      return streams.sent;
+    } finally {
+      unwatch();
+    }
+  };
+}
+
+function served(context: CallContext): ServedCall {
+  if (context instanceof ServedCall) return context;
+  throw new QuorateError('invalid-middleware', 'a middleware gave on another context; it must pass on the one it got');
+}

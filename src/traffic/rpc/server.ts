@@ -1,0 +1,252 @@
+import type { Clock } from '../../base/core/clock.js';
+import { ClosedError, isQuorateError, type QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
+import { checkClock } from '../../base/core/system.js';
+import type { Transport } from '../../base/core/transport.js';
+import { deferred, waitAtMost, type Deferred } from '../../base/waiting/index.js';
+import { isPromise } from '../../io/driver/check-methods.js';
+import { RequestError } from '../../io/requests/request.js';
+import type { RequestContext } from '../../io/requests/serve.js';
+import { ServedCall, Signals, type ArrivedCall, type CallContext, type Deliver } from './call-context.js';
+import { checkCodecs, decodeValue, encodeOutput, unsupported, type CallCodec, type MethodCodecs } from './codecs.js';
+import { streamsOutput } from './contract.js';
+import { Endpoint, LEAVING } from './endpoint.js';
+import { errorOfHandler } from './errors.js';
+import type { Middleware } from './middleware.js';
+import { routesOf, type Implementation, type Route } from './routes.js';
+import { parseCall, type ParsedCall } from './wire.js';
+
+/** What {@link rpcServer} takes. */
+export interface RpcServerOptions extends LogOptions {
+  /** The services, each as `implement` returned it. */
+  readonly services: Iterable<Implementation>;
+  /** Around each call, the first outermost. @defaultValue none */
+  readonly middleware?: Iterable<Middleware<CallContext>>;
+  /** How values may be written besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
+  readonly codecs?: Iterable<CallCodec>;
+  /**
+   * Called for each error that callers get as `internal`, without its text.
+   *
+   * @defaultValue `log` gets it; without `log` and without the middleware `logging`, it is a warning of the process
+   */
+  readonly onError?: (error: unknown, context: CallContext) => void;
+  /** @defaultValue `systemClock` */
+  readonly clock?: Clock;
+}
+
+/** Options of `close` of {@link RpcServer}. */
+export interface CloseOptions {
+  /** How long calls that are under way may go on, in milliseconds. @defaultValue 10000: orchestrators often kill after 30 s */
+  readonly timeoutMs?: number;
+}
+
+/** What an {@link RpcServer} does now. */
+export interface RpcServerStatus {
+  /** Calls that have begun and not ended. */
+  readonly running: number;
+  /** `closing` once `close` was called. */
+  readonly state: 'open' | 'closing' | 'closed';
+}
+
+/** How long clients may take to learn that a server stops. */
+const NOTICE_MS = 1000;
+
+/** Above this many callers those that are gone are forgotten. */
+const MANY_CALLERS = 256;
+
+const asItIs: Deliver = (output) => output;
+
+/** Answers the calls of services: see {@link rpcServer}. */
+export class RpcServer implements AsyncDisposable {
+  readonly #routes: ReadonlyMap<string, Route>;
+  /** @internal */
+  readonly clock: Clock;
+  readonly #report: Report<[CallContext]>;
+  /** Whether errors become warnings of the process. */
+  readonly #warns: boolean;
+  readonly #signals: Signals;
+  /** Who has called, on each transport: they are told when the server stops. */
+  readonly #callers = new Map<Endpoint, Set<NodeId>>();
+  #idle: Deferred | null = null;
+  #manyCallers = MANY_CALLERS;
+  #running = 0;
+  #state: RpcServerStatus['state'] = 'open';
+  #closing: Promise<void> | null = null;
+
+  /** @throws InvalidOptionError */
+  constructor(options: RpcServerOptions) {
+    checkOptions('options', options, 'an object with services');
+    checkOptionKeys('rpcServer', options, 'services middleware codecs onError log clock');
+    const services = checkList('services', options.services, 'what implement returned');
+    this.clock = checkClock(options.clock);
+    const named = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
+    this.#report = reporter<[CallContext]>(options, 'a call failed on the server', named);
+    this.#warns = options.onError === undefined && options.log === undefined;
+    const middleware = checkList('middleware', options.middleware ?? [], 'functions');
+    this.#routes = routesOf(services, middleware, checkCodecs(options.codecs));
+    this.#signals = new Signals(this.clock);
+  }
+
+  /** What the server does now. */
+  status(): RpcServerStatus {
+    return { running: this.#running, state: this.#state };
+  }
+
+  /**
+   * Answers calls that arrive on a transport, which stays yours to close, after the server. There may be several.
+   *
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `already-served` when another server listens there
+   */
+  listen(transport: Transport): void {
+    if (this.#state !== 'open') throw new ClosedError('the RPC server');
+    const endpoint = Endpoint.of(transport, this.clock);
+    endpoint.serve(this);
+    this.#callers.set(endpoint, new Set());
+  }
+
+  /**
+   * Answers one call. For ways of your own in which calls arrive; `listen` does it for transports.
+   *
+   * @param path - `service/method`
+   * @throws what the caller is to be told, always a `QuorateError`
+   */
+  answer(path: string, input: unknown, call: ArrivedCall): unknown {
+    return this.answerBy(asItIs, path, input, call);
+  }
+
+  /** The same, with what `deliver` makes of the output. @internal */
+  answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
+    if (this.#state === 'closed') throw new RequestError('draining', 'the server stops; call another one');
+    const route = this.route(path);
+    const context = new ServedCall(route.service, route.method, call, this.#signals);
+    this.#running++;
+    let result: unknown;
+    try {
+      result = route.handler(input, context);
+      if (isPromise(result)) {
+        return result.then(
+          (output) => this.#deliver(deliver, output, call, context),
+          (error: unknown) => this.#handlerFailed(context, error),
+        );
+      }
+    } catch (error) {
+      return this.#handlerFailed(context, error);
+    }
+    return this.#deliver(deliver, result, call, context);
+  }
+
+  /** What answers the calls of a method. @throws RequestError with code `unknown-method` @internal */
+  route(path: string): Route {
+    const route = this.#routes.get(path);
+    if (route !== undefined) return route;
+    throw new RequestError('unknown-method', `the server has no method ${path.slice(0, 128)}`);
+  }
+
+  /** @internal */
+  get isClosed(): boolean {
+    return this.#state === 'closed';
+  }
+
+  /** @internal */
+  answerRequest(body: readonly unknown[], caller: RequestContext, endpoint: Endpoint): unknown {
+    const call = parseCall(body, caller);
+    const callers = this.#callers.get(endpoint);
+    if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
+    if (call.type === undefined) return this.#answerCall(endpoint.deliver, call, endpoint);
+    const { stream, codecs: all } = this.route(call.path);
+    const codecs = all.get(call.type);
+    if (codecs === undefined) throw unsupported(call.type, all);
+    const input = decodeValue(codecs.input, call.input);
+    const deliver: Deliver = (output, ...more) =>
+      endpoint.deliver(streamsOutput(stream) ? output : encodeOutput(codecs.output, output), ...more);
+    return this.#answerCall(deliver, { ...call, input }, endpoint, codecs);
+  }
+
+  #answerCall(deliver: Deliver, call: ParsedCall, endpoint: Endpoint, codecs?: MethodCodecs): unknown {
+    const { path, input, stream } = call;
+    if (stream === undefined) return this.answerBy(deliver, path, input, call);
+    const { streams: all } = endpoint;
+    const streams = all.accept(call.from, stream, codecs);
+    return Promise.resolve()
+      .then(() => this.answerBy(deliver, path, input, { ...call, streams }))
+      .finally(() => all.close(streams));
+  }
+
+  #addCaller(callers: Set<NodeId>, from: NodeId, endpoint: Endpoint): void {
+    callers.add(from);
+    if (callers.size < this.#manyCallers) return;
+    const connected = endpoint.connected();
+    for (const id of callers) if (!connected.has(id)) callers.delete(id);
+    this.#manyCallers = 2 * callers.size + MANY_CALLERS;
+  }
+
+  #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
+    let delivered: unknown;
+    try {
+      delivered = deliver(output, call, context);
+    } catch (error) {
+      return this.#fail(context, error, error as QuorateError);
+    }
+    this.#end(context, 'ok', undefined);
+    return delivered;
+  }
+
+  #handlerFailed(context: ServedCall, error: unknown): never {
+    const told = context.hasBegun ? errorOfHandler(context.causeOf(error)) : error;
+    if (isQuorateError(told) && told.code !== 'internal') return this.#fail(context, error, told);
+    const message = 'the call failed on the server; the option onError of rpcServer gets the reason';
+    const outcome = context.hasBegun ? 'unknown' : 'failed';
+    return this.#fail(context, error, new RequestError('internal', message, { outcome }));
+  }
+
+  /** @param told - what the caller gets for the error */
+  #fail(context: ServedCall, error: unknown, told: QuorateError): never {
+    this.#end(context, told.code, error ?? null);
+    if (told.code === 'internal' && !(this.#warns && context.isLogged)) this.#report(error, context);
+    throw told;
+  }
+
+  #end(context: ServedCall, code: string, error: unknown): void {
+    context.end(code, error);
+    if (--this.#running === 0) this.#idle?.resolve();
+  }
+
+  /**
+   * Stops without failing a call: tells all clients, who turn to other servers, and waits for the calls that are under way. The signals of
+   * those that take longer than `timeoutMs` abort. Close the transports afterwards. Closing twice is harmless.
+   */
+  close(options: CloseOptions = {}): Promise<void> {
+    checkOptionKeys('close', options, 'timeoutMs');
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, integer: false });
+    return (this.#closing ??= this.#close(timeoutMs));
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    this.#state = 'closing';
+    const notices = [...this.#callers].flatMap(([endpoint, callers]) =>
+      Array.from(callers, (id) => endpoint.requests.request(id, LEAVING, { timeoutMs: NOTICE_MS })),
+    );
+    await Promise.allSettled(notices); // until then they are served: what they sent before they knew arrives before their answer
+    this.#state = 'closed';
+    this.#idle = deferred();
+    if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
+    this.#signals.abortAll(new ClosedError('the RPC server', { outcome: 'unknown' }));
+  }
+
+  /** The same as {@link RpcServer.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/**
+ * A server for services: answers calls that arrive on transports, by `listen`, or over HTTP, by `httpHandler` of `quorate/rpc/http`.
+ *
+ * @throws InvalidOptionError
+ */
+export function rpcServer(options: RpcServerOptions): RpcServer {
+  return new RpcServer(options);
+}

@@ -1,0 +1,147 @@
+import type { Cancel, Clock } from '../../base/core/clock.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
+import { checkList } from '../../base/core/options.js';
+import type { Report, ReportOptions } from '../../base/core/report.js';
+import type { Transport } from '../../base/core/transport.js';
+import { MemberAddresses } from '../../io/driver/member-addresses.js';
+import { NoNodeError } from '../balancer/balancer.js';
+import {
+  followEndpoints,
+  reasonForNone,
+  skipsInvalid,
+  sourceReporter,
+} from '../balancer/endpoints/follow-endpoints.js';
+import type { Endpoint } from '../health/endpoint.js';
+import type { AnyBalancer } from './attempts.js';
+import { noteCallError } from './errors.js';
+import type { ClientSettings } from './service-client.js';
+
+/**
+ * The servers of a client: the ids of nodes that the transport can reach; a record of their addresses by id; or a source that lists them
+ * again after each change, such as `registry.endpoints('stock')`. In a source the name of a server is its address and its id.
+ */
+export type RpcServers =
+  Iterable<NodeId> | Readonly<Record<NodeId, string>> | AsyncIterable<readonly Endpoint[] | readonly string[]>;
+
+/** How long a server that said that it stops gets no calls, if there are others: longer than the rest of its life. */
+const LEAVING_MS = 15_000;
+
+/** Keeps the servers of a balancer, and tells the transport where they are. */
+export class Servers {
+  readonly #balancer: AnyBalancer;
+  readonly #addresses: MemberAddresses;
+  readonly #clock: Clock;
+  readonly #stop = new AbortController();
+  readonly #leaving = new Map<NodeId, Cancel>();
+  /** Whether there is a source, and its last list may have left no server with a weight. */
+  #mayHaveNone = false;
+  /** Whether all servers of the last list have weight 0, as those of a registry that drain. */
+  #areDraining = false;
+  /** Why the source last failed, or what was wrong with its list. */
+  #sourceError: unknown;
+
+  /** @throws InvalidOptionError */
+  constructor(
+    options: ReportOptions & { readonly servers: RpcServers; readonly transport: Transport },
+    balancer: AnyBalancer,
+    clock: Clock,
+  ) {
+    const { servers, transport } = options;
+    this.#balancer = balancer;
+    this.#addresses = new MemberAddresses(transport);
+    this.#clock = clock;
+    if (typeof servers !== 'object' || (servers as object | null) === null) {
+      throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
+    }
+    if (Symbol.asyncIterator in servers) {
+      this.#follow(servers, sourceReporter(options, servers));
+      return;
+    }
+    const isList = Symbol.iterator in servers;
+    const ids = isList ? checkList('servers', servers as Iterable<NodeId>, 'node ids') : Object.keys(servers);
+    for (const id of ids) balancer.add(checkNodeId('servers', id));
+    if (!isList)
+      for (const [id, address] of Object.entries(servers as Record<NodeId, string>)) transport.setAddress(id, address);
+  }
+
+  /** The last good list stays when the source fails. */
+  #follow(source: AsyncIterable<readonly Endpoint[] | readonly string[]>, report: Report): void {
+    const onEndpoints = (endpoints: readonly Endpoint[]): void => {
+      const ids = endpoints.map(({ node }) => node);
+      this.#addresses.add(ids.map((id) => ({ id, address: id, role: 'voter' })));
+      this.#addresses.keep(ids);
+      this.#mayHaveNone = this.#areDraining = endpoints.every(({ weight }) => weight === 0);
+    };
+    const onError = (error: unknown): void => {
+      if (this.#stop.signal.aborted) return;
+      report((this.#sourceError = error));
+      this.#mayHaveNone ||= this.#balancer.nodes.length === 0;
+    };
+    this.#mayHaveNone = true;
+    const balancer = skipsInvalid(source) ? onlyNodeIds(this.#balancer) : this.#balancer;
+    followEndpoints(balancer, source, { signal: this.#stop.signal, onEndpoints, onError }).catch(onError);
+  }
+
+  /** The same `send`, whose errors say why a source has no server for a call. Other calls get no further promise. */
+  explaining(send: ClientSettings['send']): ClientSettings['send'] {
+    if (!this.#mayHaveNone) return send; // there is no source
+    return (input, call) => {
+      const output = send(input, call);
+      return this.#mayHaveNone ? output.catch((error) => Promise.reject(this.#explain(error, call.service))) : output;
+    };
+  }
+
+  #explain(error: unknown, service: string): unknown {
+    if (!(error instanceof NoNodeError)) return error;
+    const nodes = this.#balancer.nodes.length;
+    const reason = reasonForNone(this.#sourceError);
+    if (nodes === 0 ? reason === undefined : !this.#areDraining) return error;
+    const message =
+      nodes === 0
+        ? `the service ${service} has no servers: ${reason}`
+        : `all ${nodes} servers of the service ${service} are draining or have weight 0; start another one`;
+    const explained = Object.assign(new NoNodeError(0, message), { nodes });
+    noteCallError(explained);
+    return explained;
+  }
+
+  /** A server stops soon: others get the calls. */
+  leaves(id: NodeId): void {
+    if (!this.#balancer.nodes.includes(id)) return;
+    this.#leaving.get(id)?.();
+    this.#balancer.setAvailable(id, false);
+    const cancel = this.#clock.after(LEAVING_MS, () => this.#returns(id));
+    this.#leaving.set(id, cancel);
+  }
+
+  /** There is no other server: one that has left may have been started again. */
+  readonly takeAll = (): void => {
+    for (const id of this.#leaving.keys()) this.#returns(id);
+  };
+
+  #returns(id: NodeId): void {
+    this.#leaving.get(id)?.();
+    this.#leaving.delete(id);
+    this.#balancer.setAvailable(id, true);
+  }
+
+  close(): void {
+    this.#stop.abort();
+    this.#addresses.close();
+    for (const cancel of this.#leaving.values()) cancel();
+  }
+}
+
+/** The balancer, refusing names to which no call can be sent. */
+function onlyNodeIds(balancer: AnyBalancer): Omit<AnyBalancer, 'pick' | 'pickNode'> {
+  return {
+    get nodes() {
+      return balancer.nodes;
+    },
+    add: (node, weight) => balancer.add(checkNodeId('node', node), weight),
+    remove: (node) => balancer.remove(node),
+    setAvailable: (node, available) => balancer.setAvailable(node, available),
+    stateOf: (node) => balancer.stateOf?.(node),
+  };
+}

@@ -1,0 +1,126 @@
+import { ClosedError, InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { checkSignal, withAnySignal } from '../../base/waiting/index.js';
+import { isPromise } from '../../io/driver/check-methods.js';
+import {
+  checkedItems,
+  checkValue,
+  isUnchecked,
+  streamsInput,
+  streamsOutput,
+  type CheckedOutputOf,
+  type InputOf,
+  type Method,
+  type Methods,
+  type ServiceDefinition,
+} from './contract.js';
+import { compose, type Handler, type Middleware } from './middleware.js';
+import { OutgoingCall, type CallOptions } from './outgoing-call.js';
+import { Head } from './wire.js';
+
+/** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
+export type ServiceClient<M extends Methods = Methods> = {
+  readonly [Name in keyof M]: M[Name]['stream'] extends 'none'
+    ? (input: InputOf<M[Name]>, options?: CallOptions) => Promise<CheckedOutputOf<M[Name]>>
+    : StreamCall<M[Name]>;
+};
+
+/** Calls a method with streams. What the server streams begins when it is first read, and ends when its reader leaves. */
+export type StreamCall<M extends Method> = (
+  input: M['stream'] extends 'server' ? InputOf<M> : AsyncIterable<InputOf<M>> | Iterable<InputOf<M>>,
+  options?: CallOptions,
+) => M['stream'] extends 'client' ? Promise<CheckedOutputOf<M>> : AsyncGenerator<CheckedOutputOf<M>, void, undefined>;
+
+/** What the calls of a client have in common. */
+export interface ClientSettings {
+  readonly middleware: readonly Middleware<OutgoingCall>[];
+  /** How long a call may take when neither it nor its method says so. */
+  readonly timeoutMs: number;
+  /** Has a server answer the call. */
+  readonly send: (input: unknown, call: OutgoingCall) => Promise<unknown>;
+}
+
+/** The functions by which a service is called. */
+export function serviceClient<M extends Methods>(
+  service: ServiceDefinition<M>,
+  settings: ClientSettings,
+): ServiceClient<M> {
+  const { methods } = checkOptions('service', service, 'what defineService returned');
+  const calls = Object.entries(methods).map(([name, method]) => [name, callOf(service.name, name, method, settings)]);
+  return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
+}
+
+const CALL_KEYS = 'signal timeoutMs metadata within key';
+
+type AnyCall = (input: unknown, options?: CallOptions) => unknown;
+
+function callOf(service: string, name: string, method: Method, settings: ClientSettings): AnyCall {
+  const { timeoutMs, middleware, send } = settings;
+  const { output, stream } = method;
+  const isStream = streamsOutput(stream);
+  const handler = compose(middleware, isStream ? send : checked(method, send));
+  const path = `${service}/${name}`;
+  const called = { service, name, head: new Head(path), method };
+  const begin: Begin = (input, options, onItems) => {
+    try {
+      const call = new OutgoingCall(called, timeoutMs, options);
+      if (streamsInput(stream)) checkItems(input);
+      call.onItems = onItems;
+      const result = handler(input, call);
+      return result instanceof Promise ? result : Promise.resolve(result); // middleware may have answered
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
+  if (!isStream) {
+    return (input, options) => {
+      if (options === undefined) return begin(input);
+      const hasTwo =
+        checkOptionKeys(path, options, CALL_KEYS).signal !== undefined && options.within?.signal !== undefined;
+      return hasTwo ? withBothSignals(begin, input, options) : begin(input, options);
+    };
+  }
+  return (input, options) =>
+    checkedItems(itemsOf(begin, input, checkOptionKeys(path, options, CALL_KEYS)), output, 'output');
+}
+
+type Begin = (input: unknown, options?: CallOptions, onItems?: OutgoingCall['onItems']) => Promise<unknown>;
+
+/** A call that has a signal of its own, and belongs to another one, ends with the first of them. */
+async function withBothSignals(begin: Begin, input: unknown, options: CallOptions): Promise<unknown> {
+  const signals = [checkSignal(options.signal), checkSignal(options.within?.signal)];
+  return withAnySignal(signals, (signal) => begin(input, { ...options, signal }));
+}
+
+/** What a server streams, from when it is first read. */
+async function* itemsOf(begin: Begin, input: unknown, options: CallOptions = {}): AsyncGenerator<unknown, void> {
+  const left = new AbortController();
+  let ended: Promise<unknown>;
+  const opened = new Promise<AsyncIterable<unknown>>((resolve, reject) => {
+    const signals = [checkSignal(options.signal), checkSignal(options.within?.signal), left.signal];
+    ended = withAnySignal(signals, (signal) => begin(input, { ...options, signal }, resolve));
+    ended.catch(reject);
+  });
+  try {
+    yield* await opened;
+    await ended!;
+  } finally {
+    left.abort(new ClosedError('the stream, whose reader has left,'));
+  }
+}
+
+function checkItems(items: unknown): void {
+  const isIterable =
+    typeof items === 'object' && items !== null && (Symbol.asyncIterator in items || Symbol.iterator in items);
+  if (!isIterable)
+    throw new InvalidOptionError('input', items, 'an async iterable or a list, since the method takes a stream');
+}
+
+/** Gives callers only output that the schema has passed. */
+function checked({ output: schema }: Method, send: ClientSettings['send']): Handler<OutgoingCall> {
+  if (isUnchecked(schema)) return send;
+  return async (input, call) => {
+    const value = checkValue(schema, await send(input, call), 'output');
+    return isPromise(value) ? await value : value;
+  };
+}

@@ -1,0 +1,115 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import type { Clock } from '../../../base/core/clock.js';
+import type { Codec } from '../../../base/core/codec.js';
+import { ClosedError, MalformedError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { isCount } from '../../../base/core/parsing.js';
+import { systemRandom } from '../../../base/core/system.js';
+import type { Transport } from '../../../base/core/transport.js';
+import { onAbort } from '../../../base/waiting/index.js';
+import type { RequestOptions, Requests } from '../../../io/requests/request.js';
+import type { MethodCodecs } from '../codecs.js';
+import type { OutgoingCall } from '../outgoing-call.js';
+import type { CallBody } from '../wire.js';
+import { Link, WINDOW, type LinkOptions } from './link.js';
+
+/** The channel on which the items of streams travel; the calls that they belong to are requests as all others. */
+const CHANNEL = 'rpc/streams';
+
+/** A call with streams, as a client makes it. */
+export interface StreamRequest {
+  readonly body: CallBody;
+  /** What the client streams, if it does. */
+  readonly input: unknown;
+  readonly call: OutgoingCall;
+  readonly options: RequestOptions;
+  /** What writes the items; `undefined` for MessagePack. */
+  readonly codecs: MethodCodecs | undefined;
+}
+
+/** The streams of one transport. */
+export class Streams {
+  readonly #options: LinkOptions;
+  readonly #links = new Map<number, Link>();
+  readonly stop: () => void;
+  #nextId = Math.floor(systemRandom() * 2 ** 52); // so that those of several clients differ
+
+  /** @throws QuorateError with code `not-supported` when the transport does not keep messages in order */
+  constructor(transport: Transport, clock: Clock) {
+    const channel = transport.channel(CHANNEL);
+    if (!channel.supports.ordered) {
+      throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
+    }
+    this.#options = { channel, clock, codec: messagePackCodec() };
+    this.stop = channel.listen({
+      message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
+    });
+  }
+
+  #receive(from: NodeId, message: Readonly<Record<string, unknown>>): void {
+    const link = this.#links.get(message.id as number);
+    if (link?.peer === from) link.receive(message);
+  }
+
+  /** Makes a call of a client with its streams. Resolves with the output that is not streamed, if there is one. */
+  async request(
+    requests: Requests,
+    to: NodeId,
+    { body, input, call, options, codecs }: StreamRequest,
+  ): Promise<unknown> {
+    const { onItems, stream: kind } = call;
+    const linkOptions = this.#optionsWith(codecs?.input, codecs?.output);
+    const link = this.#add(new Link(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }));
+    const over = new AbortController();
+    const unwatch = call.signal && onAbort(call.signal, () => over.abort(call.signal!.reason));
+    link.onTaken = () => {
+      if (call.isTaken) return;
+      call.isTaken = true;
+      onItems?.(link);
+      if (kind === 'server') return;
+      link.sendAll(input as AsyncIterable<unknown>).then(
+        () => link.end(),
+        (error: unknown) => over.abort(error),
+      );
+    };
+    try {
+      const whole: CallBody = [body[0], body[1], body[2], { id: link.id, window: WINDOW }];
+      const answer = await requests.request(to, whole, { ...options, signal: over.signal });
+      if (onItems === undefined) return answer;
+      link.onTaken(); // there may have been no items
+      link.endAfter(answer as number);
+      return undefined;
+    } catch (error) {
+      link.fail(error);
+      throw error;
+    } finally {
+      unwatch?.();
+      this.close(link);
+    }
+  }
+
+  /** The end of a server for the streams of a call. @throws MalformedError */
+  accept(from: NodeId, stream: unknown, codecs?: MethodCodecs): Link {
+    const { id, window } = Object(stream) as Readonly<Record<string, unknown>>;
+    if (!isCount(id) || !isCount(window) || this.#links.has(id))
+      throw new MalformedError('the stream of a call is wrong');
+    return this.#add(new Link(id, from, this.#optionsWith(codecs?.output, codecs?.input), { credit: window }));
+  }
+
+  #optionsWith(sent: Codec | undefined, received: Codec | undefined): LinkOptions {
+    if (sent === undefined || received === undefined) return this.#options;
+    const codec: Codec = { encode: (value) => sent.encode(value), decode: (bytes) => received.decode(bytes) };
+    return { ...this.#options, codec };
+  }
+
+  #add(link: Link): Link {
+    this.#links.set(link.id, link);
+    return link;
+  }
+
+  /** The call is over. */
+  close(link: Link): void {
+    this.#links.delete(link.id);
+    link.fail(new ClosedError('the stream'));
+  }
+}

@@ -1,0 +1,224 @@
+import { decode as libraryDecode, encode as libraryEncode } from '@msgpack/msgpack';
+import fc from 'fast-check';
+import { runInNewContext } from 'node:vm';
+import { describe, expect, it } from 'vitest';
+import { messagePackCodec, NotEncodableError } from '../../../src/entries/codec.js';
+import { isQuorateError, MalformedError } from '../../../src/entries/core.js';
+import { budget } from '../../budget.js';
+import { codePoint } from '../../code-point.js';
+
+const codec = messagePackCodec();
+
+/** All values of the model. Strings are well-formed Unicode. */
+const value = fc.letrec((tie) => ({
+  value: fc.oneof(
+    { depthSize: 'small', withCrossShrink: true },
+    fc.constantFrom(null, true, false),
+    fc.integer(),
+    fc.maxSafeInteger(),
+    fc.double({ noNaN: true, noDefaultInfinity: true }).map((number) => number + 0), // MessagePack integers know no -0
+    fc.string({ unit: codePoint }),
+    fc.uint8Array({ maxLength: 300 }),
+    fc.array(tie('value'), { maxLength: 20 }),
+    fc.dictionary(
+      fc.string({ unit: 'grapheme' }).filter((key) => key !== '__proto__'),
+      tie('value'),
+      { noNullPrototype: true },
+    ),
+  ),
+})).value;
+
+describe('messagePackCodec', () => {
+  it('gives back every value of the model', () => {
+    fc.assert(
+      fc.property(value, (sent) => {
+        expect(codec.decode(codec.encode(sent))).toEqual(sent);
+      }),
+      { numRuns: 500 },
+    );
+  });
+
+  it('agrees with the library on what it encodes', () => {
+    fc.assert(
+      fc.property(value, (sent) => {
+        const bytes = libraryEncode(sent);
+        expect(codec.encode(sent)).toEqual(bytes);
+        expect(codec.decode(bytes)).toEqual(libraryDecode(bytes));
+      }),
+      { numRuns: 300 },
+    );
+  });
+
+  it('agrees with the library on both sides of each size at which a form ends', () => {
+    const edges = [5, 7, 8, 15, 16, 31, 32, 53].flatMap((bits) => [-2, -1, 0, 1].map((by) => 2 ** bits + by));
+    const lengths = [0, 10, 11, 15, 16, 23, 24, 31, 32, 85, 86, 255, 256, 21_845, 21_846, 65_535, 65_536];
+    const all = [
+      ...edges.flatMap((edge) => [edge, -edge]),
+      ...lengths.flatMap((length) => [
+        'a'.repeat(length),
+        '語'.repeat(length),
+        new Uint8Array(length).fill(7),
+        Array.from({ length }, (_, i) => i),
+      ]),
+      ...budget([0, 15, 16, 17, 65_536], lengths).flatMap((length) => [
+        Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, i === 3 ? undefined : i])),
+        Object.fromEntries(Array.from({ length }, (_, i) => [`k${i}`, i])),
+      ]),
+    ];
+    const differs = (sent: unknown): boolean =>
+      Buffer.compare(messagePackCodec().encode([sent, 1]), libraryEncode([sent, 1], { ignoreUndefined: true })) !== 0;
+    expect(all.findIndex(differs)).toBe(-1);
+  });
+
+  it('agrees with the library on lone surrogates, in short and in long texts', () => {
+    const unit = fc.constantFrom('a', 'é', '語', '\ud83d', '\ude00', '\udbff', '\udc00', '\ufffd');
+    const property = fc.property(fc.string({ unit, maxLength: 60, size: 'max' }), (text) => {
+      expect(codec.encode(text)).toEqual(libraryEncode(text));
+    });
+    fc.assert(property, { numRuns: 500 });
+  });
+
+  it('agrees with the library wherever its memory has to grow', () => {
+    const fields = Object.fromEntries(Array.from({ length: 16 }, (_, i) => [`k${i}`, '語'.repeat(11)]));
+    for (let before = 1300; before < 2060; before++) {
+      const sent = [new Uint8Array(before), { ...fields, x: 0.1, y: 0.1, z: 0.1 }, 2 ** 40];
+      expect(Buffer.compare(messagePackCodec().encode(sent), libraryEncode(sent))).toBe(0);
+    }
+  });
+
+  it('encodes a value whose getter encodes another one', () => {
+    const sent = {
+      first: 'before',
+      get inner(): Uint8Array {
+        return codec.encode('inside');
+      },
+    };
+    expect(codec.decode(codec.encode(sent))).toEqual({ first: 'before', inner: libraryEncode('inside') });
+  });
+
+  it('decodes what random bytes say, or refuses them with a typed error', () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
+        try {
+          codec.decode(bytes);
+        } catch (error) {
+          expect(isQuorateError(error, 'malformed')).toBe(true);
+        }
+      }),
+      { numRuns: 5000 },
+    );
+  });
+
+  it('refuses each valid encoding that is cut short, or followed by more', () => {
+    fc.assert(
+      fc.property(value, fc.nat(), (sent, where) => {
+        const bytes = codec.encode(sent);
+        expect(() => codec.decode(bytes.subarray(0, where % bytes.length))).toThrow(MalformedError);
+        expect(() => codec.decode(new Uint8Array([...bytes, 0xc0]))).toThrow(MalformedError);
+      }),
+    );
+  });
+
+  it('encodes into memory of its own', () => {
+    const first = codec.encode({ a: 1 });
+    codec.encode({ b: 2 });
+    expect(codec.decode(first)).toEqual({ a: 1 });
+    expect(first.buffer.byteLength).toBe(first.length);
+  });
+
+  it('keeps working after a value that was huge, and after one that failed', () => {
+    expect(codec.decode(codec.encode(new Uint8Array(5 << 20)))).toHaveLength(5 << 20);
+    expect(() => codec.encode([1, { bad: Number.NaN }])).toThrow(NotEncodableError);
+    expect(() => codec.decode(Uint8Array.of(0x91, 0x81, 0xc1))).toThrow(MalformedError);
+    expect(codec.decode(codec.encode(['fine']))).toEqual(['fine']);
+  });
+
+  it('gives back texts of any length with a byte-order mark, and short ones with a lone surrogate', () => {
+    for (const text of [
+      '\ufeffshort',
+      `\ufeff${'x'.repeat(300)}`,
+      '\ud800',
+      'é\udc00日\ud800',
+      `${'x'.repeat(49)}\udfff`,
+    ]) {
+      expect(codec.decode(codec.encode([text, { [text]: text }]))).toEqual([text, { [text]: text }]);
+    }
+  });
+
+  it('decodes a key as its bytes say, whatever came before', () => {
+    const keys = ['a', 'aa', 'é', 'Ã©', 'key', 'kez', ''];
+    const again = [...keys, ...keys.toReversed(), ...keys];
+    for (const key of again) expect(codec.decode(codec.encode({ [key]: 1 }))).toEqual({ [key]: 1 });
+  });
+
+  it('tells apart more keys of one length than it remembers', () => {
+    const object = Object.fromEntries(Array.from({ length: 9000 }, (_, i) => [`key${1000 + i}`, i]));
+    expect(codec.decode(codec.encode(object))).toEqual(object);
+  });
+
+  it('takes bytes of another realm, and gives back those of this one', () => {
+    const foreign = runInNewContext('new Uint8Array([1, 2, 3])') as Uint8Array;
+    const bytes = codec.encode({ value: foreign });
+    expect(codec.decode(bytes)).toEqual({ value: Uint8Array.of(1, 2, 3) });
+    const { value } = codec.decode(Buffer.from(bytes)) as { value: object };
+    expect(Object.getPrototypeOf(value)).toBe(Uint8Array.prototype);
+  });
+
+  it('refuses to decode what is not bytes', () => {
+    expect(() => codec.decode('text' as unknown as Uint8Array)).toThrow('bytes is "text"; it must be a Uint8Array');
+  });
+
+  it('leaves out fields that are undefined', () => {
+    expect(codec.decode(codec.encode({ a: undefined, b: null }))).toEqual({ b: null });
+  });
+});
+
+describe('what cannot be encoded', () => {
+  class Point {
+    x = 1;
+  }
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+  const cases: readonly [string, unknown, string][] = [
+    ['undefined', undefined, 'the value is undefined'],
+    ['undefined in an array', { a: [1, undefined] }, 'a[1] is undefined'],
+    ['a hole in an array', { a: new Array(1) }, 'a[0] is undefined'],
+    ['NaN', Number.NaN, 'the value is NaN'],
+    ['an infinite number', { a: { b: -Infinity } }, 'a.b is -Infinity'],
+    ['a bigint', [10n], '[0] is a bigint'],
+    ['a function', { f: () => 1 }, 'f is a function'],
+    ['a symbol', [Symbol('s')], '[0] is a symbol'],
+    ['a Map', { entries: [{ data: new Map() }] }, 'entries[0].data is a Map'],
+    ['a Set', new Set(), 'is a Set'],
+    ['a Date', { at: new Date(0) }, 'at is a Date'],
+    ['an instance of a class', [new Point()], '[0] is a Point'],
+    ['a view that is no byte array', new Float64Array(1), 'is a Float64Array'],
+    ['an own key __proto__', JSON.parse('{"a":{"__proto__":1}}'), 'a.__proto__ is a key that is not allowed'],
+    ['a value that holds itself', { cycle }, 'nested too deep, or holds itself'],
+  ];
+  it.each(cases)('%s is refused with its place', (_name, bad, message) => {
+    expect(() => codec.encode(bad)).toThrow(message);
+    expect(() => codec.encode(bad)).toThrow(NotEncodableError);
+  });
+
+  it('too many values are refused on both sides', () => {
+    const small = messagePackCodec({ maxValues: 10 });
+    expect(small.decode(small.encode({ a: [1, 2, 3, 4, 5, 6, 7] }))).toEqual({ a: [1, 2, 3, 4, 5, 6, 7] });
+    expect(() => small.encode({ a: [1, 2, 3, 4, 5, 6, 7, 8] })).toThrow('holds more than 10 values');
+    expect(() => small.decode(codec.encode({ a: [1, 2, 3, 4, 5, 6, 7, 8] }))).toThrow('more than 10 values');
+  });
+
+  it('too deep nesting is refused on both sides at the same depth', () => {
+    const nest = (depth: number): unknown => (depth === 1 ? 7 : [nest(depth - 1)]);
+    const deep = messagePackCodec({ maxDepth: 65 });
+    expect(codec.decode(codec.encode(nest(64)))).toEqual(nest(64));
+    expect(() => codec.encode(nest(65))).toThrow('too deep');
+    expect(() => codec.decode(deep.encode(nest(65)))).toThrow('nested deeper than 64');
+  });
+
+  it('wrong options are refused', () => {
+    expect(() => messagePackCodec({ maxDepth: 0 })).toThrow('maxDepth is 0');
+    expect(() => messagePackCodec(null!)).toThrow('options is null');
+    expect(() => messagePackCodec({ maxValues: 0.5 })).toThrow('maxValues is 0.5');
+  });
+});

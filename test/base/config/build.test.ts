@@ -1,0 +1,266 @@
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { defaults, openConfig, secret, type ConfigValues } from '../../../src/entries/config.js';
+import type { StandardSchema } from '../../../src/entries/core.js';
+import { ChangingSource } from './changing-source.js';
+
+/** What a schema makes of settings. */
+async function read<Value>(schema: StandardSchema<unknown, Value>, ...layers: readonly ConfigValues[]): Promise<Value> {
+  const config = await openConfig({ schema, sources: layers.map((values, i) => defaults(values, `layer ${i}`)) });
+  return config.value;
+}
+
+/** Takes all, as it is. */
+const anything: StandardSchema<unknown, ConfigValues> = {
+  '~standard': { version: 1, vendor: 'test', validate: (value) => ({ value: value as ConfigValues }) },
+};
+
+/** Refuses with a message of its own. */
+function refusing(message: (value: unknown) => string, path: readonly string[] = []): StandardSchema {
+  const validate = (value: unknown) => ({ issues: [{ path, message: message(value) }] });
+  return { '~standard': { version: 1, vendor: 'test', validate } };
+}
+
+describe('JSON in a text', () => {
+  it('keeps all digits of whole numbers that are too long to be exact', async () => {
+    const schema = z.object({ ids: z.array(z.coerce.string()) });
+    const ids = '[918756876419824312, "a\\"918756876419824312", 0.5000000000000000001]';
+    expect(await read(schema, { ids })).toEqual({ ids: ['918756876419824312', 'a"918756876419824312', '0.5'] });
+  });
+});
+
+describe('traps of settings', () => {
+  it('a changed source stays below higher ones, loses what it deleted, and references follow it', async () => {
+    const low = new ChangingSource({ host: 'a', port: 1, old: true });
+    const sources = [low, defaults({ port: 2, url: 'http://${host}' })];
+    const config = await openConfig({ schema: anything, sources });
+    expect(config.value).toEqual({ host: 'a', port: 2, old: true, url: 'http://a' });
+    low.said = { host: 'b', port: 3 };
+    expect(await config.reload()).toEqual({ host: 'b', port: 2, url: 'http://b' });
+  });
+
+  it('__proto__ is refused, and constructor is a name as others are', async () => {
+    const evil = JSON.parse('{ "a": { "__proto__": { "polluted": true } } }') as ConfigValues;
+    await expect(read(anything, {}, evil)).rejects.toMatchObject({
+      problems: [{ setting: 'a.__proto__', place: 'layer 1' }],
+    });
+    const value = await read(anything, { a: 1 }, { constructor: { prototype: { polluted: true } } });
+    expect(Object.keys(value)).toEqual(['a', 'constructor']);
+    expect({}).not.toHaveProperty('polluted');
+  });
+
+  it('a schema may be a function, and answer with a thenable that is no promise', async () => {
+    const result = { issues: [{ message: 'wrong' }] };
+    const then = (resolve: (value: unknown) => void): void => resolve(result);
+    const schema = Object.assign(() => {}, { '~standard': { version: 1, vendor: 'test', validate: () => ({ then }) } });
+    await expect(read(schema as unknown as StandardSchema, {})).rejects.toThrow(/: wrong$/);
+  });
+});
+
+describe('references', () => {
+  it('stand for settings, in texts or as they are', async () => {
+    const values = {
+      a: { port: 80, tags: ['x'] },
+      url: 'http://h:${a.port}/${a.tags.0}',
+      copy: '${a}',
+      twice: '${url}!',
+    };
+    expect(await read(anything, values)).toEqual({
+      a: { port: 80, tags: ['x'] },
+      url: 'http://h:80/x',
+      copy: { port: 80, tags: ['x'] },
+      twice: 'http://h:80/x!',
+    });
+  });
+
+  it('have defaults, which may be references', async () => {
+    const values = {
+      a: '${none:1}',
+      b: '${none:}',
+      c: '${none:${a}2}',
+      d: '${none:{"x":1}}',
+      e: '${empty:3}',
+      empty: null,
+    };
+    expect(await read(anything, values)).toEqual({ a: '1', b: '', c: '12', d: '{"x":1}', e: '3', empty: null });
+  });
+
+  it('have a negative number for a default', async () => {
+    expect(await read(z.object({ a: z.number() }), { a: '${none:-1}' })).toEqual({ a: -1 });
+  });
+
+  it('can be written as text', async () => {
+    expect(await read(anything, { a: 'pa$${ss}', b: '$x $$ {y}', c: '$$${a}' })).toMatchObject({
+      a: 'pa${ss}',
+      b: '$x $$ {y}',
+    });
+  });
+
+  it.each([
+    ['a setting that is not there', { a: '${passw0rd}' }, 'a (layer 0): refers to a setting that is not there'],
+    ['a default as shells write it', { a: '${HOST:-localhost}' }, 'write ${name:default}'],
+    ['itself', { a: '${b}', b: 'x${a}' }, 'refers to itself'],
+    ['the group that it is in', { a: { b: '${a}' } }, 'refers to itself'],
+    ['nothing, without an end', { a: 'x${b' }, 'without its }'],
+    ['a group, within a text', { a: 'x${b}', b: { c: 1 } }, 'puts a group or a list into a text'],
+  ])('to %s are refused', async (_, values, message) => {
+    const refused = read(anything, values);
+    await expect(refused).rejects.toThrow(message);
+    await expect(refused).rejects.not.toThrow('passw0rd');
+  });
+
+  it('do not grow without a limit', async () => {
+    const doubled = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, `\${a${i}}\${a${i}}`]));
+    await expect(read(anything, { a0: 'xx', ...doubled })).rejects.toThrow('grows too large');
+    const lists = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i + 1}`, [`\${a${i}}`, `\${a${i}}`]]));
+    await expect(read(anything, { a0: 'xx', ...lists })).rejects.toThrow('grows too large');
+  });
+
+  it('do not follow each other without a limit', async () => {
+    const chain = (length: number): ConfigValues =>
+      Object.fromEntries(Array.from({ length }, (_, i) => [`a${length - i}`, `\${a${length - i - 1}}`]));
+    expect(await read(anything, { ...chain(100), a0: 1 })).toMatchObject({ a100: 1 });
+    await expect(read(anything, { ...chain(101), a0: 1 })).rejects.toThrow('more than 100 references');
+    await expect(read(anything, { a: `${'${x:'.repeat(10_000)}${'}'.repeat(10_000)}` })).rejects.toThrow(
+      'more than 100',
+    );
+  });
+});
+
+describe('settings as people write them', () => {
+  const schema = z.object({
+    maxSize: z.number().max(1000),
+    is_on: z.boolean().optional(),
+    hosts: z.array(z.string()).optional(),
+    country: z.string().optional(),
+    servers: z.array(z.object({ Port: z.number() })).optional(),
+    labels: z.record(z.string(), z.string()).optional(),
+  });
+
+  it.each(['maxSize', 'max_size', 'MAX_SIZE', 'max-size', 'Maxsize'])('%s is maxSize', async (name) => {
+    expect(await read(schema, { maxSize: 1 }, { [name]: 2 })).toEqual({ maxSize: 2 });
+  });
+
+  it('have the names of the schema, also without defaults, in lists, and beside free names', async () => {
+    const values = { MaxSize: 1, isOn: true, servers: [{ port: 1 }, { PORT: 2 }], labels: { App: 'a', app: 'b' } };
+    expect(await read(schema, values)).toEqual({
+      maxSize: 1,
+      is_on: true,
+      servers: [{ Port: 1 }, { Port: 2 }],
+      labels: { App: 'a', app: 'b' },
+    });
+  });
+
+  it('are refused when one is there twice', async () => {
+    await expect(read(schema, { maxSize: 1, MAX_SIZE: 2 })).rejects.toThrow('maxSize (layer 0): is there twice');
+  });
+
+  it('may have numbers, switches and lists as texts, where the schema wants no text', async () => {
+    const values = { maxSize: ' 5e2 ', isOn: 'YES', hosts: 'a, b', country: 'no' };
+    expect(await read(schema, values)).toEqual({ maxSize: 500, is_on: true, hosts: ['a', 'b'], country: 'no' });
+    expect(await read(schema, { maxSize: 1, hosts: '["a,b"]' })).toMatchObject({ hosts: ['a,b'] });
+    expect(await read(schema, { maxSize: '1', hosts: '' })).toMatchObject({ hosts: [] });
+  });
+
+  it.each([
+    ['1001', 'Too big'],
+    ['1O', 'expected number, received string'],
+    ['9007199254740993', 'expected number, received string'],
+    ['0x10', 'expected number, received string'],
+  ])('say what is wrong with the number "%s"', async (text, message) => {
+    await expect(read(schema, { maxSize: text })).rejects.toThrow(message);
+  });
+
+  it('that the schema ignores are named, since most are misspelled', async () => {
+    const sources = [
+      defaults({ maxSize: 1, labels: { a: 'b' }, servers: [{ port: 1 }] }),
+      defaults({ maxSice: 2 }, 'shop.json'),
+    ];
+    const config = await openConfig({ schema, sources });
+    expect(config.status().ignored).toEqual(['maxSice (shop.json)']);
+  });
+
+  it('that nest too deeply are refused', async () => {
+    let deep: ConfigValues = {};
+    for (let i = 0; i < 20_000; i++) deep = { a: deep };
+    await expect(read(anything, deep)).rejects.toThrow('more than 100 levels');
+  });
+});
+
+describe('errors about settings', () => {
+  it('name all problems, with fields and places', async () => {
+    const schema = z.object({ a: z.number(), b: z.object({ c: z.string(), d: z.string() }) });
+    const refused = read(schema, { a: 1, b: { c: 1 } }, { a: 'x' });
+    await expect(refused).rejects.toThrow(/a \(layer 1\): .*number.*; b\.c \(layer 0\): .*string.*; b\.d \(layer 0\)/);
+  });
+
+  it.each([
+    ['hunter2', 'a wrong text: hunter2', 'a wrong text: …'],
+    ['HUNTER2', 'not "hunter2"', 'not "…"'],
+    ['a"b\nc.*', `(was ${JSON.stringify('a"b\nc.*')})`, '(was "…")'],
+    ['a long secret that is cut off', 'not "a long secret that..."', 'not "…..."'],
+    ['me', 'some messages', 'some messages'],
+  ])('do not have the value %j, though the schema quotes it', async (value, message, shown) => {
+    await expect(
+      read(
+        refusing(() => message, ['key']),
+        { key: value },
+      ),
+    ).rejects.toMatchObject({
+      problems: [{ setting: 'key', message: shown }],
+    });
+  });
+
+  it('have no value of a group that is refused as a whole', async () => {
+    const schema = refusing((value) => JSON.stringify(value));
+    await expect(read(schema, { a: { b: 'hunter2', pin: 4711 } })).rejects.toMatchObject({
+      problems: [{ message: '{"a":{"b":"…","pin":…}}' }],
+    });
+  });
+
+  it('have no value of a list that was written as a text', async () => {
+    const schema = z.object({
+      keys: z.array(z.string().refine(() => false, { error: ({ input }) => `not ${String(input)}` })),
+    });
+    await expect(read(schema, { keys: 'hunter2,hunter3' })).rejects.toMatchObject({
+      problems: [
+        { setting: 'keys.0', message: 'not …' },
+        { setting: 'keys.1', message: 'not …' },
+      ],
+    });
+  });
+});
+
+describe('a secret', () => {
+  it('is not in texts, JSON or logs', async () => {
+    const { inspect } = await import('node:util');
+    const schema = z.object({ password: z.string().transform(secret) });
+    const config = await openConfig({ schema, sources: [defaults({ password: 'hunter2' })] });
+    const { password } = config.value;
+    expect(password.reveal()).toBe('hunter2');
+    const shown = [String(password), JSON.stringify(config.value), inspect(config, { depth: 9, showHidden: true })];
+    shown.push(inspect(config.value, { depth: 9, showHidden: true, customInspect: false }), inspect(config.value));
+    for (const text of shown) expect(text).not.toContain('hunter2');
+    expect(inspect(config.value)).toContain('[secret]');
+  });
+
+  it('does not get into other settings by a reference', async () => {
+    const hidden = z.string().transform(secret);
+    const values = { password: 'hunter2', url: 'pg://app:${password}@db' };
+    const refused = read(z.object({ password: hidden, url: z.string() }), values);
+    await expect(refused).rejects.toThrow('url (layer 0): has the secret password in it: mark it as secret, too');
+    const { url } = await read(z.object({ password: hidden, url: hidden }), values);
+    expect(url.reveal()).toBe('pg://app:hunter2@db');
+  });
+
+  it('that stays the same is no change', async () => {
+    const schema = z.object({ password: z.string().transform(secret) });
+    const source = new ChangingSource({ password: 'hunter2' });
+    const config = await openConfig({ schema, sources: [source] });
+    await config.reload();
+    expect(config.status().version).toBe(1);
+    source.said = { password: 'hunter3' };
+    await config.reload();
+    expect(config.status().version).toBe(2);
+  });
+});

@@ -1,0 +1,32 @@
+import type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../../../src/entries/config.js';
+
+/** A source that a test changes. */
+export class ChangingSource implements ConfigSource {
+  readonly name: string;
+  readonly listeners = new Set<ConfigSourceListener>();
+  /** What it says; an error when it cannot be read. */
+  said: ConfigValues | Error;
+  reads = 0;
+
+  constructor(said: ConfigValues, name = 'changing') {
+    this.said = said;
+    this.name = name;
+  }
+
+  async read(): Promise<ConfigLayer> {
+    this.reads++;
+    if (this.said instanceof Error) throw this.said;
+    return { values: this.said };
+  }
+
+  watch(listener: ConfigSourceListener): () => void {
+    this.listeners.add(listener);
+    return () => void this.listeners.delete(listener);
+  }
+
+  /** Says something else, and tells of it. */
+  change(said: ConfigValues | Error): void {
+    this.said = said;
+    for (const { changed } of this.listeners) changed();
+  }
+}

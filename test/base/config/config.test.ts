@@ -1,0 +1,240 @@
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import {
+  defaults,
+  openConfig,
+  type Config,
+  type ConfigOptions,
+  type ConfigSource,
+} from '../../../src/entries/config.js';
+import { busyClock } from '../../busy-clock.js';
+import { ChangingSource } from './changing-source.js';
+import { CountingClock } from './counting-clock.js';
+
+const schema = z.object({
+  port: z.number().max(65_535),
+  database: z.object({ host: z.string(), url: z.string().optional() }).optional(),
+});
+type Shop = z.infer<typeof schema>;
+
+interface Opened {
+  readonly config: Config<Shop>;
+  readonly clock: CountingClock;
+  readonly errors: unknown[];
+  readonly seen: Shop[];
+}
+
+async function open(
+  sources: readonly ConfigSource[],
+  options: Partial<ConfigOptions<typeof schema>> = {},
+): Promise<Opened> {
+  const clock = new CountingClock(0, 1_700_000_000_000);
+  const errors: unknown[] = [];
+  const config = await openConfig({ schema, sources, clock, onError: (error) => errors.push(error), ...options });
+  const seen: Shop[] = [];
+  config.subscribe((value) => seen.push(value));
+  return { config, clock, errors, seen };
+}
+
+describe('a config', () => {
+  it('has what the last source says of each setting', async () => {
+    const low = defaults({ port: 1, database: { host: 'a', url: 'u' } });
+    const { config } = await open([low, defaults({ port: 2 }), defaults({ database: { host: 'b' } })]);
+    expect(config.value).toEqual({ port: 2, database: { host: 'b', url: 'u' } });
+  });
+
+  it('is frozen', async () => {
+    const { config } = await open([defaults({ port: 1, database: { host: 'a' } })]);
+    expect(Object.isFrozen(config.value) && Object.isFrozen(config.value.database)).toBe(true);
+  });
+
+  it('takes a change after it has settled, and tells of it once', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock, seen } = await open([source]);
+    source.change({ port: 2 });
+    await clock.run(99);
+    expect(config.value.port).toBe(1);
+    await clock.run(101);
+    expect(config.value.port).toBe(2);
+    expect(seen).toEqual([{ port: 2 }]);
+    expect(config.status()).toMatchObject({ version: 2, changedAt: 1_700_000_000_200, error: null });
+  });
+
+  it('does not take what a source says in the middle of a change', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { clock, seen } = await open([source]);
+    source.change({ port: 2 });
+    await clock.run(150);
+    source.said = { port: 3 };
+    await clock.run(1000);
+    expect(seen).toEqual([{ port: 3 }]);
+  });
+
+  it('takes a change that comes while it reads', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock } = await open([source]);
+    const reloaded = config.reload();
+    await Promise.resolve().then(() => {});
+    source.change({ port: 2 });
+    await reloaded;
+    await clock.run(1000);
+    expect(config.value.port).toBe(2);
+  });
+
+  it('keeps the last good settings, and says once why', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock, errors, seen } = await open([source]);
+    source.change({ port: 70_000 });
+    await clock.run(1000);
+    source.change({ port: 70_000 });
+    await clock.run(1000);
+    expect(config.value.port).toBe(1);
+    expect(errors).toEqual([
+      expect.objectContaining({
+        code: 'invalid-config',
+        message: expect.stringMatching(/: port \(changing\): Too big/),
+      }),
+    ]);
+    expect(config.status()).toMatchObject({ version: 1, error: errors[0] });
+    source.change({ port: 1 });
+    await clock.run(1000);
+    expect(config.status()).toMatchObject({ version: 1, error: null });
+    expect(seen).toEqual([]);
+  });
+
+  it('keeps the last good settings while a source cannot be read', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock, errors } = await open([defaults({ port: 0 }), source]);
+    source.change(new Error('no disk'));
+    await clock.run(1000);
+    expect(config.value.port).toBe(1);
+    expect(errors).toMatchObject([{ problems: [{ place: 'changing', message: 'no disk' }] }]);
+  });
+
+  it('says at the start what is wrong, and leaves nothing behind', async () => {
+    const source = new ChangingSource({ port: 'many' });
+    const clock = new CountingClock();
+    await expect(openConfig({ schema, sources: [source], clock })).rejects.toMatchObject({
+      code: 'invalid-config',
+      problems: [{ setting: 'port', place: 'changing', message: expect.stringContaining('expected number') }],
+    });
+    expect(source.listeners.size).toBe(0);
+    expect(clock.pending.size).toBe(0);
+  });
+
+  it('gives up on a source that does not answer', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock, errors } = await open([source], { timeoutMs: 5000 });
+    source.read = () => new Promise(() => {});
+    source.change({});
+    await clock.run(10_300);
+    expect(errors).toMatchObject([{ problems: [{ place: 'changing', message: expect.stringContaining('5000 ms') }] }]);
+    expect(config.value.port).toBe(1);
+  });
+
+  it('takes an answer that came in time, though the process was too busy to read it', async () => {
+    const time = new CountingClock();
+    let arrive = (): void => {};
+    const source = new ChangingSource({ port: 1 });
+    const { config } = await open([source], { timeoutMs: 5000, clock: busyClock(time, () => arrive()) });
+    source.read = () => new Promise((resolve) => (arrive = () => resolve({ values: { port: 2 } })));
+    const reloaded = config.reload().catch(() => {});
+    await time.run(5000);
+    await reloaded;
+    expect(config.value.port).toBe(2);
+  });
+
+  it('reads sources that cannot be watched in an interval', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock } = await open([source], { refreshMs: 10_000 });
+    source.said = { port: 2 };
+    await clock.run(10_200);
+    expect(config.value.port).toBe(2);
+  });
+
+  it('takes a change of a variable that only references name', async () => {
+    let port = '1';
+    const variables = { name: 'variables', read: () => ({ values: {}, variables: { PORT: port } }) };
+    const { config, clock } = await open([defaults({ port: '${PORT}' }), variables], { refreshMs: 1000 });
+    port = '2';
+    await clock.run(2000);
+    expect(config.value.port).toBe(2);
+  });
+
+  it('has one timer at most, and none after closing', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock } = await open([source, new ChangingSource({})], { refreshMs: 10_000 });
+    for (let i = 0; i < 10; i++) source.change({ port: i });
+    expect(clock.pending.size).toBe(1);
+    await config.close();
+    await config.close();
+    expect(clock.pending.size).toBe(0);
+    expect(source.listeners.size).toBe(0);
+    await expect(config.reload()).rejects.toMatchObject({ code: 'closed' });
+    expect(config.value.port).toBe(1);
+  });
+
+  it('reloads at once when it is asked to, for all who ask', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config } = await open([source]);
+    source.said = { port: 2 };
+    const all = await Promise.all(Array.from({ length: 1000 }, () => config.reload()));
+    expect(all.every(({ port }) => port === 2)).toBe(true);
+    expect(source.reads).toBe(2);
+    source.said = { port: -1.5e9, database: 1 };
+    await expect(config.reload()).rejects.toMatchObject({ code: 'invalid-config' });
+    expect(config.value.port).toBe(2);
+  });
+});
+
+describe('a config, in rare cases', () => {
+  it('reports a second refusal, and the same one again after good settings', async () => {
+    const source = new ChangingSource({ port: 1 });
+    const { config, clock, errors } = await open([source]);
+    for (const port of [70_000, 'x', 2, 'x']) {
+      source.change({ port });
+      await clock.run(1000);
+    }
+    expect([errors.length, config.value.port, config.status().version]).toEqual([3, 2, 2]);
+  });
+
+  it('reads once more for a reload that comes while it reads', async () => {
+    const answers: ((layer: { values: { port: number } }) => void)[] = [];
+    let reads = 0;
+    const read: ConfigSource['read'] = () =>
+      reads++ === 0 ? { values: { port: 1 } } : new Promise((resolve) => answers.push(resolve));
+    const { config, clock } = await open([{ name: 'slow', read }]);
+    const reloads = [config.reload()];
+    await clock.run(0);
+    reloads.push(config.reload(), config.reload());
+    for (const port of [2, 3]) {
+      answers.shift()!({ values: { port } });
+      for (let i = 0; i < 5; i++) await clock.run(0);
+    }
+    expect([await Promise.all(reloads), reads]).toEqual([[{ port: 2 }, { port: 3 }, { port: 3 }], 3]);
+  });
+
+  it('reports nothing, and takes nothing, if it is closed while it reads', async () => {
+    let reads = 0;
+    const read: ConfigSource['read'] = () => (reads++ === 0 ? { values: { port: 1 } } : new Promise(() => {}));
+    const { config, clock, errors } = await open([{ name: 'slow', read }]);
+    const reload = config.reload().catch((error: unknown) => error);
+    await clock.run(0);
+    await config.close();
+    expect([await reload, errors, config.status().error]).toMatchObject([{ code: 'closed' }, [], null]);
+    await expect(config.reload()).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('tells a changed date from the same one', async () => {
+    let at = 0;
+    const sources = [{ name: 'dates', read: () => ({ values: { at: new Date(at) } }) }];
+    await using config = await openConfig({ schema: z.object({ at: z.date() }), sources });
+    for (at of [0, 1, 1]) await config.reload();
+    expect([config.value.at.getTime(), config.status().version]).toEqual([1, 2]);
+  });
+
+  it('lets a setting that is undefined hide no earlier one, and refuses what is not a source', async () => {
+    expect((await open([defaults({ port: 1 }), defaults({ port: undefined })])).config.value.port).toBe(1);
+    await expect(open([{ port: 1 } as never])).rejects.toThrow('sources is an object');
+  });
+});

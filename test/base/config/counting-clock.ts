@@ -1,0 +1,20 @@
+import type { Cancel } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+
+/** Counts the timers that are set. */
+export class CountingClock extends VirtualClock {
+  readonly pending = new Set<Cancel>();
+
+  override after(ms: number, callback: () => void): Cancel {
+    const stop = super.after(ms, () => {
+      this.pending.delete(cancel);
+      callback();
+    });
+    const cancel = (): void => {
+      this.pending.delete(cancel);
+      stop();
+    };
+    this.pending.add(cancel);
+    return cancel;
+  }
+}

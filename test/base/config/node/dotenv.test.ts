@@ -1,0 +1,60 @@
+import { parseEnv } from 'node:util';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { parseDotenv } from '../../../../src/base/config/node/dotenv.js';
+
+const read = (text: string): Record<string, string> =>
+  Object.fromEntries(Array.from(parseDotenv(text), ([name, variable]) => [name, variable.text]));
+
+describe('a .env file', () => {
+  it.each([
+    ['A=x#y', 'x'],
+    ['A="a\\nb"', 'a\nb'],
+    ["A='a\\nb'", 'a\\nb'],
+    ['A="a\\tb"', 'a\\tb'],
+    ['A=$B ${B}', '$B ${B}'],
+    ['export A=x', 'x'],
+    ['A = x y ', 'x y'],
+    ['A="#x" # y', '#x'],
+    ['A="x\ny"', 'x\ny'],
+    ['A=', ''],
+  ])('with %j says %j, as in Node.js', (text, value) => {
+    expect(read(text)).toEqual({ A: value });
+    expect(parseEnv(text)).toEqual({ A: value });
+  });
+
+  it.each([
+    ['A="a\\"b"', 'a text has \\"'],
+    ['A: b', 'a line has no NAME=value'],
+    ['A="b', 'a text lacks its closing "'],
+    ['A="b"c', 'something comes after the closing "'],
+  ])('with %j is refused, since programs differ', (text, message) => {
+    expect(() => read(`B=1\n${text}\nC=1`)).toThrow(message);
+  });
+
+  it('has the line of each variable', () => {
+    const lines = Array.from(parseDotenv('\n# a\nA="x\ny"\n\nB=1 # b\nC=2'), ([name, { line }]) => [name, line]);
+    expect(lines).toEqual([
+      ['A', 3],
+      ['B', 6],
+      ['C', 7],
+    ]);
+  });
+
+  it('is refused, or read as Node.js reads it', () => {
+    const part = fc.constantFrom('A', 'B', '=', ' ', '"', "'", '#', '\n', '\\n', 'x', 'export ', '$');
+    fc.assert(
+      fc.property(fc.array(part, { maxLength: 12 }), (parts) => {
+        const text = `A=${parts.join('')}\nB=1`;
+        let variables: Record<string, string>;
+        try {
+          variables = read(text);
+        } catch {
+          return;
+        }
+        expect(variables['A']).toBe(parseEnv(text)['A']); // Node.js may take a line end for a part of the next name
+      }),
+      { numRuns: 2000 },
+    );
+  });
+});

@@ -1,0 +1,135 @@
+import { describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { defaults, openConfig, type ConfigSource } from '../../../../src/entries/config.js';
+import { environment, file, flags, type EnvironmentOptions } from '../../../../src/entries/config/node.js';
+import { temporaryFiles } from './temporary-folder.js';
+
+const write = temporaryFiles();
+
+const schema = z.object({
+  port: z.number().optional(),
+  verbose: z.boolean().optional(),
+  hosts: z.array(z.string()).optional(),
+  database: z
+    .object({ maxSize: z.number().optional(), url: z.string().optional(), pool_name: z.string().optional() })
+    .optional(),
+});
+
+async function read(...sources: readonly ConfigSource[]): Promise<unknown> {
+  const config = await openConfig({ schema, sources });
+  await config.close();
+  return config.value;
+}
+
+describe('the environment', () => {
+  it('counts also where a setting has no default', async () => {
+    const variables = { SHOP_DATABASE__MAX_SIZE: '5', SHOP_DATABASE__POOL_NAME: 'p', shop_port: '80', PORT: '1' };
+    expect(await read(environment({ prefix: 'SHOP_', variables }))).toEqual({
+      port: 80,
+      database: { maxSize: 5, pool_name: 'p' },
+    });
+  });
+
+  it('has other variables by their names', async () => {
+    const variables = { DATABASE_URL: 'u', PORT: '80', HOSTS: 'x' };
+    expect(await read(environment({ names: { DATABASE_URL: 'database.url', PORT: 'port' }, variables }))).toEqual({
+      port: 80,
+      database: { url: 'u' },
+    });
+  });
+
+  describe('in Kubernetes, beside a service of the same name', () => {
+    const variables = {
+      SHOP_PORT: 'tcp://10.0.0.1:80',
+      SHOP_PORT_80_TCP: 'tcp://10.0.0.1:80',
+      SHOP_PORT_80_TCP_PROTO: 'tcp',
+      SHOP_PORT_80_TCP_PORT: '80',
+      SHOP_PORT_80_TCP_ADDR: '10.0.0.1',
+      SHOP_SERVICE_HOST: '10.0.0.1',
+      SHOP_SERVICE_PORT: '80',
+      SHOP_SERVICE_PORT_HTTP: '80',
+      SHOP_VERBOSE: 'yes',
+    };
+    const strict = z.strictObject({ port: z.number().optional(), verbose: z.boolean(), host: z.string().optional() });
+    const readStrictly = async (options: EnvironmentOptions): Promise<unknown> => {
+      await using config = await openConfig({
+        schema: strict,
+        sources: [environment({ prefix: 'SHOP_', ...options })],
+      });
+      return config.value;
+    };
+
+    it('does not take the variables of the service for settings', async () => {
+      expect(await readStrictly({ variables })).toEqual({ verbose: true });
+    });
+
+    it('has settings that another program made, and variables that are asked for', async () => {
+      const names = { SHOP_SERVICE_HOST: 'host' };
+      const given = { variables: { ...variables, SHOP_PORT: '8080' }, names };
+      expect(await readStrictly(given)).toEqual({ port: 8080, verbose: true, host: '10.0.0.1' });
+    });
+  });
+
+  it('is there for references', async () => {
+    const low = defaults({ database: { url: 'pg://${USER}@db' } });
+    expect(await read(low, environment({ variables: { USER: 'ann' } }))).toEqual({ database: { url: 'pg://ann@db' } });
+    expect(await read(defaults({ port: '${PORT:1}' }), environment({ variables: { PORT: '2' } }))).toEqual({ port: 2 });
+  });
+
+  it('is that of the process', async () => {
+    const [name, text] = Object.entries(process.env).find(([, value]) => value !== undefined && !value.includes('${'))!;
+    expect(await read(environment({ names: { [name]: 'database.url' } }))).toEqual({ database: { url: text } });
+  });
+
+  it('is refused with the name of the variable, and without its value', async () => {
+    const refused = read(environment({ prefix: 'SHOP_', variables: { SHOP_PORT: 'hunter2' } }));
+    await expect(refused).rejects.toThrow(/port \(SHOP_PORT\): .*expected number/);
+    await expect(refused).rejects.not.toThrow('hunter2');
+  });
+
+  it.each([
+    { SHOP_PORT: '1', shop_port: '2' },
+    { SHOP_DATABASE: 'x', SHOP_DATABASE__URL: 'y' },
+    { SHOP_DATABASE__URL: 'y', SHOP_DATABASE: 'x' },
+  ])('is refused when two variables exclude each other: %j', async (variables) => {
+    await expect(read(environment({ prefix: 'SHOP_', variables }))).rejects.toThrow('is set twice, or');
+  });
+
+  it('cannot change what all objects have', async () => {
+    const variables = { SHOP___PROTO____X: '1', EVIL: '1' };
+    await expect(read(environment({ prefix: 'SHOP_', names: { EVIL: '__proto__.x' }, variables }))).rejects.toThrow(
+      '__proto__ (environment): cannot be the name of a setting',
+    );
+    expect({}).not.toHaveProperty('x');
+  });
+
+  it('may be above a .env file with the same names', async () => {
+    const env = write('.env', 'SHOP_PORT=1\nSHOP_DATABASE__URL=u\nOTHER=x');
+    const sources = [file(env, { prefix: 'SHOP_' }), environment({ prefix: 'SHOP_', variables: { SHOP_PORT: '2' } })];
+    expect(await read(...sources)).toEqual({ port: 2, database: { url: 'u' } });
+  });
+});
+
+describe('flags', () => {
+  it.each([
+    [['--port', '80'], { port: 80 }],
+    [['--port=80', 'run'], { port: 80 }],
+    [['run', '--database.max-size', '-5', '--verbose'], { database: { maxSize: -5 }, verbose: true }],
+    [['--no-verbose', '--port', '1', '--', '--port', '2'], { port: 1, verbose: false }],
+    [['--hosts', 'a', '--hosts', 'b'], { hosts: ['a', 'b'] }],
+    [['--hosts', 'a'], { hosts: ['a'] }],
+    [['--database.url=a=b', '-x'], { database: { url: 'a=b' } }],
+  ])('%j are settings', async (args, value) => {
+    expect(await read(flags(args))).toEqual(value);
+  });
+
+  it('that are wrong are named', async () => {
+    await expect(read(flags(['--port', 'x']))).rejects.toThrow('port (--port): ');
+    await expect(read(flags(['--__proto__.x', '1']))).rejects.toThrow('cannot be the name of a setting');
+  });
+});
+
+it('refuses a prefix and names that are not texts', () => {
+  expect(() => environment({ prefix: 1 as never })).toThrow('prefix is 1');
+  expect(() => environment({ names: { PORT: '' } })).toThrow('names.PORT is ""');
+});

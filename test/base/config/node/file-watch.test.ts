@@ -1,0 +1,168 @@
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { z } from 'zod';
+import { FileWatch } from '../../../../src/base/config/node/file.js';
+import { openConfig, type Config } from '../../../../src/entries/config.js';
+import { file } from '../../../../src/entries/config/node.js';
+
+const schema = z.object({ port: z.number().default(0) });
+type Shop = z.infer<typeof schema>;
+
+let folder: string;
+let config: Config<Shop> | null = null;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'quorate-watch-'));
+});
+
+afterEach(async () => {
+  await config?.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+const at = (...names: readonly string[]): string => join(folder, ...names);
+const write = (path: string, port: number): void => writeFileSync(path, JSON.stringify({ port }));
+
+/** Opens a config, and resolves with what waits until it has a port. */
+async function follow(path: string): Promise<(port: number) => Promise<void>> {
+  const opened = await openConfig({ schema, sources: [file(path, { optional: true })], settleMs: 5 });
+  config = opened;
+  return (port) =>
+    new Promise((resolve) => {
+      const look = (): void => {
+        if (opened.value.port === port) resolve();
+      };
+      opened.subscribe(look);
+      look();
+    });
+}
+
+describe('23: a file is followed', () => {
+  it('when it is written again, removed and made', async () => {
+    write(at('a.json'), 1);
+    const until = await follow(at('a.json'));
+    write(at('a.json'), 2);
+    await until(2);
+    unlinkSync(at('a.json'));
+    await until(0);
+    write(at('a.json'), 3);
+    await until(3);
+  });
+
+  it('when an editor renames a new file to its name, twice', async () => {
+    write(at('a.json'), 1);
+    const until = await follow(at('a.json'));
+    for (const port of [2, 3]) {
+      write(at('a.json~'), port);
+      renameSync(at('a.json~'), at('a.json'));
+      await until(port);
+    }
+  });
+
+  it('when Kubernetes turns the link to its folder', async () => {
+    const publish = (version: string, port: number): void => {
+      mkdirSync(at(version));
+      write(at(version, 'a.json'), port);
+      symlinkSync(version, at('..new'));
+      renameSync(at('..new'), at('..data'));
+    };
+    publish('..1', 1);
+    symlinkSync(join('..data', 'a.json'), at('a.json'));
+    const until = await follow(at('a.json'));
+    publish('..2', 2);
+    await until(2);
+    rmSync(at('..1'), { recursive: true });
+    publish('..3', 3);
+    await until(3);
+  });
+
+  it('when a deployment turns a link above it', async () => {
+    for (const port of [1, 2]) {
+      mkdirSync(at(`release-${port}`, 'etc'), { recursive: true });
+      write(at(`release-${port}`, 'etc', 'a.json'), port);
+    }
+    symlinkSync('release-1', at('current'));
+    const until = await follow(at('current', 'etc', 'a.json'));
+    symlinkSync('release-2', at('next'));
+    renameSync(at('next'), at('current'));
+    await until(2);
+    write(at('release-2', 'etc', 'a.json'), 3);
+    await until(3);
+  });
+
+  it('when another folder takes the place of its own', async () => {
+    for (const port of [1, 2]) {
+      mkdirSync(at(`etc-${port}`));
+      write(at(`etc-${port}`, 'a.json'), port);
+    }
+    renameSync(at('etc-1'), at('etc'));
+    const until = await follow(at('etc', 'a.json'));
+    renameSync(at('etc'), at('old'));
+    renameSync(at('etc-2'), at('etc'));
+    await until(2);
+    write(at('etc', 'a.json'), 3);
+    await until(3);
+  });
+
+  it('when its folder is made later, and replaced', async () => {
+    const until = await follow(at('x', 'y', 'a.json'));
+    for (const port of [1, 2]) {
+      mkdirSync(at('x', 'y'), { recursive: true });
+      write(at('x', 'y', 'a.json'), port);
+      await until(port);
+      renameSync(at('x', 'y'), at(`old-${port}`));
+      await until(0);
+    }
+    expect(existsSync(at('old-2'))).toBe(true);
+  });
+});
+
+describe('a config of files', () => {
+  it('hears nothing after closing', async () => {
+    const heard: string[] = [];
+    const watches: FileWatch[] = [];
+    const told = new Promise<void>((resolve) => {
+      for (const name of ['first', 'second']) {
+        const changed = (): void => {
+          heard.push(name);
+          if (name === 'second') resolve();
+        };
+        watches.push(new FileWatch(at('a.json'), { changed, failed: () => {} }));
+      }
+    });
+    for (const watch of watches) await watch.renew();
+    watches[0]!.close();
+    write(at('a.json'), 1);
+    await told;
+    watches[1]!.close();
+    expect(heard).not.toContain('first');
+  });
+
+  it('does not keep the process alive', async () => {
+    write(at('a.json'), 1);
+    await follow(at('a.json'));
+    expect(process.getActiveResourcesInfo()).not.toContain('FSEventWrap');
+  });
+
+  it('is left alone by what else happens in the folder', async () => {
+    write(at('a.json'), 1);
+    const until = await follow(at('a.json'));
+    const first = config!.value;
+    for (let i = 0; i < 100; i++) write(at('b.json'), i);
+    write(at('a.json'), 2);
+    await until(2);
+    expect(config!.status().version).toBe(2);
+    expect(first).toEqual({ port: 1 });
+  });
+});

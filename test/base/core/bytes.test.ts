@@ -1,0 +1,38 @@
+import { runInNewContext } from 'node:vm';
+import { expect, it } from 'vitest';
+import { allocateBytes, checkBytes, copyBytes, isBytes } from '../../../src/entries/core.js';
+
+it('gives zeroed pieces of any length that do not overlap', () => {
+  const lengths = [0, 1, 64, 65, 100, 1024, 1025, 5000, 1024, 1000, 100_000];
+  const pieces = Array.from({ length: 20 }, () => lengths)
+    .flat()
+    .map(allocateBytes);
+  pieces.forEach((piece, i) => {
+    expect(piece).toHaveLength(lengths[i % lengths.length]!);
+    expect(piece.every((byte) => byte === 0)).toBe(true);
+    piece.fill(i + 1);
+  });
+  pieces.forEach((piece, i) => expect(piece.every((byte) => byte === ((i + 1) & 0xff))).toBe(true));
+});
+
+it('cuts small pieces from the same memory, and none of it is kept by a large one', () => {
+  const sizes = Array.from({ length: 200 }, () => allocateBytes(100).buffer);
+  expect(new Set(sizes).size).toBeLessThan(8);
+  expect(allocateBytes(2000).buffer.byteLength).toBe(2000);
+});
+
+it('copies bytes, also those of a Buffer, whose slice is no copy', () => {
+  const original = Buffer.from('x'.repeat(100));
+  const copy = copyBytes(original);
+  original.fill(0);
+  expect(Buffer.from(copy).toString()).toBe('x'.repeat(100));
+});
+
+it('knows bytes of another realm, and nothing else', () => {
+  expect(isBytes(runInNewContext('new Uint8Array(3)'))).toBe(true);
+  expect(isBytes(Buffer.from('abc'))).toBe(true);
+  for (const other of [runInNewContext('new Uint16Array(3)'), new DataView(new ArrayBuffer(3)), [1], 'abc', null]) {
+    expect(isBytes(other)).toBe(false);
+  }
+  expect(() => checkBytes('command', 'abc')).toThrow('command is "abc"; it must be a Uint8Array');
+});

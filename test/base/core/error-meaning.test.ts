@@ -1,0 +1,173 @@
+import { once } from 'node:events';
+import { createServer as createHttpServer, type Server } from 'node:http';
+import { createServer as createHttpsServer, get } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { ERRORS } from '../../../src/base/core/error-table.js';
+import { causesOf } from '../../../src/base/core/reason.js';
+import {
+  httpStatusOf,
+  isFinal,
+  isTemporary,
+  MalformedError,
+  meaningOf,
+  OverloadedError,
+  QuorateError,
+  TimeoutError,
+  wasNotSent,
+  type Outcome,
+} from '../../../src/entries/core.js';
+import { RefusedError } from '../../../src/traffic/resilience/policy.js';
+import { Authority } from '../../io/transport/certificates.js';
+
+const coded = (code: string, outcome: Outcome = 'failed', cause?: unknown) =>
+  new QuorateError(code, code, { outcome, cause });
+const system = (code: string, more: object = {}) => Object.assign(new Error(code), { code, ...more });
+const wrapped = (cause: unknown) => new TypeError('fetch failed', { cause });
+const words = (text: string) => text.trim().split(/\s+/);
+const refused = system('ECONNREFUSED', { syscall: 'connect', address: '127.0.0.1', port: 81 });
+const endless = new AggregateError([]);
+endless.cause = endless;
+endless.errors.push(endless);
+
+describe('the meaning of an error', () => {
+  it.each([
+    [
+      'temporary',
+      `unavailable timeout overloaded not-leader transferring replaced unreachable connection-lost not-served node-failed
+      no-node draining unknown-method rate-limited circuit-open throttled switched-off limit-unavailable`,
+    ],
+    [
+      'final',
+      `final invalid-option invalid-input not-encodable too-large transaction-aborted branch-prepared branch-ended
+      branch-lost branch-committed prepare-disabled lock-timeout row-changed undo-refused missing-table no-permission
+      transaction-over checked-too-early malformed`,
+    ],
+    [
+      'unsure',
+      `closed cancelled conflict not-held session-lost unauthorized unauthenticated internal dependency-failed store-full
+      database-unavailable commit-unknown sold-out constructor`,
+    ],
+  ])('is %s for some codes, also when they are wrapped', (duration, codes) => {
+    for (const error of words(codes).flatMap((code) => [coded(code), wrapped(wrapped(coded(code)))])) {
+      const expected = [duration === 'temporary', duration === 'final'];
+      expect([isTemporary(error), isFinal(error)], causesOf(error).at(-1)!.message).toEqual(expected);
+    }
+  });
+
+  it.each([new TypeError('x is not a function'), system('ENOENT'), 'timeout', { code: 'timeout' }, null, endless])(
+    'is neither temporary nor final, and of unknown outcome, when nobody has sorted it: %#',
+    (error) => expect(meaningOf(error)).toMatchObject({ kind: 'other', duration: 'unsure', outcome: 'unknown' }),
+  );
+
+  it('is decided by the outermost code, with its own outcome', () => {
+    expect(isTemporary(coded('dependency-failed', 'unknown', coded('overloaded')))).toBe(false);
+    expect(isTemporary(coded('sold-out', 'failed', refused))).toBe(false);
+    expect(meaningOf(coded('overloaded', 'unknown')).outcome).toBe('unknown');
+    expect(meaningOf(coded('timeout', 'failed')).outcome).toBe('failed');
+  });
+
+  it.each([
+    ['a full server', coded('overloaded'), 'server'],
+    ['a full queue of this process', new OverloadedError('the queue', 1), 'caller'],
+    ['a limit of this process', new RefusedError('rate-limited', 'too many'), 'caller'],
+    ['a limit of a server', coded('rate-limited'), 'neither'],
+    ['a lack of files here', wrapped(system('EMFILE', { syscall: 'connect' })), 'caller'],
+    ['an answer that this process cannot read', new MalformedError('no JSON'), 'server'],
+    ['a call that the server cannot read', coded('malformed'), 'caller'],
+    ['a follower', coded('not-leader'), 'neither'],
+    ['a service behind the server', coded('dependency-failed'), 'neither'],
+    ['a code of a handler', coded('sold-out'), 'neither'],
+  ])('knows whose fault %s is', (_, error, fault) => expect(meaningOf(error).fault).toBe(fault));
+
+  it.each([
+    [wrapped(refused), 'not-taken', 'failed'],
+    [wrapped(system('UND_ERR_SOCKET')), 'no-answer', 'unknown'],
+    [system('EHOSTUNREACH', { syscall: 'read' }), 'no-answer', 'unknown'],
+    [new DOMException('late', 'TimeoutError'), 'no-answer', 'unknown'],
+    [AbortSignal.abort().reason, 'stopped', 'unknown'],
+  ])('is known for errors of the platform: %#', (error, kind, outcome) => {
+    expect(meaningOf(error)).toMatchObject({ kind, outcome });
+  });
+});
+
+describe('the statuses that releases answered with', () => {
+  const statuses = (column: 'http' | 'inspection') =>
+    Object.entries(ERRORS).flatMap(([code, row]) => (row[column] === undefined ? [] : `${code}=${row[column]}`));
+
+  it('stay the same for RPC', () => {
+    const released = `invalid-input=400 malformed=400 unauthenticated=401 permission-denied=403 unknown-method=404
+      not-found=404 method-not-allowed=405 too-large=413 unsupported-type=415 rate-limited=429 internal=500
+      not-supported=501 dependency-failed=502 overloaded=503 unavailable=503 draining=503 timeout=504`;
+    expect(statuses('http').sort()).toEqual(words(released).sort());
+    const errors = [coded('too-large'), coded('sold-out'), coded('sold-out', 'unknown'), wrapped(coded('not-found'))];
+    expect(errors.map(httpStatusOf)).toEqual([413, 422, 500, 500]);
+  });
+
+  it('stay the same for an inspection', () => {
+    const released = `malformed=400 invalid-option=400 unauthorized=401 read-only=403 cross-site=403 wrong-host=403
+      not-found=404 unknown-command=404 wrong-method=405 not-json=415 overloaded=503 opening=503 timeout=504`;
+    expect(statuses('inspection').sort()).toEqual(words(released).sort());
+  });
+
+  it('stay the same for clients of etcd', () => {
+    const codes =
+      'malformed too-large duplicate-key no-such-key session-lost lease-exists store-full compacted future-revision';
+    expect(words(codes).map((code) => meaningOf(coded(code)).grpc)).toEqual([3, 3, 3, 3, 5, 9, 8, 11, 11]);
+  });
+});
+
+describe('that nothing was sent', () => {
+  it.each(
+    words(`ECONNREFUSED ENOTFOUND EAI_AGAIN EHOSTUNREACH ENETUNREACH EHOSTDOWN UND_ERR_CONNECT_TIMEOUT CONNECT_TIMEOUT
+    CERT_HAS_EXPIRED CERT_NOT_YET_VALID DEPTH_ZERO_SELF_SIGNED_CERT SELF_SIGNED_CERT_IN_CHAIN INVALID_PURPOSE
+    UNABLE_TO_VERIFY_LEAF_SIGNATURE UNABLE_TO_GET_ISSUER_CERT_LOCALLY ERR_TLS_CERT_ALTNAME_INVALID
+    ERR_TLS_HANDSHAKE_TIMEOUT ERR_SSL_WRONG_VERSION_NUMBER ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION
+    ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED ERR_SSL_TLSV1_ALERT_UNKNOWN_CA`),
+  )('follows from %s', (code) => expect(wasNotSent(wrapped(system(code)))).toBe(true));
+
+  it.each([
+    ['a reset', system('ECONNRESET')],
+    ['a late answer', system('UND_ERR_HEADERS_TIMEOUT')],
+    ['a route that was lost on an open connection', system('EHOSTUNREACH', { syscall: 'read' })],
+    ['a bad record of TLS', system('ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC')],
+    ['a timeout whose last attempt was refused', new TimeoutError('the call', 1, { cause: refused })],
+    ['several errors, of which one came later', new AggregateError([refused, system('ECONNRESET')])],
+    ['an empty list of errors', new AggregateError([])],
+    ['an error that contains itself', endless],
+  ])('does not follow from %s', (_, error) => expect(wasNotSent(wrapped(error))).toBe(false));
+
+  it('follows when all addresses of a name failed to connect, and when no server took the call', () => {
+    const all = new AggregateError([refused, system('ETIMEDOUT', { syscall: 'connect' })]);
+    expect(
+      [wrapped(all), coded('unreachable'), coded('unavailable', 'failed', refused)].map((e) => wasNotSent(e)),
+    ).toEqual([true, true, true]);
+  });
+
+  it('does not follow from an error about the target of a redirect', () => {
+    const urls = ['http://127.0.0.1:81/', 'http://localhost:81', 'http://127.0.0.1/', 'http://127.0.0.2:81/'];
+    expect(urls.map((url) => wasNotSent(wrapped(refused), url))).toEqual([true, true, false, false]);
+    const unknownHost = system('ENOTFOUND', { hostname: 'b.test' });
+    expect(['http://a.test', 'http://b.test'].map((url) => wasNotSent(unknownHost, url))).toEqual([false, true]);
+  });
+
+  it('is read from the errors of real connections', async () => {
+    const portOf = async (server: Server): Promise<number> => {
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      onTestFinished(() => void server.close());
+      return (server.address() as AddressInfo).port;
+    };
+    const { cert, key } = await (await Authority.create('a stranger')).issue('a');
+    const untrusted = await portOf(createHttpsServer({ cert, key }));
+    const plain = await portOf(createHttpServer(({ socket }) => socket.destroy()));
+    const byFetch = (url: string) => fetch(url).then(() => 'answered', wasNotSent);
+    const byHttps = async (url: string) => wasNotSent((await once(get(url), 'error'))[0]);
+    for (const port of [untrusted, plain]) {
+      expect([await byFetch(`https://127.0.0.1:${port}`), await byHttps(`https://127.0.0.1:${port}`)]).toEqual([
+        true,
+        true,
+      ]);
+    }
+    expect(await byFetch(`http://127.0.0.1:${plain}`)).toBe(false);
+  });
+});

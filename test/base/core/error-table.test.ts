@@ -1,0 +1,57 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, expectTypeOf, it } from 'vitest';
+import { errorsPage, PAGE } from '../../../scripts/errors-page.js';
+import { ERRORS } from '../../../src/base/core/error-table.js';
+import { isQuorateError, QuorateError, type ErrorCode } from '../../../src/entries/core.js';
+
+const src = new URL('../../../src/', import.meta.url);
+const sources = readdirSync(src, { recursive: true, encoding: 'utf8' })
+  .filter((file) => file.endsWith('.ts') && !/error-(table|meaning)\.ts$/.test(file))
+  .map((file) => readFileSync(new URL(file, src), 'utf8'))
+  .join('\n');
+
+/** Where the sources name a code. Codes that are computed must be in a union type, a variable `code` or a docstring. */
+const PLACES = [
+  /\bnew (?:Quorate|Request|Journal|Refused)Error\(\s*((?:[^,'`]*'[a-z-]+')+)/g,
+  /\bsuper\(\s*('[a-z-]+')/g,
+  /\bisQuorateError\([\w.]+, ('[a-z-]+')/g,
+  /\bcode: ('[a-z-]+')/g,
+  /\bconst code = (?!isQuorateError)([^;]+);/g,
+  /\btype (?:\w+Code|SessionRefusal) =([^;]+);/g,
+  /\bthrow refusal\(\s*('[a-z-]+')/g,
+  /\brefuse\((?:\d+|from, run, id), ('[a-z-]+')/g,
+  /\b[Cc]ode (`[a-z-]+`)/g,
+];
+
+/** `invalid-output` is put together from two words, and only handlers of users throw `permission-denied`. */
+const UNNAMED = ['invalid-input', 'invalid-output', 'permission-denied'];
+
+it('has a row for every code that the sources can throw', () => {
+  const places = PLACES.flatMap((place) => [...sources.matchAll(place)].map(([, text]) => text!));
+  const codes = new Set(places.flatMap((text) => text.match(/(?<!== ['`])(?<=['`])[a-z-]+(?=['`])/g) ?? []));
+  expect(codes.size).toBeGreaterThan(200);
+  expect([...codes].filter((code) => !Object.hasOwn(ERRORS, code))).toEqual([]);
+});
+
+it('has no row that the sources do not use', () => {
+  const named = new Set([...UNNAMED, ...sources.match(/(?<=')[a-z-]+(?=')/g)!]);
+  const unused = Object.keys(ERRORS).filter((code) => !named.has(code));
+  expect(unused).toEqual([]);
+});
+
+it('is what the guide shows, with a meaning for every code', async () => {
+  const page = readFileSync(PAGE, 'utf8');
+  expect(page === (await errorsPage()), 'run npm run docs:errors').toBe(true);
+  expect(Object.keys(ERRORS).filter((code) => !page.includes(`| \`${code}\` `))).toEqual([]);
+});
+
+it('offers its codes to an editor, and leaves room for any other', () => {
+  class SoldOutError extends QuorateError {
+    declare readonly code: 'sold-out';
+  }
+  const code: string = 'sold-out';
+  expect(isQuorateError(new SoldOutError(code, 'no seat is left'), code)).toBe(true);
+  expectTypeOf<Extract<QuorateError['code'], 'timeout'>>().toEqualTypeOf<'timeout'>();
+  expectTypeOf<Extract<Parameters<typeof isQuorateError>[1], 'timeout'>>().toEqualTypeOf<'timeout'>();
+  expectTypeOf<'sold-out'>().not.toExtend<ErrorCode>();
+});

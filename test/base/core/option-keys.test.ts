@@ -1,0 +1,82 @@
+import { describe, expect, it, vi } from 'vitest';
+import { checkOptionKeys, nearest, pickOptions } from '../../../src/base/core/options.js';
+import { checkOptionNames } from '../../../src/entries/core.js';
+import { catchWarnings } from '../../warnings.js';
+
+const KEYS = `id ttlMs timeoutMs callTimeoutMs weight
+  secret tls token keys log`;
+const check = (options: object): unknown => checkOptionKeys('open', options, KEYS as never);
+
+it.each([
+  ['weigth', 'weight'],
+  ['wieght', 'weight'],
+  ['Weight', 'weight'],
+  ['waigt', 'weight'],
+  ['timeout', 'timeoutMs'],
+  ['timeout_ms', 'timeoutMs'],
+  ['callTimeout', 'callTimeoutMs'],
+  ['ttl', 'ttlMs'],
+  ['logger', 'log'],
+  ['colour', undefined],
+  ['constructor', undefined],
+  ['x', undefined],
+])('the nearest name to %s is %s', (name, meant) => {
+  expect(nearest(name, KEYS.split(/\s+/))).toBe(meant);
+});
+
+describe('checkOptionKeys', () => {
+  it('warns once, with the nearest name and without the value', () => {
+    const warnings = catchWarnings();
+    for (let i = 0; i < 2; i++) check({ id: 'a', wiegth: 'swordfish' });
+    expect(warnings).toEqual([
+      { code: 'unknown-option', message: 'wiegth is not an option of open; did you mean weight?' },
+    ]);
+  });
+
+  it('warns by the log if there is one', () => {
+    const [warnings, log] = [catchWarnings(), vi.fn()];
+    check({ colour: 1, log });
+    expect([warnings, log.mock.calls]).toEqual([[], [['warn', expect.stringMatching(/^colour /), expect.anything()]]]);
+  });
+
+  it('ignores keys without a value', () => {
+    const warnings = catchWarnings();
+    check({ secrett: undefined });
+    expect(warnings).toEqual([]);
+  });
+
+  it.each(['secrets', 'secrett', 'sercet', 'SECRET', 'sharedSecret', 'ssl', 'TLS', 'tlsOptions', 'authToken', 'key'])(
+    'throws for %s',
+    (key) => expect(() => check({ [key]: 1 })).toThrow(expect.objectContaining({ code: 'unknown-option' })),
+  );
+
+  it('only warns of a near miss if the option that protects is given too', () => {
+    const warnings = catchWarnings();
+    check({ secret: 'swordfish', secretName: 'fish' });
+    expect(warnings).toHaveLength(1);
+  });
+
+  it('only warns if the call has no such option', () => {
+    const warnings = catchWarnings();
+    check({ passwort: 1 });
+    expect(warnings).toHaveLength(1);
+  });
+
+  it('compiles only with a list of exactly the keys', () => {
+    const options: { a?: 1; b?: 2 } = {};
+    expect(checkOptionKeys('open', options, 'a b')).toBe(options);
+    // @ts-expect-error b is missing
+    checkOptionKeys('open', options, 'a');
+    // @ts-expect-error c is extra
+    checkOptionKeys('open', options, 'a b c');
+  });
+});
+
+it('pickOptions leaves out what the list lacks', () => {
+  expect(pickOptions({ id: 'a', directory: '.' }, KEYS)).toEqual({ id: 'a' });
+});
+
+it('checkOptionNames throws for any unknown option', () => {
+  expect(() => checkOptionNames('open', { id: 'a' }, { id: true })).not.toThrow();
+  expect(() => checkOptionNames('open', { colour: 1 }, { id: true })).toThrow('colour is not an option of open');
+});

@@ -1,0 +1,93 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { toLog } from '../../../src/base/core/log.js';
+import { reporter, warn } from '../../../src/base/core/report.js';
+import { TimeoutError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+import { catchWarnings } from '../../warnings.js';
+
+const error = new Error('disk 1 is full');
+
+describe('reporter', () => {
+  it('gives onError the error and the details, and nothing to the log', () => {
+    const [onError, log] = [vi.fn(), vi.fn()];
+    reporter<[string]>({ onError, log }, 'a load failed')(error, 'key');
+    expect([onError.mock.calls, log.mock.calls]).toEqual([[[error, 'key']], []]);
+  });
+
+  it('writes each failure to the log, with its fields', () => {
+    const log = vi.fn();
+    const report = reporter({ log }, 'a load failed', (key: string) => ({ key }));
+    for (const key of ['a', 'b']) report(error, key);
+    expect(log.mock.calls).toEqual(['a', 'b'].map((key) => ['error', 'a load failed', { key, error }]));
+  });
+
+  it('warns with the fields, the reason and the stack', () => {
+    const warnings = catchWarnings();
+    reporter({}, 'a load failed', (key: string) => ({ key }))(error, 'a');
+    expect(warnings).toEqual([{ message: 'a load failed (key: a): disk 1 is full', detail: error.stack }]);
+  });
+
+  it('warns of each kind once a minute', () => {
+    const [warnings, clock] = [catchWarnings(), new VirtualClock()];
+    const report = reporter({ clock }, 'it failed');
+    const errors = [error, new Error('disk 2 is full'), new TimeoutError('a', 1), new TimeoutError('b', 1)];
+    for (const ms of [59_999, 1, 0]) {
+      for (const one of errors) report(one);
+      clock.advance(ms);
+    }
+    expect(warnings.map(({ code }) => code)).toEqual([undefined, 'timeout', undefined, 'timeout']);
+  });
+
+  it('remembers a hundred kinds, and forgets the oldest', () => {
+    const warnings = catchWarnings();
+    const report = reporter({ clock: new VirtualClock() }, 'it failed');
+    for (const code of [...Array(101).keys(), 1, 0]) report({ code: String(code) });
+    expect(warnings.slice(100).map(({ code }) => code)).toEqual(['100', '0']);
+  });
+
+  it('warns on the console where there is no process', () => {
+    const printed = vi.spyOn(console, 'warn').mockImplementation(() => {});
+    onTestFinished(() => printed.mockRestore());
+    vi.stubGlobal('process', undefined);
+    try {
+      reporter({ clock: new VirtualClock() }, 'it failed')(error);
+    } finally {
+      vi.unstubAllGlobals();
+    }
+    expect(printed.mock.calls).toEqual([['QuorateWarning: it failed: disk 1 is full']]);
+  });
+
+  it.each([{ log: 'info' }, { log: {} }, { onError: true }])('refuses %j at once', (options) => {
+    expect(() => reporter(options as never, 'it failed')).toThrow(`${Object.keys(options)[0]!} is `);
+  });
+});
+
+it('warn tells a log each time, and the process once', () => {
+  const [warnings, log] = [catchWarnings(), vi.fn()];
+  for (const options of [{ log }, { log }, {}, {}]) warn(options, 'odd', 'this is odd');
+  expect([log.mock.calls.length, warnings]).toEqual([2, [{ message: 'this is odd', code: 'odd' }]]);
+});
+
+describe('the option log', () => {
+  const methods = () => ({ warn: vi.fn(), error: vi.fn(), log: vi.fn() });
+
+  it('gives pino the fields first, and the error as err', () => {
+    const pino = { ...methods(), child: vi.fn() };
+    toLog(pino)('error', 'it failed', { key: 'a', error });
+    expect(pino.error.mock.calls).toEqual([[{ key: 'a', err: error }, 'it failed']]);
+  });
+
+  it('gives winston an error whose message is in its JSON', () => {
+    const winston = { ...methods(), child: vi.fn(), transports: [] };
+    toLog(winston)('fatal', 'it failed', { error });
+    expect(JSON.parse(JSON.stringify(winston.log.mock.calls))).toMatchObject([
+      ['error', 'it failed', { error: { message: error.message, stack: error.stack } }],
+    ]);
+  });
+
+  it('gives a console the text first, and skips levels that it lacks', () => {
+    const output = methods();
+    for (const level of ['trace', 'info', 'fatal'] as const) toLog(output)(level, 'it failed', { error });
+    expect(output.error.mock.calls).toEqual([['it failed', { error }]]);
+  });
+});

@@ -1,0 +1,15 @@
+import { expect, it } from 'vitest';
+import { hashKey32 } from 'quorate/hashing';
+import { hashNumbered } from '../../../src/base/hashing/numbered.js';
+import { budget } from '../../budget.js';
+
+const COUNT = budget(1002, 10_002);
+
+it.each(['', 'a', 'ab', 'abc', 'abcd', 'abcde#', '10.0.0.1:7000#', '日本#', 'x'.repeat(5000)])(
+  'hashes %j with numbers behind it as hashKey32 does',
+  (text) => {
+    expect([...hashNumbered(text, COUNT)]).toEqual(
+      Array.from({ length: COUNT }, (_, number) => hashKey32(`${text}${number}`)),
+    );
+  },
+);

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { PointList, Points } from '../../../src/base/hashing/points.js';
+
+function nodesOf(points: readonly (readonly [hash: number, node: number])[]): number[] {
+  const list = new PointList();
+  for (const [hash, node] of points) list.add(hash, node);
+  const sorted = list.sorted();
+  return points.map((_, point) => sorted.node(point));
+}
+
+it('tells nodes apart whose numbers are above a million', () => {
+  expect(
+    nodesOf([
+      [2 ** 32 - 1, 2 ** 20 + 3],
+      [7, 2 ** 31],
+    ]),
+  ).toEqual([2 ** 31, 2 ** 20 + 3]);
+});
+
+it('orders equal hashes by node, however they were added', () => {
+  expect(
+    nodesOf([
+      [7, 3],
+      [7, 1],
+      [5, 2],
+      [7, 2],
+    ]),
+  ).toEqual([2, 1, 2, 3]);
+});
+
+it('takes hashes and nodes that share a number', () => {
+  const points = new Points(Float64Array.of(5 * 2 ** 20 + 2, (2 ** 32 - 1) * 2 ** 20 + 7));
+  expect([points.node(0), points.node(1), points.next(6), points.next(5)]).toEqual([2, 7, 1, 0]);
+});

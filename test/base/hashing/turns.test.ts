@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { Turns } from '../../../src/base/hashing/maglev.js';
+
+it('looks at light nodes only when they take a slot', () => {
+  let looks = 0;
+  const weights = new Proxy([1000, ...new Array<number>(999).fill(1)], {
+    get: (target, name, receiver): unknown => {
+      looks++;
+      return Reflect.get(target, name, receiver);
+    },
+  });
+  const turns = new Turns(weights, 100_000);
+  turns.nodesAt(1);
+  looks = 0;
+  for (let turn = 2; turn < 1000; turn++) expect(turns.nodesAt(turn)).toEqual([0]);
+  expect(looks).toBeLessThan(2000);
+  expect(turns.nodesAt(1000)).toHaveLength(1000);
+});

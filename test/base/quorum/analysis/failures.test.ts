@@ -1,0 +1,42 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { fatalFailures } from '../../../../src/base/quorum/analysis/failures.js';
+import { choose, weighted, type Part, type QuorumSystem } from '../../../../src/entries/quorum.js';
+import { holds, subsets } from '../naive.js';
+
+/** Groups of weighted members in a weighted system, each member once. */
+const groups = fc
+  .array(
+    fc.tuple(fc.integer({ min: 1, max: 4 }), fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 3 })),
+    {
+      minLength: 1,
+      maxLength: 3,
+    },
+  )
+  .map((list): QuorumSystem => {
+    const parts = list.map(([weight, members], i): [Part, number] => [
+      weighted(Object.fromEntries(members.map((own, k) => [`m${i}${k}`, own]))),
+      weight,
+    ]);
+    return weighted(parts);
+  });
+
+it('are as few as a look at all sets of failures finds', () => {
+  fc.assert(
+    fc.property(groups, fc.array(fc.boolean(), { minLength: 9, maxLength: 9 }), (system, isThere) => {
+      const { members } = system;
+      const present = members.filter((_, i) => isThere[i]);
+      const fatal = [...subsets(present)]
+        .filter((failed) => !holds(system, new Set(present.filter((id) => !failed.has(id)))))
+        .map(({ size }) => size);
+      const values = members.map((id) => (present.includes(id) ? 1 : 0));
+      expect(fatalFailures(system, values, 9)).toBe(Math.min(...fatal));
+      expect(fatalFailures(system, values, 1)).toBe(Math.min(2, ...fatal));
+    }),
+    { numRuns: 500 },
+  );
+});
+
+it('are one more than asked for where nothing is fatal', () => {
+  expect(fatalFailures(choose(0), [], 3)).toBe(4);
+});

@@ -1,0 +1,32 @@
+import fc from 'fast-check';
+import { expect, it, vi } from 'vitest';
+import { Fifo } from '../../../src/base/quorum/hints.js';
+
+it('is as an array whose first values are shifted out', () => {
+  fc.assert(
+    fc.property(fc.array(fc.boolean(), { maxLength: 60 }), (pushes) => {
+      const fifo = new Fifo<number>();
+      const plain: number[] = [];
+      for (const [value, isPush] of pushes.entries()) {
+        if (isPush) {
+          fifo.push(value);
+          plain.push(value);
+        } else if (plain.length > 0) {
+          expect(fifo.first).toBe(plain.shift());
+          fifo.removeFirst();
+        }
+        expect([fifo.length, fifo.toArray()]).toEqual([plain.length, plain]);
+      }
+    }),
+  );
+});
+
+it('moves the others a few times in all, not for each value that leaves', () => {
+  const fifo = new Fifo<number>();
+  for (let value = 0; value < 10_000; value++) fifo.push(value);
+  const splice = vi.spyOn(Array.prototype, 'splice');
+  for (let value = 0; value < 10_000; value++) fifo.removeFirst();
+  const moves = splice.mock.calls.length;
+  splice.mockRestore();
+  expect(moves).toBeLessThan(20);
+});

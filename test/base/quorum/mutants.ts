@@ -1,0 +1,103 @@
+import type { Mutant } from '../../mutants.js';
+
+/** Bugs that implementations of quorums have had. Each must be found by its suite. */
+export const quorumMutants: readonly Mutant[] = [
+  {
+    name: 'half of an even number is a majority',
+    suite: 'test/base/quorum/systems.test.ts',
+    file: 'base/quorum/majority.ts',
+    find: '(size >> 1) + 1',
+    replace: '(size + 1) >> 1',
+  },
+  {
+    name: 'a joint decision needs only one of the groups',
+    suite: 'test/base/quorum/decide.test.ts',
+    file: 'base/quorum/systems.ts',
+    find: '  return and(...systems);',
+    replace: '  return or(...systems);',
+  },
+  {
+    name: 'counts members where it should add up weights',
+    suite: 'test/base/quorum/decide.test.ts',
+    file: 'base/quorum/reached.ts',
+    find: 'weight += weighed ? weights[end]! : 1',
+    replace: 'weight += 1',
+  },
+  {
+    name: 'groups without weight count as groups',
+    suite: 'test/base/quorum/systems.test.ts',
+    file: 'base/quorum/systems.ts',
+    find: 'choose(majoritySize(voting.length)',
+    replace: 'choose(majoritySize(groups.length)',
+  },
+  {
+    name: 'two quorums may share only members that lie',
+    suite: 'test/base/quorum/systems.test.ts',
+    file: 'base/quorum/systems.ts',
+    find: '(times - 2) * faults + 1) / 2)',
+    replace: '(times - 2) * faults) / 2)',
+  },
+  {
+    name: 'the proof that quorums meet skips pairs',
+    suite: 'test/base/quorum/pairs.test.ts',
+    file: 'base/quorum/intersection.ts',
+    find: 'const key = `${from} ${one.key} ${other.key}`;',
+    replace: 'const key = `${from} ${one.key}`;',
+  },
+  {
+    name: 'a fallback stands in for several homes, and counts for each',
+    suite: 'test/base/quorum/sloppy.test.ts',
+    file: 'base/quorum/sloppy.ts',
+    find: 'mayAsk: (member) => !taken.has(member) && !!taken.add(member),',
+    replace: '',
+  },
+  {
+    name: 'removes a hint before it was delivered',
+    suite: 'test/base/quorum/hints.test.ts',
+    file: 'base/quorum/hints.ts',
+    find: 'await deliver(values.first, signal);\n        values.removeFirst();',
+    replace: 'const { first } = values;\n        values.removeFirst();\n        await deliver(first, signal);',
+  },
+  {
+    name: 'leaves an older version with a write quorum',
+    suite: 'test/base/quorum/read-repair.test.ts',
+    file: 'base/quorum/read-repair.ts',
+    find: '[...yes.values()].sort(order).at(-1)!',
+    replace: '[...yes.values()][0]!',
+  },
+  {
+    name: 'returns what it read before a write quorum has it',
+    suite: 'test/base/quorum/read-repair.test.ts',
+    file: 'base/quorum/read-repair.ts',
+    find: 'if (isQuorum(systems.write, holders)) return { value, repaired: [] };',
+    replace: 'if (isQuorum(systems.read, holders)) return { value, repaired: [] };',
+  },
+  {
+    name: 'cuts writes off once it has a quorum',
+    suite: 'test/base/quorum/read-repair.test.ts',
+    file: 'base/quorum/read-repair.ts',
+    find: 'first: members.filter((member) => yes.has(member)),',
+    replace: 'first: members.filter((member) => yes.has(member)), stopRest: true,',
+  },
+  {
+    name: 'gives up before it has read what has arrived',
+    suite: 'test/base/quorum/gather.test.ts',
+    file: 'base/quorum/gather.ts',
+    find: 'onDeadline(clock, timeoutMs,',
+    replace: 'clock.after(timeoutMs,',
+  },
+  {
+    name: 'leaves an error of mayAsk to whoever runs the timers',
+    suite: 'test/base/quorum/gather.test.ts',
+    file: 'base/quorum/gather.ts',
+    find: 'this.#giveUp(error); // nobody would catch it in the callback of a timer\n      return false;',
+    replace: 'throw error;',
+  },
+  {
+    name: 'takes a request whose effect is unknown for one that failed',
+    suite: 'test/base/quorum/gather.test.ts',
+    file: 'base/quorum/gather.ts',
+    find: 'isRefusal(error) ? this.#no : this.#unknown',
+    replace: 'this.#no',
+  },
+];

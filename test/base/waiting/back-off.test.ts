@@ -1,0 +1,70 @@
+import { describe, expect, it, vi } from 'vitest';
+import { backOffMs, doubled, retryForever, retryTemporary, withLimit } from '../../../src/base/waiting/index.js';
+import { processHolds } from '../../../src/base/waiting/process-hold.js';
+import { ClosedError, InvalidOptionError, systemClock, TimeoutError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.js';
+
+const pauses = { backoffMs: 100, maxBackoffMs: 500 };
+const temporary = new TimeoutError('the server', 1);
+const final = new InvalidOptionError('key', 1, 'a string');
+
+it('a pause is from half to all of a time that doubles up to its limit', () => {
+  const range = (failures: number): number[] => [0, 1].map((random) => backOffMs(pauses, failures, () => random));
+  expect([1, 2, 3, 4, 10_000].flatMap(range)).toEqual([50, 100, 100, 200, 200, 400, 250, 500, 250, 500]);
+});
+
+it('no time stays no time, however often it doubles', () => {
+  expect(doubled(0, 10_000, 500)).toBe(0);
+});
+
+describe('retryTemporary', () => {
+  it('pauses longer after each failure, until an attempt succeeds', async () => {
+    const clock = new VirtualClock();
+    const times: number[] = [];
+    const attempt = (): Promise<string> =>
+      times.push(clock.now()) < 4 ? Promise.reject(temporary) : Promise.resolve('ok');
+    const result = retryTemporary({ ...pauses, clock, random: () => 1 }, attempt);
+    await clock.run(1000);
+    expect([await result, times]).toEqual(['ok', [0, 100, 300, 700]]);
+  });
+
+  it.each([final, new TypeError('a bug')])('does not repeat after %s', async (error) => {
+    await expect(retryTemporary({ ...pauses, clock: new VirtualClock() }, () => Promise.reject(error))).rejects.toBe(
+      error,
+    );
+  });
+
+  it('lets the limit around it name the last error', async () => {
+    const clock = new VirtualClock();
+    const call = withLimit({ clock, timeoutMs: 1000, what: 'the call' }, (signal) =>
+      retryTemporary({ ...pauses, clock, signal }, () => Promise.reject(temporary)),
+    ).catch((error: unknown) => error);
+    await clock.run(1000);
+    expect(await call).toHaveProperty('cause', temporary);
+  });
+});
+
+describe('retryForever', () => {
+  it('reports each error, and ends only when its part is closed', async () => {
+    const [clock, report, closed] = [new VirtualClock(), vi.fn(), new ClosedError('the store')];
+    const errors = [final, temporary, closed];
+    const ended = retryForever({ ...pauses, clock }, () => Promise.reject(errors.shift()!), report).catch(String);
+    await clock.run(1000);
+    expect([await ended, report.mock.calls]).toEqual([String(closed), [[final], [temporary]]]);
+  });
+});
+
+it.each([
+  ['retryTemporary holds', 1, retryTemporary],
+  ['retryForever does not hold', 0, retryForever],
+])('%s the process during a pause, which its signal ends', async (_, more, retry) => {
+  const [holds, controller] = [processHolds(), new AbortController()];
+  const options = { backoffMs: 1e6, maxBackoffMs: 1e6, clock: systemClock, signal: controller.signal };
+  const attempt = vi.fn(() => Promise.reject(temporary));
+  const ended = retry(options, attempt, () => true);
+  await Promise.resolve();
+  expect(processHolds()).toBe(holds + more);
+  controller.abort('given up');
+  await expect(ended).rejects.toBe('given up');
+  expect([attempt.mock.calls.length, processHolds()]).toEqual([1, holds]);
+});

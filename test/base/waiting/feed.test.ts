@@ -1,0 +1,60 @@
+import { getEventListeners } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { Feed } from '../../../src/base/waiting/index.js';
+
+function open(signal?: AbortSignal) {
+  let list: string[] | undefined;
+  const stop = vi.fn();
+  const feed = new Feed({ newest: () => list, stop, signal });
+  const set = (...items: string[]): void => {
+    list = items;
+    feed.changed();
+  };
+  return { feed, set, stop };
+}
+
+it('waits for the first value', async () => {
+  const { feed, set } = open();
+  const first = feed.next();
+  set('a');
+  expect(await first).toEqual({ done: false, value: ['a'] });
+});
+
+it('gives a slow reader only the newest value', async () => {
+  const { feed, set } = open();
+  set('a');
+  set('b');
+  expect((await feed.next()).value).toEqual(['b']);
+});
+
+it('does not repeat an equal value, but gives one that came back', async () => {
+  const { feed, set } = open();
+  const read: unknown[] = [];
+  const reading = (async () => {
+    for await (const list of feed) read.push(...list);
+  })();
+  for (const item of ['a', 'a', 'b', 'a']) {
+    set(item);
+    await new Promise(setImmediate);
+  }
+  feed.end();
+  await reading;
+  expect(read).toEqual(['a', 'b', 'a']);
+});
+
+it('ends at once for a reader that waits, and stops its source once', async () => {
+  const { signal } = new AbortController();
+  const { feed, stop } = open(signal);
+  const next = feed.next();
+  await feed.return();
+  feed.fail(new Error('too late'));
+  expect([await next, await feed.next()].map(({ done }) => done)).toEqual([true, true]);
+  expect([stop.mock.calls.length, getEventListeners(signal, 'abort')]).toEqual([1, []]);
+});
+
+it('throws the reason of its signal', async () => {
+  const controller = new AbortController();
+  const next = open(controller.signal).feed.next();
+  controller.abort('given up');
+  await expect(next).rejects.toBe('given up');
+});

@@ -1,0 +1,50 @@
+import { expect, it, vi } from 'vitest';
+import { pauseInBackground, WakeablePause } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+
+it('puts one listener on a signal that many pauses share, and ends all of them when it aborts', async () => {
+  const clock = new VirtualClock();
+  const controller = new AbortController();
+  const listening = vi.spyOn(controller.signal, 'addEventListener');
+  const pauses = Array.from({ length: 20 }, () => pauseInBackground(clock, 1000, controller.signal));
+  expect(listening).toHaveBeenCalledTimes(1);
+  controller.abort();
+  await Promise.all(pauses);
+  await pauseInBackground(clock, 1000, controller.signal);
+  expect(clock.now()).toBe(0);
+});
+
+it('lasts for longer than the longest timer of the platform', async () => {
+  const clock = new VirtualClock();
+  const after = clock.after.bind(clock);
+  vi.spyOn(clock, 'after').mockImplementation((ms, callback) => after(Math.min(ms, 0x7fff_ffff), callback));
+  const days = 24 * 3_600_000;
+  const ended = vi.fn();
+  void pauseInBackground(clock, 60 * days).then(ended);
+  await clock.run(59 * days);
+  expect(ended).not.toHaveBeenCalled();
+  await clock.run(days);
+  expect(ended).toHaveBeenCalledTimes(1);
+});
+
+it('a wake ends the pause that is under way, and not the next one', async () => {
+  const clock = new VirtualClock();
+  const [pause, ended] = [new WakeablePause(clock), vi.fn()];
+  const first = pause.wait(Infinity);
+  pause.wake();
+  await first;
+  void pause.wait(100).then(ended);
+  await clock.run(99);
+  expect(ended).not.toHaveBeenCalled();
+});
+
+it('wakes that come while the loop works skip one pause', async () => {
+  const clock = new VirtualClock();
+  const [pause, ended] = [new WakeablePause(clock), vi.fn()];
+  pause.wake();
+  pause.wake();
+  await pause.wait(Infinity);
+  void pause.wait(100).then(ended);
+  await clock.run(99);
+  expect(ended).not.toHaveBeenCalled();
+});

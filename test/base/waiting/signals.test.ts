@@ -1,0 +1,51 @@
+import { expect, it, vi } from 'vitest';
+import { checkSignal, onAbort } from '../../../src/base/waiting/index.js';
+
+it('hears each time that a signal is given to a call, with one listener on the signal', () => {
+  const controller = new AbortController();
+  const listening = vi.spyOn(controller.signal, 'addEventListener');
+  const heard: number[] = [];
+  const unwatch = Array.from({ length: 20 }, (_, i) => onAbort(controller.signal, () => heard.push(i)));
+  for (const end of unwatch.slice(2)) end();
+  controller.abort();
+  expect(heard).toEqual([0, 1]);
+  expect(listening).toHaveBeenCalledTimes(1);
+});
+
+it('lets one call end another while it aborts', () => {
+  const controller = new AbortController();
+  const second = vi.fn();
+  onAbort(controller.signal, () => end());
+  const end = onAbort(controller.signal, second);
+  controller.abort();
+  expect(second).not.toHaveBeenCalled();
+});
+
+it('leaves no listener on a signal that nobody waits for, which would keep some signals in memory', () => {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const [added, removed] = [vi.spyOn(signal, 'addEventListener'), vi.spyOn(signal, 'removeEventListener')];
+  const first = onAbort(signal, () => {});
+  const second = onAbort(signal, () => {});
+  first();
+  expect(removed).not.toHaveBeenCalled();
+  second();
+  expect(removed.mock.calls).toEqual([added.mock.calls[0]!.slice(0, 2)]);
+  const heard = vi.fn();
+  onAbort(signal, heard);
+  second(); // harmless
+  controller.abort();
+  expect(heard).toHaveBeenCalledTimes(1);
+});
+
+it('takes no signal, null as `fetch` does, and one that has not aborted', () => {
+  const { signal } = new AbortController();
+  expect([undefined, null, signal].map((each) => checkSignal(each))).toEqual([undefined, undefined, signal]);
+});
+
+it('refuses a whole controller where its signal is wanted, and begins nothing whose signal has aborted', () => {
+  expect(() => checkSignal(new AbortController() as never)).toThrow(
+    'signal is a value of type AbortController; it must be an AbortSignal, such as controller.signal',
+  );
+  expect(() => checkSignal(AbortSignal.abort(new Error('enough')))).toThrow('enough');
+});

@@ -1,0 +1,50 @@
+import { describe, expect, it } from 'vitest';
+import { onDeadline } from '../../../src/base/waiting/index.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Platform } from '../core/platform.js';
+
+describe('a deadline', () => {
+  it('is judged when what has arrived was read, and worked on by those who do that soon', () => {
+    const platform = new Platform();
+    const done: string[] = [];
+    onDeadline(platform, 100, () => done.push('judged'));
+    platform.advance(100);
+    platform.soon(() => done.push('worked on'));
+    expect(done).toEqual([]);
+    platform.turn();
+    platform.turn();
+    expect(done).toEqual(['worked on', 'judged']);
+  });
+
+  it('is judged by the time at which it was due, not by that at which its turn comes', () => {
+    const platform = new Platform();
+    let judgedAt = 0;
+    onDeadline(platform, 100, (now) => (judgedAt = now));
+    platform.advance(100);
+    platform.advance(900);
+    platform.turn();
+    platform.turn();
+    expect(judgedAt).toBe(100);
+  });
+
+  it('that is cancelled is not judged, also when its timer has fired', () => {
+    const platform = new Platform();
+    let judged = 0;
+    const cancel = onDeadline(platform, 100, () => judged++);
+    platform.advance(100);
+    platform.turn();
+    cancel();
+    platform.turn();
+    onDeadline(platform, 100, () => judged++)();
+    platform.advance(1000);
+    expect(judged).toBe(0);
+  });
+
+  it('is judged at once by a clock on which nothing arrives meanwhile', () => {
+    const clock = new VirtualClock();
+    let judged = false;
+    onDeadline(clock, 100, () => (judged = true));
+    clock.advance(100);
+    expect(judged).toBe(true);
+  });
+});

@@ -1,5 +1,0 @@
-/** Prints the gpid of its process. */
-import { formatGpid } from '../../src/id/index.js';
-import { localGpid } from '../../src/id/node.js';
-
-console.log(formatGpid(localGpid({ ip: '10.0.0.7', port: 4100, nonce: false })));

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import type { JournalRecord } from '../../../src/entries/core.js';
+import { appendRecords } from '../../../src/entries/host.js';
+import { WatchedJournal } from '../../replication/log/log-cluster.js';
+
+/** Records of so many KiB each. */
+const records = (...sizes: readonly number[]): JournalRecord[] =>
+  sizes.map((size, i) => ({ group: 'g', index: i + 1, data: new Uint8Array(size * 1024) }));
+
+/** In which pieces records reach the journal, and of how many it is told meanwhile that they are durable. */
+async function append(...sizes: readonly number[]): Promise<{ pieces: number[]; told: number[] }> {
+  const journal = new WatchedJournal();
+  const told: number[] = [];
+  await appendRecords(journal, records(...sizes), (count) => told.push(count));
+  expect(await journal.read('g', 1, sizes.length, { maxBytes: Infinity })).toHaveLength(sizes.length);
+  return { pieces: journal.appended.map(({ length }) => length), told };
+}
+
+it('appends what is little at once', async () => {
+  expect(await append(1, 2, 3)).toEqual({ pieces: [3], told: [] });
+});
+
+it('appends much in pieces, and tells of each, so that a slow disk is seen to work', async () => {
+  expect(await append(600, 400, 30, 5000, 1, 1023, 1)).toEqual({ pieces: [2, 1, 1, 2, 1], told: [2, 3, 4, 6] });
+});
+
+it('fails when any piece does', async () => {
+  const journal = new WatchedJournal();
+  journal.beforeAppend = async () => {
+    if (journal.appended.length === 1) throw new Error('no space');
+  };
+  const loose = records(800, 800).map((record) => ({ ...record, index: 0 }));
+  await expect(appendRecords(journal, loose, () => {})).rejects.toThrow('no space');
+});

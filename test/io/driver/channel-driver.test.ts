@@ -1,0 +1,119 @@
+import { expect, it } from 'vitest';
+import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
+import { ChannelDriver, type ChannelDriverOptions } from '../../../src/entries/host.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { CountingClock } from './counting-clock.js';
+
+/** Notes what it is told, and wants to be woken every second. */
+class Listener implements Machine<string, string, never, never, null> {
+  wakeAt = -Infinity;
+  readonly told: string[] = [];
+  #messages: { readonly to: NodeId; readonly message: string; readonly after: number }[] = [];
+
+  /** Sends a message with the next input. */
+  say(to: NodeId, message: string): void {
+    this.#messages.push({ to, message, after: 0 });
+  }
+
+  step(input: Input<string, string>, now: number): void {
+    if (input.type === 'wake') this.wakeAt = now + 1000;
+    if (input.type === 'message') this.told.push(`${input.from}: ${input.message}`);
+    if (input.type === 'command') this.told.push(input.command);
+  }
+
+  take(): Effects<string, never, never> {
+    const messages = this.#messages;
+    this.#messages = [];
+    return messages.length === 0 ? NOTHING : { ...NOTHING, messages };
+  }
+
+  state(): null {
+    return null;
+  }
+}
+
+function stage() {
+  const clock = new VirtualClock();
+  const counting = new CountingClock(clock);
+  const network = new MemoryNetwork({ clock });
+  const transport = network.transport('a');
+  const machine = new Listener();
+  const told: string[] = [];
+  type Options = ChannelDriverOptions<string, string, never, never, null>;
+  const open = (options: Partial<Options> = {}): ChannelDriver<string, string, never, never, null> =>
+    new ChannelDriver({
+      machine,
+      clock: counting,
+      channel: transport.channel('talk'),
+      parse: (value) => (typeof value === 'string' ? value : undefined),
+      store: async () => {},
+      deliver: () => {},
+      ended: (reason) => told.push(`ended: ${reason.message}`),
+      failed: (error) => told.push(`failed: ${String(error)}`),
+      ...options,
+    });
+  return { clock, counting, network, machine, told, open };
+}
+
+it('hands on what is a message, and counts what is none', async () => {
+  const { clock, network, machine, open } = stage();
+  const driver = open();
+  const other = network.transport('b').channel('talk');
+  other.send('a', 'hello');
+  other.send('a', { hello: 1 });
+  await clock.run(10);
+  expect(machine.told).toEqual(['b: hello']);
+  expect(driver.counters).toEqual({ malformed: 1, droppedMessages: 0 });
+});
+
+it('that fails tells whoever waits first, and then its failure, once', async () => {
+  const { clock, counting, machine, told, open } = stage();
+  const driver = open();
+  await clock.run(10);
+  driver.fail(new Error('no more paper'));
+  driver.fail(new Error('no ink'));
+  driver.close();
+  driver.command('on');
+  await clock.run(10);
+  expect(told).toEqual([
+    'ended: the node has failed: no more paper; restart this server',
+    'failed: Error: no more paper',
+  ]);
+  expect(machine.told).toEqual([]);
+  expect(counting.armed).toBe(0);
+  expect(() => driver.requireOpen()).toThrow(expect.objectContaining({ code: 'closed', cause: driver.over }));
+  expect(() => driver.requireOpen()).toThrow(
+    'the node has failed: no more paper; restart this server. The node is closed',
+  );
+});
+
+it('that is closed leaves open calls with an unknown outcome, and is no failure', async () => {
+  const { told, open } = stage();
+  const driver = open();
+  driver.close();
+  driver.close();
+  expect(told).toEqual(['ended: the node is closed']);
+  expect(driver.over).toMatchObject({ code: 'closed', outcome: 'unknown' });
+});
+
+it('on a channel that is in use leaves nothing behind', async () => {
+  const { clock, counting, open } = stage();
+  open();
+  await clock.run(10);
+  expect(counting.armed).toBe(1);
+  expect(() => open()).toThrow(expect.objectContaining({ code: 'channel-in-use' }));
+  await clock.run(10);
+  expect(counting.armed).toBe(1);
+});
+
+it('tells which messages the channel dropped at once', async () => {
+  const { clock, network, machine, open } = stage();
+  const dropped: string[] = [];
+  open({ dropped: (to, message) => dropped.push(`${to}: ${message}`) });
+  network.transport('b');
+  machine.say('b', 'there');
+  machine.say('nobody', 'gone');
+  await clock.run(1000);
+  expect(dropped).toEqual(['nobody: gone']);
+});

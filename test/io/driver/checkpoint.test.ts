@@ -1,0 +1,46 @@
+import { describe, expect, it } from 'vitest';
+import { chunksOf } from '../../../src/entries/host.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { blocksIn } from '../../../src/io/driver/blocks.js';
+import { recordChunks } from '../../../src/io/driver/record-checkpoints.js';
+import { replayGroup } from '../../../src/io/driver/replay-group.js';
+
+async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const found: Item[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+describe('a checkpoint', () => {
+  it('of many records comes in several chunks, and gives each record back once', async () => {
+    const records = [0, 70_000, 1, 40_000, 40_000, 0, 3].map((length, i) => new Uint8Array(length).fill(i));
+    expect(await all(recordChunks(records))).toHaveLength(3);
+    const read = await all(blocksIn(recordChunks(records), 'the checkpoint'));
+    expect(read.map((record) => record.join())).toEqual(records.map((record) => record.join()));
+  });
+
+  it.each([
+    ['replaced', { sequence: 2, offset: 1, size: 2, data: Uint8Array.of(9) }],
+    ['gone', null],
+  ])('that is %s while it is read ends with an error, and not with mixed bytes', async (_, second) => {
+    const first = { sequence: 1, offset: 0, size: 2, data: Uint8Array.of(1) };
+    const read = all(chunksOf(async (offset) => (offset === 0 ? first : second)));
+    await expect(read).rejects.toMatchObject({ code: 'checkpoint-replaced' });
+  });
+});
+
+it('a group is replayed without the others, also from a journal that gives all groups', async () => {
+  const journal = new MemoryJournal();
+  await journal.checkpoint('other', recordChunks([]), { keepFrom: Infinity, carry: [] });
+  await journal.append(['own', 'other'].map((group) => ({ group, index: 0, data: Uint8Array.of(1) })));
+  const replay = journal.replay.bind(journal);
+  journal.replay = () => replay();
+  const seen: string[] = [];
+  await replayGroup(
+    journal,
+    'own',
+    ({ group }) => seen.push(group),
+    async () => void seen.push('checkpoint'),
+  );
+  expect(seen).toEqual(['own']);
+});

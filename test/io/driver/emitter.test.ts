@@ -1,0 +1,68 @@
+import { on, once } from 'node:events';
+import type { EventEmitter } from 'eventemitter3';
+import { describe, expect, expectTypeOf, it } from 'vitest';
+import type { Heartbeats } from '../../../src/entries/detector/heartbeats.js';
+import type { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
+import type { RaftNode } from '../../../src/entries/raft.js';
+import { Emitter, type NodeEmitter } from '../../../src/io/driver/emitter.js';
+
+interface Events {
+  leader: [id: string | null, term: number];
+  closed: [];
+}
+
+const newEmitter = () => new Emitter<Events>() as EventEmitter<Events> & NodeEmitter;
+
+describe('an emitter of this package', () => {
+  it('is waited for by once of node:events', async () => {
+    const emitter = newEmitter();
+    const event = once(emitter, 'leader');
+    emitter.emit('leader', 'a', 2);
+    expect(await event).toEqual(['a', 2]);
+    expect(emitter.listenerCount('leader')).toBe(0);
+  });
+
+  it('is iterated by on of node:events', async () => {
+    const emitter = newEmitter();
+    const events = on(emitter, 'leader');
+    emitter.emit('leader', 'a', 2);
+    expect((await events.next()).value).toEqual(['a', 2]);
+    await events.return!();
+    expect(emitter.listenerCount('leader')).toBe(0);
+  });
+
+  it('has types that once of node:events takes, whatever it is of', () => {
+    type Waited = Parameters<typeof once>[0] | NodeJS.EventEmitter;
+    expectTypeOf<RaftNode>().toExtend<Waited>();
+    expectTypeOf<MultiPaxosNode>().toExtend<Waited>();
+    expectTypeOf<PaxosNode>().toExtend<Waited>();
+    expectTypeOf<RegisterNode>().toExtend<Waited>();
+    expectTypeOf<Heartbeats>().toExtend<Waited>();
+  });
+
+  it('knows the arguments of each event', () => {
+    const emitter = newEmitter();
+    emitter.on('leader', (id, term) => {
+      expectTypeOf(id).toEqualTypeOf<string | null>();
+      expectTypeOf(term).toEqualTypeOf<number>();
+    });
+    // @ts-expect-error there is no such event
+    emitter.on('lead', () => {});
+    expect(emitter.rawListeners('leader')).toHaveLength(1);
+  });
+
+  it('calls listeners first that are put first, and each once if it was put so', () => {
+    const emitter = newEmitter();
+    const called: string[] = [];
+    emitter.prependListener('closed', () => called.push('second'));
+    emitter.on('closed', () => called.push('third'));
+    emitter.prependOnceListener('closed', () => called.push('first'));
+    emitter.emit('closed');
+    emitter.emit('closed');
+    expect(called).toEqual(['first', 'second', 'third', 'second', 'third']);
+  });
+
+  it('takes any number of listeners', () => {
+    expect(newEmitter().setMaxListeners(1).getMaxListeners()).toBe(0);
+  });
+});

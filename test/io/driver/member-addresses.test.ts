@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import type { NodeId, PeerStatus, Transport } from '../../../src/entries/core.js';
+import { MemberAddresses, setAddresses } from '../../../src/entries/host.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { Notebook } from '../../replication/log/log-cluster.js';
+
+/** Of the node `a`; keeps addresses, in small letters, and says so unless it is a silent one. */
+function transport(silent = false): { transport: Transport; addresses: Map<NodeId, string> } {
+  const transport = new MemoryNetwork().transport('a');
+  const addresses = new Map<NodeId, string>();
+  transport.setAddress = (id, address) => {
+    if (address === null) addresses.delete(id);
+    else addresses.set(id, address.toLowerCase());
+  };
+  const status = transport.status.bind(transport);
+  const counts = { connected: false, sent: 0, received: 0, dropped: 0, queuedBytes: 0 };
+  const peers = (): PeerStatus[] => Array.from(addresses, ([id, address]) => ({ id, address, ...counts }));
+  if (!silent) transport.status = () => ({ ...status(), peers: peers() });
+  return { transport, addresses };
+}
+
+const members = (...ids: NodeId[]) => ids.map((id) => ({ id, address: `Host-${id}:1` }));
+
+describe('the address of who is a member no more', () => {
+  it('is taken back, and no other', () => {
+    const { transport: shared, addresses } = transport();
+    const group = new MemberAddresses(shared);
+    group.add(members('a', 'b', 'c'));
+    expect([...addresses]).toEqual([
+      ['b', 'host-b:1'],
+      ['c', 'host-c:1'],
+    ]);
+    group.keep(['a', 'c']);
+    expect([...addresses.keys()]).toEqual(['c']);
+  });
+
+  it('stays while another group on the transport has that member, though it did not give the address', () => {
+    const { transport: shared, addresses } = transport();
+    const groups = [new MemberAddresses(shared), new MemberAddresses(shared)] as const;
+    groups[0].add(members('b', 'c'));
+    groups[1].add([{ id: 'b', address: null }]);
+    groups[0].keep(['c']);
+    expect([...addresses.keys()]).toEqual(['b', 'c']);
+    groups[1].keep([]);
+    expect([...addresses.keys()]).toEqual(['c']);
+  });
+
+  it('stays for those whose members never change', () => {
+    const { transport: shared, addresses } = transport();
+    const group = new MemberAddresses(shared);
+    group.add(members('b', 'c'));
+    setAddresses(shared, members('b'));
+    group.keep([]);
+    expect([...addresses.keys()]).toEqual(['b']);
+  });
+
+  it('does not stay for a group that is closed', () => {
+    const { transport: shared, addresses } = transport();
+    const groups = [new MemberAddresses(shared), new MemberAddresses(shared)] as const;
+    for (const group of groups) group.add(members('b'));
+    groups[0].close();
+    expect([...addresses.keys()]).toEqual(['b']);
+    groups[1].keep([]);
+    expect([...addresses.keys()]).toEqual([]);
+  });
+
+  it('does not stay for a node that is closed', async () => {
+    const { transport: shared, addresses } = transport();
+    const founders = { a: null, b: 'host-b:1' };
+    const options = { transport: shared, journal: new MemoryJournal(), stateMachine: new Notebook() };
+    await (await RaftNode.open({ ...options, members: founders })).close();
+    const group = new MemberAddresses(shared);
+    group.add(members('b'));
+    group.keep([]);
+    expect(addresses.has('b')).toBe(false);
+  });
+
+  it('stays when the program gave it, before or after', () => {
+    const { transport: shared, addresses } = transport();
+    shared.setAddress('b', 'host-b:1');
+    const group = new MemberAddresses(shared);
+    group.add(members('b', 'c'));
+    shared.setAddress('c', 'elsewhere:2');
+    group.keep([]);
+    expect([...addresses]).toEqual([
+      ['b', 'host-b:1'],
+      ['c', 'elsewhere:2'],
+    ]);
+  });
+
+  it('stays on a transport that does not say whom it dials', () => {
+    const { transport: shared, addresses } = transport(true);
+    const group = new MemberAddresses(shared);
+    group.add(members('b'));
+    group.keep([]);
+    expect([...addresses.keys()]).toEqual(['b']);
+  });
+});

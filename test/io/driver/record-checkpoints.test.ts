@@ -1,0 +1,28 @@
+import { describe, expect, it, vi } from 'vitest';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { RecordCheckpoints, recordChunks } from '../../../src/io/driver/record-checkpoints.js';
+
+/** Has records of these sizes appended, one after the other; returns how many checkpoints were written by then. */
+async function checkpointsAfter(sizes: readonly number[], stateBytes: number): Promise<number[]> {
+  const journal = new MemoryJournal();
+  const written = vi.spyOn(journal, 'checkpoint');
+  const chunks = () => recordChunks([new Uint8Array(stateBytes)]);
+  const checkpoints = new RecordCheckpoints({ journal, group: 'g', everyBytes: 1000, chunks });
+  const counts: number[] = [];
+  for (const size of sizes) {
+    checkpoints.appended([{ group: 'g', index: 0, data: new Uint8Array(size) }]);
+    await Promise.all(written.mock.results.map(({ value }) => value as Promise<void>));
+    counts.push(written.mock.calls.length);
+  }
+  return counts;
+}
+
+describe('the next checkpoint of records', () => {
+  it('comes when as many bytes as the option says were appended since the last one', async () => {
+    expect(await checkpointsAfter([999, 1, 999, 1], 0)).toEqual([0, 1, 1, 2]);
+  });
+
+  it('comes no sooner than as much was appended as the last one holds', async () => {
+    expect(await checkpointsAfter([1000, 5000, 4999, 1000], 10_000)).toEqual([1, 1, 1, 2]);
+  });
+});

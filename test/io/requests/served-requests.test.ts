@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import { ServedRequests } from '../../../src/io/requests/served-requests.js';
+import { budget } from '../../budget.js';
+
+it('finds each request by requester, run and id, as a map of texts does', () => {
+  const random = seededRandom(7);
+  const draw = (n = 1) => Math.floor(random() * n);
+  const requests = new ServedRequests();
+  const twin = new Map();
+  for (let i = 0; i < budget(3000, 20_000); i++) {
+    const [from, run, id] = [`node-${draw(3)}`, draw(4), draw(8)]; // small numbers: many have the same sum
+    const key = `${from} ${run} ${id}`;
+    const found = requests.get(requests.requester(from), run, id);
+    expect(found).toBe(twin.get(key));
+    if (found === undefined) {
+      const request = { requester: requests.requester(from), run, id, next: undefined };
+      requests.add(request);
+      twin.set(key, request);
+    } else {
+      expect(requests.delete(found)).toBe(true);
+      expect(requests.delete(found)).toBe(false);
+      twin.delete(key);
+    }
+    expect(requests.size).toBe(twin.size);
+  }
+  const own = [...twin.values()].filter(({ requester }) => requester.from === 'node-1');
+  expect(new Set(requests.all('node-1'))).toEqual(new Set(own));
+  expect(requests.requester('node-1').serving).toBe(own.length);
+  expect(requests.all()).toHaveLength(twin.size);
+});
+
+it('forgets requesters without requests when there are many', () => {
+  const requests = new ServedRequests();
+  const kept = { requester: requests.requester('kept'), run: 1, id: 1, next: undefined };
+  requests.add(kept);
+  for (let i = 0; i < 100_000; i++) requests.requester(`node-${i}`);
+  expect(requests.requesters).toBeLessThan(600);
+  expect(requests.get(requests.requester('kept'), 1, 1)).toBe(kept);
+});

@@ -1,0 +1,82 @@
+import { tracingChannel } from 'node:diagnostics_channel';
+import { afterEach, describe, expect, it } from 'vitest';
+import {
+  openRequests,
+  type RequestHandler,
+  type Requests,
+  type TracedProposal,
+  type TracedRequest,
+  type TracedService,
+} from '../../../src/entries/host.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
+
+const TRACEPARENT = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
+const ends: (() => unknown)[] = [];
+
+afterEach(async () => {
+  for (const end of ends.splice(0)) await end();
+});
+
+/** Listens to a channel until the test is over, and returns what it tells. */
+function listen<Context extends object>(name: string, onStart?: (context: Context) => void): string[] {
+  const told: string[] = [];
+  const add = (event: string) => (context: unknown) => void told.push(`${event} ${JSON.stringify(context)}`);
+  const subscribers = {
+    start: (context: unknown) => {
+      onStart?.(context as Context);
+      add('start')(context);
+    },
+    end() {},
+    asyncStart() {},
+    asyncEnd: add('asyncEnd'),
+    error: add('error'),
+  };
+  const channel = tracingChannel(name);
+  channel.subscribe(subscribers);
+  ends.push(() => channel.unsubscribe(subscribers));
+  return told;
+}
+
+/** The requests of one node to another one, which has a handler. */
+function asking(handler: RequestHandler): Requests {
+  const network = new MemoryNetwork();
+  const [a, b] = ['a', 'b'].map((id) => network.transport(id).channel('calls'));
+  const served = openRequests(b!, { handler });
+  const requests = openRequests(a!);
+  ends.push(
+    () => served.close(),
+    () => requests.close(),
+  );
+  return requests;
+}
+
+describe('the tracing channels', () => {
+  it('tell of a request at both ends, and its traceparent travels along', async () => {
+    const asked = listen<TracedRequest>('quorate:request', (context) => (context.traceparent = TRACEPARENT));
+    const served = listen<TracedService>('quorate:serve');
+    expect(await asking((body) => body).request('b', 1)).toBe(1);
+    const request = { channel: 'calls', to: 'b', traceparent: TRACEPARENT };
+    expect(asked[0]).toBe(`start ${JSON.stringify(request)}`);
+    expect(asked[1]).toBe(`asyncEnd ${JSON.stringify({ ...request, result: 1 })}`);
+    expect(served[0]).toBe(`start ${JSON.stringify({ channel: 'calls', from: 'a', traceparent: TRACEPARENT })}`);
+  });
+
+  it('tell of a request that fails, which is rejected as without them', async () => {
+    const asked = listen('quorate:request');
+    listen('quorate:serve');
+    const fail = (): never => {
+      throw new TypeError('secret');
+    };
+    await expect(asking(fail).request('b', 1)).rejects.toMatchObject({ code: 'internal' });
+    expect(asked[1]).toMatch(/^error /);
+  });
+
+  it('tell of a proposal until it is applied', async () => {
+    const cluster = await StoreCluster.start();
+    const proposed = listen<TracedProposal>('quorate:propose');
+    await cluster.settled(cluster.members.get(cluster.leader!)!.put('a', '1'));
+    expect(proposed[0]).toMatch(/^start {"bytes":\d+}$/);
+    expect(proposed.at(-1)).toMatch(/^asyncEnd/);
+  });
+});

@@ -1,0 +1,136 @@
+import { createPool, type Pool } from 'mysql2/promise';
+import pg from 'pg';
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { BranchFence, Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
+import { faultOf, fullReasonOf, isPermanent } from '../../../src/io/sql/errors.js';
+import { isFinal } from '../../../src/services/transaction/coordinator/errors.js';
+import { onEachDatabase, serversHere } from '../../services/transaction/databases.js';
+
+const error = (fields: object, message = ''): Error => Object.assign(new Error(message), fields);
+
+it('says once that the database cannot be reached, also if one stands on another', async () => {
+  const below = new Database({ dialect: 'postgres', connect: () => Promise.reject(error({}, 'refused')) });
+  const above = new Database({ dialect: 'postgres', connect: () => below.connection(() => expect.unreachable()) });
+  await expect(above.transaction(() => null)).rejects.toThrow(/^the database cannot be reached: refused; try again$/);
+});
+
+it.each<[string, Error]>([
+  ['a lost connection', error({ code: 'ECONNRESET' })],
+  ['a deadlock', error({ code: '40P01' })],
+  ['a server that takes no writes', error({ code: '25006' })],
+  ['a pooler that has given a prepared statement to others', error({ code: '42P05' })],
+  ['a limit of connections in MySQL', error({ code: 'ER_USER_LIMIT_REACHED', errno: 1226, sqlState: '42000' })],
+  ['a database of SQLite that is busy', error({ code: 'SQLITE_BUSY' })],
+  [
+    'a transaction that another statement left open in SQLite',
+    error({ code: 'SQLITE_ERROR' }, 'cannot start a transaction within a transaction'),
+  ],
+  ['an error without a code', new Error('socket hang up')],
+])('%s may be over the next time', (_, found) => {
+  expect(isPermanent(found)).toBe(false);
+});
+
+it('a file of SQLite that may only be read stays so', () => {
+  expect(isPermanent(error({ code: 'SQLITE_READONLY' }))).toBe(true);
+  expect(isPermanent(error({ code: 'ERR_SQLITE_ERROR', errcode: 8 }))).toBe(true);
+});
+
+const byOrm = (cause: Error): Error => new Error(`Failed query: UPDATE ${'x'.repeat(2000)}`, { cause });
+
+it.each([
+  [{ code: '40P01' }, 'conflict', false],
+  [{ errno: 1213, sqlState: '40001' }, 'conflict', false],
+  [{ code: '23505' }, 'duplicate', true],
+  [{ errno: 1146, sqlState: '42S02' }, 'missing', true],
+  [{ code: '23514' }, 'other', true],
+  [{ errno: 3819, sqlState: 'HY000' }, 'other', true],
+  [{ code: '57P01' }, 'lost', false],
+])('reads %o by itself, and behind two wrappers', (fields, fault, permanent) => {
+  for (const found of [error(fields), byOrm(byOrm(error(fields)))])
+    expect([faultOf(found), isPermanent(found)]).toEqual([fault, permanent]);
+});
+
+it('does not sort the cause of an error of this package again', () => {
+  const timeout = new QuorateError('lock-timeout', 'it waited too long', { cause: error({ code: '55P03' }) });
+  expect([faultOf(timeout), faultOf(byOrm(timeout))]).toEqual(['other', 'other']);
+});
+
+it('keeps the words of the database, once, however long the statement is', () => {
+  const refused = error({ code: '23514' }, 'violates check constraint');
+  expect(fullReasonOf(byOrm(refused)).slice(0, 1000)).toMatch(/^Failed query: .*: violates check constraint$/);
+  expect(fullReasonOf(new Error(`no: ${refused.message}`, { cause: refused }))).toBe('no: violates check constraint');
+});
+
+it.each([
+  ['no-permission', { code: '42501' }],
+  ['no-permission', { errno: 1142 }],
+  ['missing-table', { code: '42P01' }],
+])('says %s for %o from the query of an ORM', async (code, fields) => {
+  const fence = new BranchFence(new Database({ dialect: 'postgres', connect: () => expect.unreachable() }));
+  const query = () => Promise.reject(byOrm(error(fields, 'the words of the database')));
+  await expect(fence.enter(query, { transaction: 't1', branch: 'a', operation: 'run' })).rejects.toMatchObject({
+    code,
+    message: expect.stringContaining('the words of the database') as string,
+  });
+});
+
+onEachDatabase(
+  'permissions',
+  (here) => {
+    /** Connects, if nothing else is said as a user who may do next to nothing. */
+    async function asGuest(
+      name: string,
+      work: (database: Database) => Promise<unknown>,
+      user = 'guest',
+    ): Promise<unknown> {
+      const login = { host: '127.0.0.1', port: here.server!.port, user, database: name };
+      const isPostgres = here.dialect === 'postgres';
+      const pool = isPostgres ? new pg.Pool(login) : createPool(login);
+      const database = isPostgres ? postgresDatabase(pool as pg.Pool) : mysqlDatabase(pool as Pool);
+      return work(database).finally(() => pool.end());
+    }
+    /** What a call rejects with. */
+    const errorOf = (call: Promise<unknown>): Promise<unknown> =>
+      call.then(
+        () => null,
+        (found: unknown) => found,
+      );
+    const operation = { transaction: 't1', branch: 'debit', operation: 'run' };
+
+    it('says what to grant when the user may not use a table', async () => {
+      await new BranchFence(here.database).createTable();
+      await here.database.connection(async (query) => {
+        if (here.dialect === 'postgres') return query('CREATE ROLE guest LOGIN');
+        await query('CREATE TABLE notes (note integer)');
+        await query("CREATE USER guest@'%'");
+        return query("GRANT SELECT ON test.notes TO guest@'%'");
+      });
+      const main = here.dialect === 'postgres' ? 'postgres' : 'test';
+      const refused = await errorOf(asGuest(main, (database) => new BranchFence(database).run(operation, () => null)));
+      expect(refused).toMatchObject({
+        code: 'no-permission',
+        message: expect.stringMatching(/quorate_fence.*grant/) as string,
+      });
+      expect(isFinal(refused)).toBe(true);
+    });
+
+    it('says what to check when the database does not exist', async () => {
+      const refused = await errorOf(asGuest('nowhere', (database) => database.transaction(() => null)));
+      expect(refused).toMatchObject({
+        code: 'database-unavailable',
+        message: expect.stringMatching(/check host, user, password and database/) as string,
+      });
+      expect(isFinal(refused)).toBe(true);
+    });
+
+    it('says what to check when the login is refused, and repeats the step: the password may be on its way', async () => {
+      const refused = await errorOf(asGuest('test', (database) => database.transaction(() => null), 'stranger'));
+      expect(refused).toMatchObject({
+        message: expect.stringMatching(/check host, user, password and database/) as string,
+      });
+      expect(isFinal(refused)).toBe(false);
+    });
+  },
+  serversHere,
+);

@@ -1,0 +1,213 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import type { Journal, JournalRecord } from '../../../src/base/core/journal.js';
+import { decryptReplay, EncryptedJournal, keyId, readKeyFile } from '../../../src/entries/storage/encrypted.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { entry, loose, replayed, source } from './records.js';
+import { temporaryDirectory } from './temporary-place.js';
+
+const OLD = new Uint8Array(32).fill(1);
+const NEW = new Uint8Array(32).fill(2);
+const FRAME = 64 * 1024;
+const text = (data: Uint8Array | undefined): string => Buffer.from(data ?? []).toString('latin1');
+
+/** A journal, and the one below it with what is really stored. */
+function encrypted(below: Journal = new MemoryJournal(), keys = [OLD], acceptPlain = false) {
+  return { below, journal: new EncryptedJournal(below, { keys, acceptPlain }) };
+}
+
+/** Stores other data in the place of entry 1. */
+async function replace(below: Journal, change: (data: Uint8Array) => void): Promise<void> {
+  const [record] = await below.read('g', 1, 1);
+  const data = Uint8Array.from(record!.data);
+  change(data);
+  await below.append([{ ...record!, data }]);
+}
+
+describe('what an encrypted journal stores', () => {
+  it('has no status of a disk when the journal below has none', () => {
+    const { journal } = encrypted();
+    expect([journal.directory, journal.status()]).toEqual([undefined, {}]);
+  });
+
+  it('shows neither records, nor what a checkpoint says and carries', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1, 'secret')]);
+    await journal.checkpoint('g', source('secret'), { keepFrom: 1, carry: [loose('g', 'secret')] });
+    expect((await replayed(below)).join()).not.toContain('secret');
+  });
+
+  it('differs each time, also for equal records', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([loose('g', 'same'), loose('g', 'same')]);
+    const stored = await replayed(below);
+    expect(stored[0]).not.toBe(stored[1]);
+  });
+
+  it('makes a record 40 bytes longer', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1, 'four')]);
+    expect((await below.read('g', 1, 1))[0]!.data.length).toBe(44);
+  });
+});
+
+describe('what was changed on the disk', () => {
+  it.each([
+    ['the salt', 6],
+    ['the number', 20],
+    ['the data', 24],
+    ['the tag', 30],
+  ])('does not open when it is %s of a record', async (_, at) => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1, 'four')]);
+    await replace(below, (data) => (data[at]! ^= 1));
+    await expect(journal.read('g', 1, 1)).rejects.toMatchObject({ code: 'journal-damaged' });
+  });
+
+  it('does not open when a record was cut short', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1, 'four')]);
+    const [{ data }] = (await below.read('g', 1, 1)) as [JournalRecord];
+    await below.append([{ group: 'g', index: 1, data: data.slice(0, 30) }]);
+    await expect(journal.read('g', 1, 1)).rejects.toMatchObject({ code: 'journal-damaged' });
+  });
+
+  it.each([
+    ['another index', { group: 'g', index: 2 }],
+    ['another group', { group: 'h', index: 1 }],
+    ['a record that is no entry', { group: 'g', index: 0 }],
+  ])('does not open when a record was moved to %s', async (_, place) => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1)]);
+    const [record] = await below.read('g', 1, 1);
+    await below.append([{ ...place, data: record!.data }]);
+    await expect(replayed(journal)).rejects.toMatchObject({ code: 'journal-damaged' });
+  });
+
+  it.each([
+    ['was cut behind a frame', (data: Uint8Array) => data.slice(0, 18 + FRAME + 16)],
+    [
+      'has two frames exchanged',
+      (data: Uint8Array) => {
+        const [head, first, second] = [0, 18, 18 + FRAME + 16].map((start, i) =>
+          data.slice(start, i === 0 ? 18 : start + FRAME + 16),
+        );
+        return Buffer.concat([head!, second!, first!, data.slice(18 + 2 * (FRAME + 16))]);
+      },
+    ],
+  ])('does not open when a checkpoint %s', async (_, change) => {
+    const { below, journal } = encrypted();
+    await journal.checkpoint('g', source('a'.repeat(FRAME), 'b'.repeat(FRAME), 'c'), { keepFrom: 1, carry: [] });
+    const stored = (await below.readCheckpoint('g', 0, 1e9))!.data;
+    async function* changed() {
+      yield Uint8Array.from(change(stored));
+    }
+    await below.checkpoint('g', changed(), { keepFrom: 1, carry: [] });
+    await expect(replayed(journal)).rejects.toMatchObject({ code: 'journal-damaged' });
+    await expect(journal.readCheckpoint('g', FRAME - 1, 2)).rejects.toMatchObject({ code: 'journal-damaged' });
+  });
+});
+
+describe('a checkpoint of an encrypted journal', () => {
+  it.each([0, 1, FRAME - 1, FRAME, FRAME + 1, 2 * FRAME, 3 * FRAME + 5])(
+    'comes back whole with %i bytes',
+    async (size) => {
+      const { journal } = encrypted();
+      const state = Array.from({ length: size }, (_, i) => String.fromCharCode(97 + (i % 26))).join('');
+      await journal.checkpoint('g', source(state.slice(0, 1000), state.slice(1000)), { keepFrom: 1, carry: [] });
+      expect(await replayed(journal)).toEqual([`g=${state}`]);
+      for (const offset of [0, 1, FRAME - 1, FRAME, FRAME + 1, size, size + 1]) {
+        const piece = await journal.readCheckpoint('g', offset, FRAME + 10);
+        expect(piece!.size).toBe(size);
+        expect(text(piece!.data)).toBe(state.slice(offset, offset + FRAME + 10));
+      }
+    },
+  );
+});
+
+describe('keys', () => {
+  it('are changed while the journal is open, and the old one is needed until the next checkpoint', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1)]);
+    journal.useKeys({ keys: [NEW, OLD] });
+    await journal.append([entry('g', 2)]);
+    expect(await replayed(journal)).toEqual(['g1:g1', 'g2:g2']);
+    expect(await journal.keysInUse()).toEqual([keyId(OLD), keyId(NEW)].sort());
+    await journal.checkpoint('g', source('both'), { keepFrom: 2, carry: [] });
+    expect(await journal.keysInUse()).toEqual([keyId(NEW)]);
+    expect(await replayed(encrypted(below, [NEW]).journal)).toEqual(['g=both', 'g2:g2']);
+  });
+
+  it('that are missing are named', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1)]);
+    const reading = replayed(encrypted(below, [NEW]).journal);
+    await expect(reading).rejects.toMatchObject({ code: 'journal-key', message: expect.stringContaining(keyId(OLD)) });
+  });
+
+  it('are not told by errors', () => {
+    expect(() => new EncryptedJournal(new MemoryJournal(), { keys: [new Uint8Array(16).fill(7)] })).toThrow(
+      /^keys is "16 bytes"; it must be keys of 32 random bytes$/,
+    );
+  });
+
+  it('open what a backup replays', async () => {
+    const { below, journal } = encrypted();
+    await journal.append([entry('g', 1)]);
+    expect(await replayed(decryptReplay(below, { keys: [OLD] }))).toEqual(['g1:g1']);
+  });
+});
+
+describe('a key file', () => {
+  const [first, second] = [1, 2].map((seed) => Buffer.alloc(32, seed)) as [Buffer, Buffer];
+  const write = async (text: string): Promise<string> => {
+    const path = join(await temporaryDirectory(), 'keys');
+    await writeFile(path, text);
+    return path;
+  };
+
+  it.each([
+    ['hexadecimal digits', `${first.toString('hex')}\n${second.toString('hex')}\n`],
+    ['base64', `${first.toString('base64')}\n${second.toString('base64url')}`],
+    [
+      'a byte-order mark, CRLF, comments and capitals',
+      `\uFEFF# new\r\n\r\n ${first.toString('hex').toUpperCase()} \r\n${second.toString('hex')}`,
+    ],
+  ])('may have %s', async (_, text) => {
+    expect(await readKeyFile(await write(text))).toEqual([first, second].map((key) => Uint8Array.from(key)));
+  });
+
+  it.each([
+    ['names the line that is no key, and does not tell it', `# mine\nsecret`, /^line 2 of .*keys is "6 characters"/],
+    ['without keys is refused', '\n', /keys is "without keys"/],
+  ])('%s', async (_, text, message) => {
+    await expect(readKeyFile(await write(text))).rejects.toThrow(message);
+  });
+});
+
+describe('a journal that was used without encryption', () => {
+  const plain = async (): Promise<Journal> => {
+    const below = new MemoryJournal();
+    await below.checkpoint('g', source('state'), { keepFrom: 1, carry: [] });
+    await below.append([entry('g', 1)]);
+    return below;
+  };
+
+  it('is refused', async () => {
+    const { journal } = encrypted(await plain());
+    await expect(replayed(journal)).rejects.toMatchObject({ code: 'journal-plain' });
+    await expect(journal.read('g', 1, 1)).rejects.toMatchObject({ code: 'journal-plain' });
+    await expect(journal.readCheckpoint('g', 0, 9)).rejects.toMatchObject({ code: 'journal-plain' });
+  });
+
+  it('is read with acceptPlain, until the next checkpoint has encrypted all', async () => {
+    const { below, journal } = encrypted(await plain(), [OLD], true);
+    await journal.append([entry('g', 2)]);
+    expect(await replayed(journal)).toEqual(['g=state', 'g1:g1', 'g2:g2']);
+    expect(text((await journal.readCheckpoint('g', 2, 9))!.data)).toBe('ate');
+    expect(await journal.keysInUse()).toEqual([keyId(OLD), 'plain'].sort());
+    await journal.checkpoint('g', source('new'), { keepFrom: 2, carry: [] });
+    expect(await replayed(encrypted(below).journal)).toEqual(['g=new', 'g2:g2']);
+  });
+});

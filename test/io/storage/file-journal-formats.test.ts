@@ -1,0 +1,190 @@
+import { crc32 } from 'node:zlib';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/core/random.js';
+import { openFileJournal } from '../../../src/entries/storage/file.js';
+import { plant, uproot, type Mutant } from '../../mutants.js';
+import { ForgetfulFileLayer } from './forgetful-file-layer.js';
+import { entry, loose, replayed, source } from './records.js';
+import { journalOptions, withJournal } from './temporary-place.js';
+
+const SEGMENT = 'segment-0000000000000000';
+const CHECKPOINT = 'checkpoint-0000000001-g';
+const HEADER_BYTES = 28;
+
+/** A closed journal of a checkpoint and three entries, each of which was durable before the next. */
+async function prepare(data?: string): Promise<ForgetfulFileLayer> {
+  const fileLayer = new ForgetfulFileLayer(seededRandom(1));
+  await withJournal(journalOptions('/journal', { fileLayer }), async (journal) => {
+    await journal.checkpoint('g', source('state'), { keepFrom: 1, carry: [loose('g', 'vote')] });
+    for (const index of [1, 2, 3]) await journal.append([entry('g', index, data)]);
+  });
+  return fileLayer;
+}
+
+async function filesOf(layer: ForgetfulFileLayer): Promise<Record<string, string>> {
+  const names = (await layer.list('/journal')).sort();
+  return Object.fromEntries(names.map((name) => [name, layer.content(`/journal/${name}`).toString('base64')]));
+}
+
+function change(layer: ForgetfulFileLayer, name: string, edit: (content: Buffer) => Buffer | void): void {
+  const content = Buffer.from(layer.content(`/journal/${name}`));
+  layer.damage(`/journal/${name}`, edit(content) ?? content);
+}
+
+/** How the journal refuses to open; makes sure that this changes no file. */
+async function refusal(layer: ForgetfulFileLayer): Promise<unknown> {
+  const before = await filesOf(layer);
+  const error = await openFileJournal(journalOptions('/journal', { fileLayer: layer })).then(
+    () => expect.unreachable('it opened'),
+    (reason: unknown) => reason,
+  );
+  expect(await filesOf(layer)).toEqual(before);
+  return error;
+}
+
+function setVersion(header: Buffer): void {
+  header.writeUInt32LE(2, 4);
+  header.writeUInt32LE(crc32(header.subarray(0, 24)), 24);
+}
+
+/** Frames whose checksum is made in another way. */
+function otherFrames(segment: Buffer): void {
+  for (let at = HEADER_BYTES; at < segment.length; at += 29 + segment[at + 28]! + segment.readUInt32LE(at + 4)) {
+    segment[at]! ^= 1;
+  }
+}
+
+function withFacts(checkpoint: Buffer, more: object): Buffer {
+  const start = checkpoint.length - 12 - checkpoint.readUInt32LE(checkpoint.length - 12);
+  const facts = JSON.parse(checkpoint.subarray(start, -12).toString()) as object;
+  const json = Buffer.from(JSON.stringify({ ...facts, ...more }));
+  const trailer = Buffer.from(checkpoint.subarray(-12));
+  trailer.writeUInt32LE(json.length, 0);
+  trailer.writeUInt32LE(crc32(json), 4);
+  return Buffer.concat([checkpoint.subarray(0, start), json, trailer]);
+}
+
+describe('a journal that a later version wrote is refused, and no file changes', () => {
+  const later = { code: 'journal-mismatch', message: expect.stringContaining('newer version of quorate') };
+
+  it('by the format in journal.json, whatever else that says', async () => {
+    const layer = await prepare();
+    await layer.open(`/journal/${SEGMENT}.temporary`, 'create');
+    layer.damage('/journal/journal.json', Buffer.from('{ "format": 2, "owner": "c/a" }'));
+    expect(await refusal(layer)).toMatchObject({ ...later, path: '/journal/journal.json' });
+  });
+
+  it('by the version of a segment', async () => {
+    const layer = await prepare();
+    change(layer, SEGMENT, setVersion);
+    expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
+  });
+
+  it('by the version of a segment whose records have another form', async () => {
+    const layer = await prepare();
+    change(layer, SEGMENT, (segment) => (setVersion(segment), otherFrames(segment)));
+    expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${SEGMENT}` });
+  });
+
+  it('by the format of a checkpoint', async () => {
+    const layer = await prepare();
+    change(layer, CHECKPOINT, (checkpoint) => withFacts(checkpoint, { format: 2 }));
+    expect(await refusal(layer)).toMatchObject({ ...later, path: `/journal/${CHECKPOINT}` });
+  });
+
+  it('also when an older checkpoint is there still', async () => {
+    const layer = await prepare();
+    const older = Buffer.from(layer.content(`/journal/${CHECKPOINT}`));
+    await layer.open('/journal/checkpoint-0000000002-g', 'create');
+    const newer = withFacts(older, { sequence: 2, format: 2 });
+    layer.damage('/journal/checkpoint-0000000002-g', newer);
+    expect(await refusal(layer)).toMatchObject(later);
+  });
+});
+
+describe('a version that knows a newer format', () => {
+  const later: Mutant = {
+    name: 'a later version of the file journal',
+    suite: 'test/io/storage/file-journal-formats.test.ts',
+    file: 'io/storage/file/format.ts',
+    find: 'NEWEST_FORMAT = 1',
+    replace: 'NEWEST_FORMAT = 2',
+  };
+  let next: { readonly openFileJournal: typeof openFileJournal };
+
+  beforeAll(async () => {
+    next = (await import(`${plant(later)}entries/storage/file.ts`)) as typeof next;
+  });
+  afterAll(() => uproot(later));
+
+  async function write(layer: ForgetfulFileLayer, index: number): Promise<void> {
+    const journal = await next.openFileJournal(journalOptions('/journal', { fileLayer: layer, segmentBytes: 4096 }));
+    await journal.append([entry('g', index, 'x'.repeat(5000))]);
+    await journal.checkpoint('g', source('later'), { keepFrom: index, carry: [] });
+    await journal.append([entry('g', index + 1)]);
+    await journal.close();
+  }
+
+  it('goes on in the format that a journal has, so that this version can take it back', async () => {
+    const layer = await prepare();
+    await write(layer, 4);
+    await withJournal(journalOptions('/journal', { fileLayer: layer }), async (journal) => {
+      expect(await journal.read('g', 4, 9)).toMatchObject([{ index: 4 }, { index: 5 }]);
+    });
+  });
+
+  it('writes all files in the newer format once journal.json has it, and this version refuses them', async () => {
+    const layer = await prepare();
+    change(layer, 'journal.json', (content) => {
+      const { checksum: _, ...metadata } = JSON.parse(content.toString()) as Record<string, unknown>;
+      metadata['format'] = 2;
+      return Buffer.from(JSON.stringify({ ...metadata, checksum: crc32(JSON.stringify(metadata)) }));
+    });
+    await write(layer, 4);
+    await write(layer, 6);
+    expect(await refusal(layer)).toMatchObject({ code: 'journal-mismatch', path: '/journal/journal.json' });
+    const last = (await layer.list('/journal'))
+      .filter((name) => name.startsWith('segment'))
+      .sort()
+      .at(-1)!;
+    expect(layer.content(`/journal/${last}`).readUInt32LE(4)).toBe(2);
+  });
+});
+
+describe('records that no torn write explains are refused, and no file changes', () => {
+  it.each([
+    { what: 'short', data: 'acknowledged' },
+    { what: 'sectors of zeros', data: '\0'.repeat(5000) },
+  ])('when all have another checksum ($what)', async ({ data }) => {
+    const layer = await prepare(data);
+    change(layer, SEGMENT, otherFrames);
+    const error = { code: 'journal-corrupt', path: `/journal/${SEGMENT}`, offset: HEADER_BYTES };
+    expect(await refusal(layer)).toMatchObject(error);
+  });
+
+  it('when they have other headers', async () => {
+    const layer = await prepare();
+    change(layer, SEGMENT, (segment) => Buffer.concat([segment.subarray(0, HEADER_BYTES), Buffer.alloc(200, 'later')]));
+    expect(await refusal(layer)).toMatchObject({ code: 'journal-corrupt', offset: HEADER_BYTES });
+  });
+
+  it('when a checkpoint counts on records behind the torn write', async () => {
+    const layer = await prepare();
+    await withJournal(journalOptions('/journal', { fileLayer: layer }), (journal) =>
+      journal.checkpoint('g', source('state'), { keepFrom: 3, carry: [] }),
+    );
+    change(layer, SEGMENT, (segment) => segment.subarray(0, -1));
+    expect(await refusal(layer)).toMatchObject({ code: 'journal-missing-file' });
+  });
+});
+
+it('a torn write is cut off, and what was acknowledged before it is there', async () => {
+  const layer = await prepare();
+  change(layer, SEGMENT, (segment) => segment.subarray(0, -1));
+  expect(await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed)).toEqual([
+    'g=state',
+    'g0:vote',
+    'g1:g1',
+    'g2:g2',
+  ]);
+});

@@ -1,0 +1,60 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/base/core/random.js';
+import { openFileJournal } from '../../../src/entries/storage/file.js';
+import { ForgetfulFileLayer } from './forgetful-file-layer.js';
+import { entry, replayed } from './records.js';
+import { journalOptions, withJournal } from './temporary-place.js';
+
+const FIRST = '/journal/segment-0000000000000000';
+const HEADER_BYTES = 28;
+const FRAME_BYTES = 29 + 1 + 20;
+const content = (index: number): string => `entry ${index} `.padEnd(20, '.');
+
+/** A journal in memory whose process died after `count` appends. */
+async function killedAfter(count: number, segmentBytes: number): Promise<ForgetfulFileLayer> {
+  const layer = new ForgetfulFileLayer(seededRandom(1));
+  const journal = await openFileJournal(journalOptions('/journal', { fileLayer: layer, segmentBytes }));
+  for (let index = 1; index <= count; index += 1) await journal.append([entry('g', index, content(index))]);
+  layer.killProcess();
+  return layer;
+}
+
+describe('the zeros that a file journal writes ahead', () => {
+  it('are there while it is open, so that the next write does not lengthen the file', async () => {
+    const one = (await killedAfter(1, 1 << 20)).content(FIRST);
+    const three = (await killedAfter(3, 1 << 20)).content(FIRST);
+    expect(one.length).toBeGreaterThan(HEADER_BYTES + 3 * FRAME_BYTES);
+    expect(three.length).toBe(one.length);
+  });
+
+  it.each([
+    ['come with a batch as large as they are', 65_536, 65_536],
+    ['do not come with a larger one: the next like it would not fit', 65_537, 0],
+  ])('%s', async (_, batchBytes, zeros) => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const journal = await openFileJournal(journalOptions('/journal', { fileLayer: layer, segmentBytes: 1 << 20 }));
+    await journal.append([entry('g', 1, '.'.repeat(batchBytes - 30))]);
+    layer.killProcess();
+    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + batchBytes + zeros);
+  });
+
+  it('are cut off when it is closed', async () => {
+    const layer = new ForgetfulFileLayer(seededRandom(1));
+    const options = journalOptions('/journal', { fileLayer: layer });
+    await withJournal(options, (journal) => journal.append([entry('g', 1, content(1))]));
+    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + FRAME_BYTES);
+  });
+
+  it('do not reach beyond the size of a segment, so that none are between two of them', async () => {
+    const layer = await killedAfter(100, 4096);
+    expect(layer.content(FIRST).length).toBe(HEADER_BYTES + 82 * FRAME_BYTES); // the first to pass 4096 bytes ends it
+    expect(await withJournal(journalOptions('/journal', { fileLayer: layer }), replayed)).toHaveLength(100);
+  });
+
+  it('are no obstacle to smaller segments after a crash', async () => {
+    const layer = await killedAfter(90, 1 << 20);
+    const options = journalOptions('/journal', { fileLayer: layer, segmentBytes: 4096 });
+    await withJournal(options, (journal) => journal.append([entry('g', 91, content(91))]));
+    expect(await withJournal(options, replayed)).toHaveLength(91);
+  });
+});

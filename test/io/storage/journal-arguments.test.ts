@@ -1,0 +1,92 @@
+import { runInNewContext } from 'node:vm';
+import { describe, expect, it } from 'vitest';
+import type { Journal, ReplayItem } from '../../../src/base/core/journal.js';
+import { seededRandom } from '../../../src/base/core/random.js';
+import {
+  backupFileJournal,
+  inspectFileJournal,
+  openFileJournal,
+  openJournalBackup,
+} from '../../../src/entries/storage/file.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { ForgetfulFileLayer } from './forgetful-file-layer.js';
+import { entry, replayed, source } from './records.js';
+import { journalOptions } from './temporary-place.js';
+
+const KEEP = { keepFrom: 1, carry: [] };
+const text = (data: string): Buffer => Buffer.from(data);
+
+const journals: [string, () => Promise<Journal>][] = [
+  ['a memory journal', async () => new MemoryJournal()],
+  [
+    'a file journal',
+    () => openFileJournal(journalOptions('/journal', { fileLayer: new ForgetfulFileLayer(seededRandom(1)) })),
+  ],
+];
+
+/** A journal as a program without types sees it. */
+type Untyped = Record<'append' | 'read' | 'checkpoint' | 'readCheckpoint', (...args: unknown[]) => Promise<unknown>> & {
+  replay(options: unknown): AsyncIterable<ReplayItem>;
+};
+
+/** Calls as a program without types may make them, and the option that is to blame. */
+const WRONG: [string, string, (journal: Untyped) => Promise<unknown>][] = [
+  ['a record in place of a list', 'records', (journal) => journal.append(entry('g', 1))],
+  ['no records', 'records', (journal) => journal.append()],
+  ['a record that is null', 'group', (journal) => journal.append([null])],
+  ['data that is text', 'data', (journal) => journal.append([{ group: 'g', index: 1, data: 'text' }])],
+  ['a read of no group', 'group', (journal) => journal.read(undefined, 1, 2)],
+  ['a read with options that are null', 'options', (journal) => journal.read('g', 1, 2, null)],
+  [
+    'a replay of a group that is a number',
+    'group',
+    (journal) => replayed({ replay: () => journal.replay({ group: 7 }) }),
+  ],
+  ['a replay with a name for options', 'options', (journal) => replayed({ replay: () => journal.replay('g') })],
+  ['a checkpoint without options', 'keepFrom', (journal) => journal.checkpoint('g', source('x'))],
+  ['a checkpoint that carries nothing', 'carry', (journal) => journal.checkpoint('g', source('x'), { keepFrom: 1 })],
+  ['a checkpoint of no chunks', 'chunks', (journal) => journal.checkpoint('g', undefined, KEEP)],
+  ['a checkpoint of texts', 'a chunk', (journal) => journal.checkpoint('g', ['x'], KEEP)],
+  ['a piece of no group', 'group', (journal) => journal.readCheckpoint(undefined, 0, 1)],
+];
+
+describe.each(journals)('%s', (_, open) => {
+  it.each(WRONG)('refuses %s, names %s, and goes on', async (_what, option, call) => {
+    await using journal = await open();
+    await expect(call(journal as unknown as Untyped)).rejects.toMatchObject({ code: 'invalid-option', option });
+    await journal.append([entry('g', 1)]);
+    expect(await replayed(journal)).toEqual(['g1:g1']);
+  });
+
+  it('takes bytes of another realm', async () => {
+    await using journal = await open();
+    const data = runInNewContext('new Uint8Array([65, 66])') as Uint8Array;
+    await journal.append([{ group: 'g', index: 1, data }]);
+    expect(await replayed(journal)).toEqual(['g1:AB']);
+  });
+
+  it('takes a list of chunks, and chunks whose memory is used again', async () => {
+    await using journal = await open();
+    await journal.checkpoint('g', [text('a'), text('b')] as unknown as AsyncIterable<Uint8Array>, KEEP);
+    expect(await replayed(journal)).toEqual(['g=ab']);
+    async function* reused(): AsyncGenerator<Uint8Array> {
+      const chunk = text('?');
+      for (const letter of 'xyz') {
+        chunk.write(letter);
+        yield chunk;
+      }
+    }
+    await journal.checkpoint('g', reused(), KEEP);
+    expect(await replayed(journal)).toEqual(['g=xyz']);
+  });
+});
+
+it('functions that take the path of a journal name what is wrong with it', async () => {
+  const [none, seven] = [undefined, 7] as unknown as [string, string];
+  await expect(inspectFileJournal(none)).rejects.toMatchObject({ code: 'invalid-option', option: 'directory' });
+  await expect(openJournalBackup(seven)).rejects.toMatchObject({ code: 'invalid-option', option: 'directory' });
+  await expect(backupFileJournal('/journal', none)).rejects.toMatchObject({ code: 'invalid-option', option: 'target' });
+  await expect(openFileJournal('/journal' as never)).rejects.toMatchObject({ option: 'directory' });
+  expect(() => new MemoryJournal({ store: new Map() as never })).toThrow('store is');
+  expect(() => new MemoryJournal(null as never)).toThrow('options is null');
+});

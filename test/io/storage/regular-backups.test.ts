@@ -1,0 +1,157 @@
+import { mkdir, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { processHolds } from '../../../src/base/waiting/process-hold.js';
+import { backUpRegularly, inspectFileJournal, type RegularBackupsOptions } from '../../../src/entries/storage/file.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { entry } from './records.js';
+import { openForTest, temporaryDirectory } from './temporary-place.js';
+
+const HOUR = 3_600_000;
+const START = Date.parse('2026-01-01T00:00:00Z');
+
+/** Hourly backups of a journal in use; `next` lets the time pass until the next one ends, and says what came of it. */
+async function hourly(options: Partial<RegularBackupsOptions> = {}, wall = START, root?: string) {
+  root ??= await temporaryDirectory();
+  const directory = join(root, 'journal');
+  const clock = (options.clock as VirtualClock | undefined) ?? new VirtualClock(0, wall);
+  const ended: unknown[] = [];
+  let wake = (): void => {};
+  const tell = (outcome: unknown): void => {
+    ended.push(outcome);
+    wake();
+  };
+  const controller = new AbortController();
+  const running = backUpRegularly({
+    directory,
+    target: join(root, 'backups'),
+    everyMs: HOUR,
+    onBackup: ({ groups }) => tell(groups[0]?.lastIndex ?? 0),
+    onFailure: tell,
+    signal: controller.signal,
+    clock,
+    ...options,
+  });
+  return {
+    root,
+    clock,
+    names: () => readdir(join(root, 'backups')).then((names) => names.sort()),
+    next: async (): Promise<unknown> => {
+      while (ended.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+      return ended.shift();
+    },
+    end: async () => {
+      controller.abort();
+      await running;
+    },
+  };
+}
+
+describe('regular backups', () => {
+  it('copy what is in the journal each time, and keep the newest', async () => {
+    const root = await temporaryDirectory();
+    const journal = await openForTest(join(root, 'journal'));
+    const backups = await hourly({ keep: 2 }, START, root);
+    for (const index of [0, 1, 2]) {
+      expect(await backups.next()).toBe(index);
+      await journal.append([entry('g', index + 1)]);
+      backups.clock.advance(HOUR);
+    }
+    await backups.next();
+    await backups.end();
+    const names = ['2026-01-01T02-00-00.000Z', '2026-01-01T03-00-00.000Z'];
+    expect(await backups.names()).toEqual(names);
+    expect((await inspectFileJournal(join(root, 'backups', names[1]!))).groups[0]!.lastIndex).toBe(3);
+  });
+
+  it('wait after a restart until the last one is old enough', async () => {
+    const root = await temporaryDirectory();
+    await openForTest(join(root, 'journal'));
+    const before = await hourly({}, START, root);
+    await before.next();
+    await before.end();
+    const after = await hourly({}, START + HOUR / 2, root);
+    after.clock.advance(HOUR / 2 - 1);
+    expect(await after.names()).toHaveLength(1);
+    after.clock.advance(1);
+    await after.next();
+    await after.end();
+    expect(await after.names()).toHaveLength(2);
+  });
+
+  it('that fail are tried again after a tenth of the time, and remove no older ones', async () => {
+    const root = await temporaryDirectory();
+    await openForTest(join(root, 'journal'));
+    let broken = false;
+    const check = async (): Promise<void> => {
+      if (broken) throw new Error('of no use');
+    };
+    const backups = await hourly({ check, keep: 1 }, START, root);
+    await backups.next();
+    broken = true;
+    backups.clock.advance(HOUR);
+    expect(await backups.next()).toMatchObject({ message: 'of no use' });
+    expect(await backups.names()).toEqual(['2026-01-01T00-00-00.000Z']);
+    broken = false;
+    backups.clock.advance(HOUR / 10);
+    expect(await backups.next()).toBe(0);
+    await backups.end();
+    expect(await backups.names()).toEqual(['2026-01-01T01-06-00.000Z']);
+  });
+
+  it('stay in order when the clock was set back', async () => {
+    const root = await temporaryDirectory();
+    await openForTest(join(root, 'journal'));
+    const before = await hourly({}, START, root);
+    await before.next();
+    await before.end();
+    const after = await hourly({ keep: 1 }, START - 10 * HOUR, root);
+    await after.next();
+    await after.end();
+    expect(await after.names()).toEqual(['2026-01-01T00-00-00.001Z']);
+  });
+
+  it('remove what an interrupted one left, and nothing else', async () => {
+    const root = await temporaryDirectory();
+    await openForTest(join(root, 'journal'));
+    for (const name of ['', '2025-12-31T00-00-00.000Z', 'mine']) await mkdir(join(root, 'backups', name));
+    const backups = await hourly({}, START, root);
+    await backups.next();
+    await backups.end();
+    expect(await backups.names()).toEqual(['2026-01-01T00-00-00.000Z', 'mine']);
+  });
+
+  it('remove what interrupted ones left before they need room themselves', async () => {
+    const root = await temporaryDirectory();
+    await openForTest(join(root, 'journal'));
+    const before = await hourly({}, START, root);
+    await before.next();
+    await before.end();
+    await mkdir(join(root, 'backups', '2026-01-01T01-00-00.000Z'));
+    const after = await hourly({ check: () => Promise.reject(new Error('of no use')) }, START + 2 * HOUR, root);
+    await after.next();
+    await after.end();
+    expect(await after.names()).toEqual(['2026-01-01T00-00-00.000Z']);
+  });
+
+  it('keep the process alive until the signal aborts, and try again after they have reported to onError', async () => {
+    const [root, holds, controller] = [await temporaryDirectory(), processHolds(), new AbortController()];
+    const seen: number[] = [];
+    const onError = (): void => void (seen.push(processHolds()) === 2 && controller.abort());
+    const places = { directory: join(root, 'missing'), target: join(root, 'backups') };
+    await backUpRegularly({ ...places, everyMs: 1, signal: controller.signal, onError });
+    expect([seen, processHolds()]).toEqual([[holds + 1, holds + 1], holds]);
+  });
+
+  it('reject at once when the target cannot be made', async () => {
+    const root = await temporaryDirectory();
+    const running = backUpRegularly({
+      directory: join(root, 'journal'),
+      target: join(root, 'missing', 'backups'),
+      everyMs: HOUR,
+      onFailure: () => {},
+      signal: new AbortController().signal,
+    });
+    await expect(running).rejects.toMatchObject({ code: 'journal-directory' });
+  });
+});

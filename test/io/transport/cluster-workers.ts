@@ -1,0 +1,19 @@
+/** Two workers of `node:cluster`, each with a transport on a free port of its own. Tells its parent their addresses. */
+import cluster from 'node:cluster';
+import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.js';
+
+if (cluster.isPrimary) {
+  const told: unknown[] = [];
+  cluster.on('message', (_worker, addresses: unknown) => {
+    told.push(addresses);
+    if (told.length < 2) return;
+    process.send!(told);
+    for (const worker of Object.values(cluster.workers!)) worker!.kill();
+  });
+  for (let i = 0; i < 2; i++) cluster.fork();
+} else {
+  const options = { id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } };
+  const transports = [await openTcpTransport(options), await openWebSocketTransport(options)];
+  process.send!(transports.map(({ address }) => address));
+}

@@ -1,0 +1,100 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { NodeId } from '../../../src/entries/core.js';
+import { counter, defineState } from '../../../src/entries/state.js';
+import { transportCases } from '../../../src/entries/testing.js';
+import {
+  createTransport,
+  type CustomTransport,
+  type CustomTransportOptions,
+} from '../../../src/entries/transport/custom.js';
+import { encodePacket } from '../../../src/io/transport/custom/packet.js';
+import { ids, StateCluster } from '../../replication/state/cluster.js';
+
+/** Opens transports whose packets arrive at once. */
+function network(hasAddresses: boolean): (id: NodeId) => CustomTransport {
+  const nodes = new Map<string, CustomTransport>();
+  return (id) => {
+    const transport = createTransport({
+      id,
+      ...(hasAddresses && { address: `at ${id}` }),
+      send: (packet, to) => nodes.get(hasAddresses ? to.address : to.id)!.receive(packet),
+      maxQueuedBytes: 1 << 22,
+    });
+    nodes.set(transport.status().address ?? id, transport);
+    return transport;
+  };
+}
+
+describe('a transport of a function that sends packets', () => {
+  const supports = { ordered: false, loss: false, duplicates: false, notices: false, addresses: true };
+  const more = { copies: true, checksValues: true, queuedMessages: 100, reopens: true };
+  for (const { name, run } of transportCases({ network: () => ({ open: network(true) }) }, { ...supports, ...more }))
+    it(name, run);
+
+  it('has its address as a field, as one over TCP has', () => {
+    expect([network(true)('a').address, network(false)('a').address]).toEqual(['at a', null]);
+  });
+
+  it('carries a replicated state, also without addresses', async () => {
+    const state = defineState({ sum: counter() }, { add: ({ sum }) => sum.add() });
+    const [cluster, open] = [new StateCluster<typeof state>(), network(false)];
+    for (const id of ids) await cluster.open(id, state, {}, open(id));
+    const sums = [];
+    for (const replica of cluster.replicas.values()) sums.push(await cluster.settled(replica.state.add()));
+    expect(sums).toEqual([1, 2, 3]);
+  });
+});
+
+describe('what a custom transport counts', () => {
+  const open = (options: Partial<CustomTransportOptions> = {}): CustomTransport =>
+    createTransport({ id: 'a', send: () => {}, ...options });
+  const packet = (other: object = {}): Uint8Array =>
+    encodePacket({ from: 'b', replyTo: '', to: 'a', channel: 'c', body: Uint8Array.of(1), ...other });
+
+  it.each([
+    ['malformed', packet().subarray(0, -1)],
+    ['malformed', packet().fill(2, 0, 1)],
+    ['malformed', packet({ from: 'no id' })],
+    ['malformed', packet({ body: Uint8Array.of(0xc1) })],
+    ['unexpected-id', packet({ to: 'z' })],
+    ['too-large', packet({ body: new Uint8Array(11) })],
+    ['unknown-channel', packet({ channel: 'other' })],
+  ])('refuses a packet as %s (%#)', (reason, bytes) => {
+    const [transport, message] = [open({ maxMessageBytes: 10 }), vi.fn()];
+    transport.channel('c').listen({ message });
+    transport.receive(bytes);
+    expect([transport.status().refused, message.mock.calls]).toEqual([{ [reason]: 1 }, []]);
+  });
+
+  it('says why a peer cannot be reached, until a packet gets there', async () => {
+    const send = vi.fn().mockRejectedValueOnce(new Error('no route'));
+    const transport = open({ send });
+    const peerAfterSending = async (): Promise<unknown> => {
+      transport.channel('c').send('b', 1);
+      await expect.poll(() => transport.status().peers[0]!.queuedBytes, { interval: 1 }).toBe(0);
+      return transport.status().peers[0];
+    };
+    expect(await peerAfterSending()).toMatchObject({ connected: false, problem: { message: 'no route' } });
+    expect(await peerAfterSending()).not.toHaveProperty('problem');
+  });
+
+  it('limits how many small packets are under way', () => {
+    const channel = open({ maxQueuedBytes: 8192 }).channel('c');
+    expect([1, 2, 3].map((n) => channel.trySend!('b', n))).toEqual([null, null, 'queue-full']);
+  });
+
+  it('remembers 4096 peers', () => {
+    const transport = open();
+    transport.channel('c').listen({ message: () => {} });
+    for (let i = 0; i <= 4096; i++) transport.receive(packet({ from: `n${i}` }));
+    const { peers } = transport.status();
+    expect([peers.length, peers[0]!.id]).toEqual([4096, 'n1']);
+  });
+
+  it('frees what carries its packets once', async () => {
+    const close = vi.fn();
+    const transport = open({ close });
+    await Promise.all([transport.close(), transport.close()]);
+    expect(close).toHaveBeenCalledOnce();
+  });
+});

@@ -1,0 +1,54 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { StreamEdge } from '../../../src/io/transport/stream/byte-stream.js';
+import { StreamNode } from '../../../src/io/transport/stream/node.js';
+import { checkStreamOptions } from '../../../src/io/transport/stream/options.js';
+import { dialPlatform } from '../../../src/io/transport/websocket/platform-stream.js';
+
+beforeEach(() => {
+  vi.useFakeTimers();
+});
+
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
+
+/** A node that dials b, which fails at once, with what it says of that and how often it dialed. */
+function dialsInVain(error: Error): { readonly node: StreamNode; readonly told: string[]; dials: number } {
+  const scene = { told: [] as string[], dials: 0 };
+  function Refusing(): never {
+    throw error;
+  }
+  const edge: StreamEdge = {
+    address: null,
+    checkAddress: (_option, address) => String(address),
+    dial(address) {
+      scene.dials++;
+      return dialPlatform(Refusing as never, address);
+    },
+    listen() {},
+    async close() {},
+  };
+  const onConnectionProblem = ({ message }: Error): void => void scene.told.push(message);
+  const options = { id: 'a', cluster: 'test', addresses: { b: 'b' }, onConnectionProblem };
+  return Object.assign(scene, { node: new StreamNode(checkStreamOptions(options, edge.checkAddress), edge) });
+}
+
+it('a dial of a name with several addresses says why each of them failed', async () => {
+  const reasons = ['connect ECONNREFUSED ::1:7', 'connect ECONNREFUSED 127.0.0.1:7'];
+  const { told } = dialsInVain(new AggregateError(reasons.map((reason) => new Error(reason))));
+  await vi.advanceTimersByTimeAsync(10);
+  expect(told).toEqual([`cannot connect to b (${reasons.join('; ')}); retrying`]);
+});
+
+it('dials that fail leave nothing at the signal that would end them', async () => {
+  const [added, removed] = [
+    vi.spyOn(AbortSignal.prototype, 'addEventListener'),
+    vi.spyOn(AbortSignal.prototype, 'removeEventListener'),
+  ];
+  const scene = dialsInVain(new Error('refused'));
+  while (scene.dials < 20) await vi.advanceTimersByTimeAsync(100);
+  expect(added.mock.calls.length).toBeGreaterThan(0);
+  expect(added.mock.calls.length - removed.mock.calls.length).toBeLessThanOrEqual(2);
+  await scene.node.close();
+});

@@ -1,0 +1,120 @@
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { openGossipTransport, type GossipTransportOptions } from '../../../src/entries/transport/gossip.js';
+import { Envelope } from '../../../src/io/transport/gossip/envelope.js';
+import { Keys } from '../../../src/io/transport/gossip/keyring.js';
+import { encodePacket, parsePacket, type PacketHeader } from '../../../src/io/transport/gossip/packet.js';
+
+const HOST = '127.0.0.1';
+const secret = 'a secret of more than sixteen bytes';
+const header = { kind: 'message', cluster: 'test', from: 'b', to: 'a', channel: 'c' } as const;
+const soon = { interval: 1 };
+
+function packet(fields: Partial<PacketHeader> = {}, value: unknown = 'bad', envelope = new Envelope(null)): Buffer {
+  return envelope.wrap(encodePacket({ ...header, ...fields }, messagePackCodec().encode(value)));
+}
+
+const greeting = packet({ kind: 'greeting', channel: '' });
+
+async function open(options: Partial<GossipTransportOptions> = {}) {
+  const node = await openGossipTransport({ id: 'a', cluster: 'test', listen: { host: HOST, port: 0 }, ...options });
+  onTestFinished(() => node.close());
+  const heard: unknown[] = [];
+  node.channel('c').listen({ message: (_, message) => heard.push(message) });
+  return { node, heard, port: Number(node.address.split(':')[1]) };
+}
+
+/** Sends packets over a new connection. Resolves when the other side has ended it. */
+function sendOverTcp(port: number, ...packets: Buffer[]): Promise<unknown> {
+  const socket = connect(port, HOST).on('error', () => {});
+  for (const bytes of packets) socket.write(Buffer.concat([Buffer.of(0, 0, 0, bytes.length), bytes]));
+  return new Promise((resolve) => socket.resume().on('close', resolve));
+}
+
+describe('a gossip transport refuses', () => {
+  it.each<[string, Buffer, string]>([
+    ['of another cluster', packet({ cluster: 'another' }), 'cluster'],
+    ['that asks from another cluster', packet({ kind: 'question', cluster: 'x', to: '', channel: '' }), 'cluster'],
+    ['for another node', packet({ to: 'c' }), 'receiver'],
+    ['with its own id', packet({ from: 'a' }), 'own-id'],
+    ['above the limit', packet({}, 'x'.repeat(1200)), 'too-large'],
+    ['that greets', greeting, 'malformed'],
+    ['of one byte', Buffer.of(2), 'malformed'],
+    ['with unknown flags', packet().fill(2, 1, 2), 'malformed'],
+  ])('a datagram %s', async (_, bytes, reason) => {
+    const { node, heard, port } = await open();
+    const socket = createSocket('udp4');
+    onTestFinished(() => void socket.close());
+    for (const datagram of [bytes, packet({}, 'good')]) socket.send(datagram, port, HOST);
+    await expect.poll(() => heard, soon).toEqual(['good']);
+    expect(node.status().refused).toEqual({ [reason]: 1 });
+  });
+
+  it.each([
+    ['that begins with a message', [packet(), packet()]],
+    ['that greets twice', [greeting, greeting]],
+    ['with a message of another sender', [greeting, packet({ from: 'c' })]],
+  ])('a connection %s', async (_, packets) => {
+    const { node, heard, port } = await open();
+    await sendOverTcp(port, ...packets);
+    expect([heard, node.status().refused]).toEqual([[], { malformed: 1 }]);
+  });
+
+  it('a connection beyond the limit, and keeps those of known peers', async () => {
+    const { node, heard, port } = await open({ maxConnections: 1 });
+    void sendOverTcp(port, greeting, packet({}, 'good'));
+    await expect.poll(() => heard, soon).toEqual(['good']);
+    await sendOverTcp(port, greeting, packet());
+    expect([heard, node.status().refused]).toEqual([['good'], { 'too-many-connections': 1 }]);
+  });
+
+  it('to dial beyond the limit while bytes wait, and then ends an idle connection instead', async () => {
+    const [b, c] = [await open({ id: 'b' }), await open({ id: 'c' })];
+    const { node } = await open({ maxConnections: 1, addresses: { b: b.node.address, c: c.node.address } });
+    const channel = node.channel('c', { stream: true });
+    expect([channel.trySend!('b', 1), channel.trySend!('c', 1)]).toEqual([null, 'queue-full']);
+    await expect.poll(() => b.heard, soon).toEqual([1]);
+    expect(channel.trySend!('c', 2)).toBe(null);
+    await expect.poll(() => c.heard, soon).toEqual([2]);
+  });
+
+  it('a port at which only datagrams are received already, and frees it for connections', async () => {
+    const socket = createSocket('udp4').bind(0, HOST);
+    await once(socket, 'listening');
+    const listen = { host: HOST, port: socket.address().port };
+    await expect(open({ listen })).rejects.toMatchObject({ code: 'address-in-use' });
+    await once(socket.close(), 'close');
+    expect((await open({ listen })).port).toBe(listen.port);
+  });
+
+  it('a question after it was closed', async () => {
+    const { node } = await open();
+    await node.close();
+    await expect(node.identify(node.address)).rejects.toMatchObject({ code: 'closed' });
+  });
+});
+
+it('a sealed packet does not open when any byte is changed or missing', () => {
+  const envelope = new Envelope(new Keys([secret]));
+  const sealed = packet({}, 'good', envelope);
+  expect(envelope.unwrap(sealed)).toBeInstanceOf(Buffer);
+  for (const [i, byte] of sealed.entries()) {
+    expect(envelope.unwrap(Buffer.from(sealed).fill(byte ^ 1, i, i + 1))).toBeTypeOf('string');
+    expect(envelope.unwrap(sealed.subarray(0, i))).toBeTypeOf('string');
+  }
+});
+
+it.each<Partial<PacketHeader>>([
+  { from: 'x'.repeat(200) },
+  { to: 'x'.repeat(200) },
+  { cluster: '' },
+  { channel: '' },
+  { channel: 'a b' },
+  { channel: 'x'.repeat(65) },
+  { kind: 'greeting' },
+])('a packet with a wrong name is not parsed: %#', (fields) => {
+  expect(parsePacket(encodePacket({ ...header, ...fields }, Uint8Array.of(1)))).toBe(null);
+});

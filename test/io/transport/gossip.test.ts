@@ -1,0 +1,324 @@
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { afterEach, describe, expect, it } from 'vitest';
+import type { Transport } from '../../../src/entries/core.js';
+import { transportCases, type TransportSupports } from '../../../src/entries/testing.js';
+import {
+  openGossipTransport,
+  type GossipTransport,
+  type GossipTransportOptions,
+} from '../../../src/entries/transport/gossip.js';
+import { runCases } from '../../tools/testing/conformance/run-cases.js';
+import { transportSuite, watch } from './transport-suite.js';
+
+const LOOPBACK = { host: '127.0.0.1', port: 0 };
+const [SECRET, NEXT] = ['a secret of more than sixteen bytes', 'the next secret of enough bytes'];
+let open: GossipTransport[] = [];
+let sockets: Socket[] = [];
+
+async function openNode(id: string, options: Partial<GossipTransportOptions> = {}): Promise<GossipTransport> {
+  const transport = await openGossipTransport({ id, cluster: 'test', listen: LOOPBACK, ...options });
+  open.push(transport);
+  return transport;
+}
+
+async function openPair(options: Partial<GossipTransportOptions> = {}): Promise<[GossipTransport, GossipTransport]> {
+  const a = await openNode('a', options);
+  const b = await openNode('b', { ...options, addresses: { a: a.address } });
+  a.setAddress('b', b.address);
+  return [a, b];
+}
+
+async function reset(): Promise<void> {
+  for (const socket of sockets) socket.destroy();
+  await Promise.all(open.map((transport) => transport.close()));
+  [open, sockets] = [[], []];
+}
+
+/** A connection to a transport by something that is no node. */
+async function dial(to: Transport): Promise<Socket> {
+  const socket = connect(Number(to.status().address!.split(':')[1]), '127.0.0.1');
+  sockets.push(socket);
+  socket.on('error', () => {});
+  await new Promise((resolve) => socket.once('connect', resolve));
+  return socket;
+}
+
+const closed = (socket: Socket): Promise<unknown> => new Promise((resolve) => socket.once('close', resolve));
+
+/** Resolves when the condition holds; it is looked at each turn of the event loop, for five seconds at most. */
+async function until(what: string, condition: () => boolean): Promise<void> {
+  const giveUpAt = performance.now() + 5000;
+  while (!condition()) {
+    if (performance.now() > giveUpAt) throw new Error(`expected ${what} within five seconds`);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+}
+
+const peerOf = (transport: Transport, id: string) => transport.status().peers.find((peer) => peer.id === id);
+
+const supports: TransportSupports = {
+  ordered: false,
+  loss: true,
+  duplicates: false,
+  notices: false,
+  addresses: true,
+  copies: true,
+  checksValues: true,
+  queuedMessages: 40,
+  reopens: true,
+};
+
+describe.each<[string, Partial<GossipTransportOptions>]>([
+  ['in the clear', {}],
+  ['over IPv6 with a secret', { listen: { host: '::1', port: 0 }, secret: SECRET }],
+])('the gossip transport %s', (_how, options) => {
+  const limits = { maxMessageBytes: 1 << 20 };
+  const open = (id: string): Promise<Transport> =>
+    openGossipTransport({ id, cluster: 'test', listen: LOOPBACK, ...limits, ...options });
+  runCases(transportCases({ network: () => ({ open }) }, supports));
+});
+
+transportSuite('gossip', {
+  async open(id) {
+    const transport = await openNode(id);
+    for (const other of open) {
+      other.setAddress(id, transport.address);
+      transport.setAddress(other.id, other.address);
+    }
+    return transport;
+  },
+  async settle() {},
+  reset,
+});
+
+describe('a gossip transport', () => {
+  afterEach(reset);
+
+  it('sends what fits into a datagram as one, and dials nobody', async () => {
+    const [a, b] = await openPair({ maxConnections: 1 });
+    const { maxDatagramBytes } = a.channel('c').supports;
+    const atB = watch(b.channel('c'));
+    const stranger = await dial(b); // gives way to the next connection
+    a.channel('c').send('b', new Uint8Array(maxDatagramBytes! - 3));
+    await atB.count(1);
+    expect(stranger.destroyed).toBe(false);
+    expect(b.status().refused).toEqual({});
+  });
+
+  it('sends what is larger over a connection', async () => {
+    const [a, b] = await openPair();
+    const atB = watch(b.channel('c'));
+    const large = new Uint8Array(3_000_000).fill(7);
+    expect(a.channel('c').send('b', large)).toBe(true);
+    await atB.count(1);
+    expect(Buffer.compare(large, atB.contents[0] as Uint8Array)).toBe(0);
+  });
+
+  it('refuses what is larger than a message may be', async () => {
+    const [a] = await openPair({ maxMessageBytes: 2000 });
+    expect(a.channel('c').trySend!('b', new Uint8Array(2001))).toBe('too-large');
+    expect(peerOf(a, 'b')).toMatchObject({ sent: 0, dropped: 1 });
+  });
+
+  it('sends small messages over a connection where the channel asks for it', async () => {
+    const [a, b] = await openPair({ maxConnections: 1 });
+    const atB = watch(b.channel('c'));
+    const stranger = await dial(b);
+    a.channel('c', { stream: true }).send('b', 'hello');
+    await Promise.all([closed(stranger), atB.count(1)]); // it gave way
+    expect(atB.contents).toEqual(['hello']);
+  });
+
+  it('answers a peer without an address, in both ways', async () => {
+    const a = await openNode('a');
+    const b = await openNode('b', { addresses: { a: a.address } });
+    const large = new Uint8Array(5000);
+    const atA = watch(a.channel('c'), (from) => {
+      a.channel('c').send(from, 'small');
+      a.channel('c').send(from, large);
+    });
+    const atB = watch(b.channel('c'));
+    b.channel('c').send('a', large); // over a connection, and that says nothing of where datagrams reach b
+    await atA.count(1);
+    await atB.count(2);
+    expect(atB.contents).toEqual(['small', large]);
+  });
+
+  it('closes a connection on which nothing was said, and makes a new one when it is needed', async () => {
+    const a = await openNode('a', { idleTimeoutMs: 20 });
+    const server = createServer((socket) => socket.resume());
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    a.setAddress('b', `127.0.0.1:${(server.address() as AddressInfo).port}`);
+    for (let round = 1; round <= 2; round++) {
+      const ended = new Promise((resolve) =>
+        server.once('connection', (socket: Socket) => socket.once('end', resolve)),
+      );
+      a.channel('c').send('b', new Uint8Array(5000));
+      await ended;
+    }
+    await new Promise((resolve) => server.close(resolve));
+  });
+
+  it('counts what a broken connection lost as dropped', async () => {
+    const [a, b] = await openPair();
+    await b.close();
+    expect(a.channel('c').send('b', new Uint8Array(5000))).toBe(true);
+    await until('the drop', () => peerOf(a, 'b')!.dropped === 1);
+    expect(peerOf(a, 'b')).toMatchObject({ sent: 0, queuedBytes: 0 });
+  });
+
+  it('sends what is queued before it closes', async () => {
+    const [a, b] = await openPair();
+    const atB = watch(b.channel('c'));
+    a.channel('c').send('b', new Uint8Array(100_000));
+    await a.close();
+    await atB.count(1);
+  });
+
+  it('takes a free port that is free for both', async () => {
+    const a = await openNode('a');
+    const port = Number(a.address.split(':')[1]);
+    await expect(openNode('b', { listen: { host: '127.0.0.1', port } })).rejects.toMatchObject({
+      code: 'address-in-use',
+    });
+    await a.close();
+    expect((await openNode('b', { listen: { host: '127.0.0.1', port } })).address).toBe(a.address);
+  });
+
+  it.each<[string, Record<string, unknown>]>([
+    ['id is "with space"', { id: 'with space' }],
+    ['15 bytes long', { secret: 'x'.repeat(15) }],
+    ['of type number', { secret: [SECRET, 5] }],
+    ['secret is "a list of 9"', { secret: Array(9).fill(SECRET) }],
+    ['maxDatagramBytes is 270; it must be a whole number at least 30', { maxDatagramBytes: 270, secret: SECRET }],
+    ['maxMessageBytes is 5', { maxMessageBytes: 5 }],
+    ['maxConnections is 0', { maxConnections: 0 }],
+    ['idleTimeoutMs is 0', { idleTimeoutMs: 0 }],
+  ])('refuses wrong options: %s', async (message, options) => {
+    await expect(openNode('a', options)).rejects.toThrow(message);
+  });
+});
+
+describe('a connection to a gossip transport', () => {
+  afterEach(reset);
+
+  it.each<[string, string, Buffer]>([
+    ['announces a greeting that is too large', 'bad-frame-length', Buffer.of(0, 0, 4, 1)],
+    ['begins with something else', 'version', Buffer.from('\0\0\0\x05GET /', 'latin1')],
+    ['begins with a wrong packet', 'malformed', Buffer.of(0, 0, 0, 3, 2, 0, 9)],
+  ])('ends when it %s', async (_what, reason, bytes) => {
+    const a = await openNode('a');
+    const socket = await dial(a);
+    socket.write(bytes);
+    await closed(socket);
+    expect(a.status().refused).toEqual({ [reason]: 1 });
+  });
+
+  it('ends when it says nothing', async () => {
+    const a = await openNode('a', { handshakeTimeoutMs: 20 });
+    await closed((await dial(a)).resume());
+  });
+
+  it('gives way to others while it has not said who it is', async () => {
+    const a = await openNode('a', { maxConnections: 2 });
+    const [first] = [await dial(a), await dial(a), await dial(a)];
+    await closed(first);
+    expect(a.status().refused).toEqual({ 'too-many-connections': 1 });
+  });
+});
+
+describe('the question who is at an address', () => {
+  afterEach(reset);
+
+  it.each([{}, { secret: SECRET }])('is answered with the id (options %o)', async (options) => {
+    const a = await openNode('a', options);
+    const b = await openNode('b', options);
+    expect(await a.identify(b.address)).toBe('b');
+    expect(await a.identify(a.address)).toBe('a');
+  });
+
+  it('fails when another process has the same id', async () => {
+    const [one, other] = [await openNode('a'), await openNode('a')];
+    await expect(one.identify(other.address)).rejects.toMatchObject({ code: 'same-id' });
+  });
+
+  it('is asked until somebody answers', async () => {
+    const a = await openNode('a');
+    const b = await openNode('b');
+    await b.close();
+    const answer = a.identify(b.address);
+    await openNode('c', { listen: { host: '127.0.0.1', port: Number(b.address.split(':')[1]) } });
+    expect(await answer).toBe('c');
+  });
+
+  it('ends with its signal, and with the transport', async () => {
+    const a = await openNode('a');
+    const b = await openNode('b', { cluster: 'another' }); // which does not answer
+    const controller = new AbortController();
+    const [aborted, ended] = [a.identify(b.address, { signal: controller.signal }), a.identify(b.address)];
+    controller.abort(new Error('enough'));
+    await expect(aborted).rejects.toThrow('enough');
+    void a.close();
+    await expect(ended).rejects.toMatchObject({ code: 'closed' });
+  });
+});
+
+describe('keys', () => {
+  afterEach(reset);
+
+  /** Whether a message of that size gets through. */
+  const passes = async (from: GossipTransport, to: GossipTransport, bytes: number): Promise<boolean> => {
+    const before = to.status().refused.unauthenticated ?? 0;
+    const atTo = watch(to.channel('c'));
+    from.channel('c').send(to.id, new Uint8Array(bytes));
+    const refused = (): boolean => (to.status().refused.unauthenticated ?? 0) > before;
+    await until('an end', () => atTo.contents.length > 0 || refused());
+    atTo.stop();
+    return !refused();
+  };
+
+  const both = async (from: GossipTransport, to: GossipTransport): Promise<boolean[]> => [
+    await passes(from, to, 10),
+    await passes(from, to, 5000),
+  ];
+
+  it('keep out those who have none, or another one', async () => {
+    const a = await openNode('a', { secret: SECRET });
+    const b = await openNode('b', { addresses: { a: a.address } });
+    const c = await openNode('c', { addresses: { a: a.address }, secret: NEXT });
+    expect([...(await both(b, a)), ...(await both(c, a))]).toEqual([false, false, false, false]);
+  });
+
+  it('are replaced without a gap', async () => {
+    const [a, b] = await openPair({ secret: SECRET });
+    const old = a.keyring!.status()[0]!.id;
+    const next = a.keyring!.add(NEXT);
+    expect(await both(a, b)).toEqual([true, true]); // b has only the old one yet
+    expect(b.keyring!.add(NEXT)).toBe(next);
+    a.keyring!.use(next);
+    expect([...(await both(a, b)), ...(await both(b, a))]).toEqual([true, true, true, true]); // b still uses the old one
+    b.keyring!.use(next);
+    for (const { keyring } of [a, b]) keyring!.remove(old);
+    expect([...(await both(a, b)), ...(await both(b, a))]).toEqual([true, true, true, true]);
+    expect(a.keyring!.status()).toEqual([{ id: next, isPrimary: true }]);
+  });
+
+  it('are the same with the end of a line or a byte-order mark', async () => {
+    const a = await openNode('a', { secret: `\ufeff${SECRET}\r\n` });
+    const b = await openNode('b', { secret: `${SECRET}\n`, addresses: { a: a.address } });
+    expect(await passes(b, a, 10)).toBe(true);
+  });
+
+  it('are eight at most', async () => {
+    const { keyring } = await openNode('a', { secret: SECRET });
+    for (let i = 1; i < 8; i++) keyring!.add(`${NEXT} ${i}`);
+    expect(keyring!.add(`${NEXT} 7`)).toBe(keyring!.status()[7]!.id); // is there already
+    expect(() => keyring!.add(NEXT)).toThrow(expect.objectContaining({ code: 'overloaded' }));
+  });
+
+  it('are not removed while they are in use, nor used before they are there', async () => {
+    const { keyring } = await openNode('a', { secret: SECRET });
+    expect(() => keyring!.remove(keyring!.status()[0]!.id)).toThrow('use another one first');
+    expect(() => keyring!.use('00000000')).toThrow('the id of a key that was added');
+  });
+});

@@ -1,0 +1,51 @@
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { expect, it } from 'vitest';
+import { bundledForTests } from '../../process/bundle.js';
+import { endsByItself } from './ends-by-itself.js';
+
+const program = bundledForTests(['test/io/transport/cluster-workers.ts']);
+
+it('workers of node:cluster do not share a port', async () => {
+  const child = fork(program('cluster-workers'));
+  const ended = once(child, 'exit');
+  const [told] = (await once(child, 'message')) as [string[][]];
+  await ended;
+  expect(new Set(told.flat()).size).toBe(4);
+});
+
+it('a UDP transport leaves nothing that keeps the process alive', async () => {
+  await endsByItself(`
+      import { openUdpTransport } from './src/entries/transport/udp.ts';
+      const a = await openUdpTransport({ id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
+      a.setAddress('b', a.address);
+      for (let i = 0; i < 10; i++) a.channel('c').send('b', i);
+      a.channel('c').listen({ message() {} });
+      await a.close();
+    `);
+});
+
+it('a gossip transport leaves nothing that keeps the process alive', async () => {
+  await endsByItself(`
+      import { openGossipTransport } from './src/entries/transport/gossip.ts';
+      const a = await openGossipTransport({ id: 'a', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
+      const b = await openGossipTransport({ id: 'b', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
+      a.setAddress('b', b.address);
+      const got = new Promise((resolve) => b.channel('c').listen({ message: resolve }));
+      a.channel('c').send('b', new Uint8Array(5000));
+      await got;
+      await a.close();
+      await b.close();
+    `);
+});
+
+it('a client that dials keeps the process alive between its attempts, and not after it is closed', async () => {
+  await endsByItself(`
+    import { openTcpTransport } from './src/entries/transport/tcp.ts';
+    const gone = await openTcpTransport({ id: 'b', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
+    await gone.close();
+    const a = await openTcpTransport({ id: 'a', cluster: 'test', listen: null, addresses: { b: gone.address } });
+    await new Promise((resolve) => setTimeout(resolve, 200).unref());
+    await a.close();
+  `);
+});

@@ -1,0 +1,274 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { systemClock, type Clock, type QuorateError } from '../../../src/entries/core.js';
+import type { StreamNode } from '../../../src/io/transport/stream/node.js';
+import type { StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
+import { Pulse } from '../../../src/io/transport/stream/pulse.js';
+import { budget } from '../../budget.js';
+import { helloFrame } from './stream-bench.js';
+import { VirtualWire } from './virtual-wire.js';
+
+/** What a node was told, with the time of each message. */
+interface Heard {
+  readonly at: number[];
+  readonly notices: string[];
+}
+
+function listen(node: StreamNode): Heard {
+  const heard: Heard = { at: [], notices: [] };
+  node.channel('c').listen({
+    message: () => heard.at.push(performance.now()),
+    peer: (id, up) => heard.notices.push(`${id} ${up ? 'up' : 'down'}`),
+  });
+  return heard;
+}
+
+/** Says something ten times a second, as protocols do. */
+function talk(node: StreamNode, to: string): void {
+  systemClock.after(100, () => {
+    node.channel('c').send(to, 'beat');
+    talk(node, to);
+  });
+}
+
+describe('a connection on which something is on its way', () => {
+  let wire: VirtualWire;
+  const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+
+  beforeEach(() => {
+    vi.useFakeTimers();
+    wire = new VirtualWire();
+  });
+
+  afterEach(() => {
+    vi.useRealTimers();
+  });
+
+  /** Two nodes that are connected, and what b hears of a. */
+  async function pair(options: Partial<StreamTransportOptions> = {}): Promise<[StreamNode, StreamNode, Heard]> {
+    const [a, b] = [wire.node('a', options), wire.node('b', options)];
+    const atB = listen(b);
+    a.setAddress('b', 'b');
+    await run(10);
+    return [a, b, atB];
+  }
+
+  it.each([1, 2, 3, 5, 8, 20, 60, ...budget([], [600])])(
+    'is of use again soon after a cut of %i s',
+    async (seconds) => {
+      const [a, , atB] = await pair();
+      talk(a, 'b');
+      await run(5000);
+      wire.cut('a');
+      await run(seconds * 1000);
+      wire.heal();
+      const healed = performance.now();
+      await run(5000);
+      expect(atB.at.find((at) => at > healed)! - healed).toBeLessThan(350);
+    },
+  );
+
+  it('with each peer is of use again as soon as one of them can be reached', async () => {
+    const [a] = await pair();
+    const atA = listen(a);
+    wire.node('c');
+    a.setAddress('c', 'c');
+    await run(100);
+    wire.cut('a');
+    talk(a, 'b');
+    await run(600);
+    talk(a, 'c');
+    await run(10_000);
+    wire.heal();
+    while (!atA.notices.some((notice, i) => i > 1 && notice.endsWith('up'))) await run(10);
+    await run(20);
+    expect(atA.notices.toSorted()).toEqual(['b down', 'b up', 'b up', 'c down', 'c up', 'c up']);
+  });
+
+  // Not all of these cuts can end just when the peer is dialled again anyway.
+  it.each([10_000, 10_080, 10_160])('is made anew at once when another peer answers after %i ms', async (cutMs) => {
+    const [a] = await pair();
+    const atA = listen(a);
+    wire.node('c');
+    wire.cut('a');
+    talk(a, 'b');
+    await run(cutMs);
+    wire.heal();
+    a.setAddress('c', 'c');
+    await run(20);
+    expect(atA.notices).toEqual(['b up', 'b down', 'c up', 'b up']);
+  });
+
+  it('is replaced when it carries nothing any more though the peer can be dialled', async () => {
+    const [a, , atB] = await pair();
+    talk(a, 'b');
+    await run(5000);
+    wire.flows[0]!.isForgotten = true;
+    const forgotten = performance.now();
+    await run(3000);
+    expect(atB.at.find((at) => at > forgotten)! - forgotten).toBeLessThan(1500);
+    expect(atB.notices).toEqual(['a up', 'a down', 'a up']);
+  });
+
+  it('stays when its peer has the address of another one that is still dialled there', async () => {
+    const a = wire.node('a');
+    const atA = listen(a);
+    wire.node('d', {}, 'machine'); // c was there
+    a.setAddress('c', 'machine');
+    a.setAddress('d', 'machine');
+    await run(10_000);
+    expect(atA.notices).toEqual(['d up']);
+  });
+
+  it('is made anew, though nobody says anything on it, where pings find that it carries nothing', async () => {
+    const [, , atB] = await pair({ pingIntervalMs: 10_000 });
+    wire.flows[0]!.isForgotten = true;
+    await run(9000);
+    expect(atB.notices).toEqual(['a up']);
+    await run(5000);
+    expect(atB.notices).toEqual(['a up', 'a down', 'a up']);
+  });
+
+  it('stays while the program of the peer is busy, and brings all that was sent', async () => {
+    const [a, , atB] = await pair();
+    const atA = listen(a);
+    talk(a, 'b');
+    await run(1000);
+    wire.pause('b');
+    await run(4000);
+    wire.resume('b');
+    await run(5050);
+    expect([atA.notices, atB.notices]).toEqual([['b up'], ['a up']]);
+    expect(atB.at).toHaveLength(a.status().peers[0]!.sent);
+    expect(a.status().refused).not.toHaveProperty('silent');
+  });
+
+  it('stays while a large message takes its time', async () => {
+    const [a, , atB] = await pair();
+    wire.bytesAtATime = 10_000;
+    a.channel('c').send('b', new Uint8Array(2_000_000));
+    await run(25_000);
+    expect(atB).toMatchObject({ at: [expect.any(Number)], notices: ['a up'] });
+    expect(wire.flows).toHaveLength(1);
+  });
+
+  it('is given up after silenceTimeoutMs when the peer answers nowhere, and says so', async () => {
+    const errors: QuorateError[] = [];
+    const [a] = await pair({ silenceTimeoutMs: 3000, onConnectionProblem: (error) => errors.push(error) });
+    const atA = listen(a);
+    wire.cut('b');
+    a.channel('c').send('b', 'lost');
+    await run(2900);
+    expect(a.status().peers).toMatchObject([{ connected: true }]);
+    await run(200);
+    expect(a.status()).toMatchObject({ peers: [{ connected: false }], refused: { silent: 1 } });
+    expect(atA.notices).toEqual(['b up', 'b down']);
+    expect(errors.map(({ message }) => message)).toContain(
+      'connection with b at b refused (silent): nothing came from it for 3000 ms, though it was asked',
+    );
+  });
+
+  it('is given up also by a node that cannot dial the other one', async () => {
+    const [, b] = await pair();
+    wire.cut('a');
+    b.channel('c').send('a', 'lost');
+    await run(6000);
+    expect(b.status().peers).toEqual([]);
+  });
+
+  it('costs a peer that never answers two short frames a second, and an idle one nothing', async () => {
+    const [a, b] = await pair();
+    const frames = (): number => wire.flows[0]!.ends[1].written.length;
+    const before = frames();
+    for (let second = 0; second < 10; second++) {
+      a.channel('c').send('b', 'no answer wanted');
+      await run(1000);
+    }
+    expect(frames() - before).toBeLessThanOrEqual(20);
+    const idle = frames();
+    await run(3_600_000);
+    expect(frames()).toBe(idle);
+    expect(vi.getTimerCount()).toBe(0);
+    expect(b.status().peers).toMatchObject([{ connected: true }]);
+  });
+
+  it('goes to the new address of a peer that has moved, though nothing is sent', async () => {
+    const [a] = await pair();
+    wire.cut('b');
+    const anew = wire.node('b', {}, 'elsewhere');
+    a.setAddress('b', 'elsewhere');
+    await run(1500);
+    expect(anew.status().peers).toMatchObject([{ id: 'a', connected: true }]);
+    expect(a.channel('c').send('b', 'there')).toBe(true);
+  });
+
+  it('stays when a peer that is there is given another address', async () => {
+    const [a, , atB] = await pair();
+    wire.node('nobody', {}, 'alias');
+    a.setAddress('b', 'alias');
+    await run(10_000);
+    expect(atB.notices).toEqual(['a up']);
+  });
+});
+
+describe('a connection with a peer of the first version, which answers no pings', () => {
+  let wire: VirtualWire;
+  const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+  /** Connections that the peer was dialled by, with all that came on each. */
+  let received: Uint8Array[][];
+
+  beforeEach(() => {
+    vi.useFakeTimers();
+    wire = new VirtualWire();
+    received = [];
+    wire.listen('x', (stream) => {
+      const chunks: Uint8Array[] = [];
+      received.push(chunks);
+      stream.begin({
+        connected() {},
+        closed() {},
+        data(chunk) {
+          if (chunks.length === 0) stream.write(helloFrame(), () => {});
+          chunks.push(chunk);
+        },
+      });
+    });
+  });
+
+  afterEach(() => {
+    vi.useRealTimers();
+  });
+
+  it('is sent none, and stays although nothing comes back', async () => {
+    const a = wire.node('a', { addresses: { x: 'x' } });
+    const atA = listen(a);
+    talk(a, 'x');
+    await run(60_000);
+    expect(atA.notices).toEqual(['x up']);
+    expect(Buffer.concat(received.flat()).includes(Buffer.of(0, 0, 0, 3, 0, 0, 0))).toBe(false);
+  });
+
+  it('is given up when the peer cannot be dialled either, and made anew when it can', async () => {
+    const a = wire.node('a', { addresses: { x: 'x' } });
+    const atA = listen(a);
+    talk(a, 'x');
+    await run(1000);
+    wire.cut('x');
+    await run(10_000);
+    expect(atA.notices).toEqual(['x up', 'x down']);
+    wire.heal();
+    await run(1100);
+    expect(atA.notices).toEqual(['x up', 'x down', 'x up']);
+  });
+});
+
+it('a pulse does not make up for beats that a paused process missed', () => {
+  const timers: (() => void)[] = [];
+  let now = 0;
+  const clock: Clock = { now: () => now, wall: () => now, after: (_ms, callback) => (timers.push(callback), () => {}) };
+  let beats = 0;
+  new Pulse(clock).add({ beat: () => ++beats > 0 });
+  now = 60_000;
+  for (const due of timers.splice(0)) due();
+  expect(beats).toBe(1);
+  expect(timers).toHaveLength(1);
+});

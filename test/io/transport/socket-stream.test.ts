@@ -1,0 +1,53 @@
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { SocketStream } from '../../../src/io/transport/tcp/socket-stream.js';
+
+/** An accepted socket as a stream, and the socket at its other end. */
+async function pair() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const other = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  server.close();
+  onTestFinished(() => {
+    other.destroy();
+    socket.destroy();
+  });
+  const stream = new SocketStream(socket, 0, false);
+  const begin = (data: (chunk: Uint8Array) => void) => stream.begin({ connected() {}, data, closed() {} });
+  return { stream, begin, socket, other };
+}
+
+/** A stream that has read something, so that its next write is an answer. */
+async function asked() {
+  const ends = await pair();
+  ends.other.write('?');
+  await new Promise(ends.begin);
+  return ends;
+}
+
+describe('a socket as a stream', () => {
+  it('tells bytes that waited before newer ones', async () => {
+    const { begin, socket } = await pair();
+    const told: number[] = [];
+    socket.push(Uint8Array.of(1));
+    await new Promise<void>((resolve) => {
+      begin((chunk) => told.push(...chunk) === 2 && resolve());
+      socket.push(Uint8Array.of(2));
+    });
+    expect(told).toEqual([1, 2]);
+  });
+
+  it('needs the bytes of an answer that had to wait no more once it says that they are written', async () => {
+    const { stream, socket, other } = await asked();
+    const bytes = Uint8Array.of(7, 7);
+    socket.cork(); // as when the system takes no more
+    setImmediate(() => socket.uncork());
+    stream.write(bytes, () => {
+      bytes.fill(0);
+      stream.end();
+    });
+    expect([...Buffer.concat(await other.toArray())]).toEqual([7, 7]);
+  });
+});

@@ -1,0 +1,179 @@
+import { systemClock } from '../../../src/entries/core.js';
+import type { ByteStream, ByteStreamListener, StreamEdge } from '../../../src/io/transport/stream/byte-stream.js';
+import { StreamNode } from '../../../src/io/transport/stream/node.js';
+import { checkStreamOptions, type StreamTransportOptions } from '../../../src/io/transport/stream/options.js';
+
+const LATENCY_MS = 1;
+const SLOW_MS = 100;
+/** How long TCP waits before it greets again, and before it sends again for the first time. */
+const GREET_AGAIN_MS = 1000;
+const SEND_AGAIN_MS = 200;
+
+/**
+ * Machines with connections between them, on the timers of the platform, which a test may replace. A cut loses what is sent, and TCP sends it
+ * again after pauses that double. A busy machine takes connections and bytes in, and its program sees them later.
+ */
+export class VirtualWire {
+  /** How much a connection carries in {@link SLOW_MS}; there is no limit by default. */
+  bytesAtATime = Infinity;
+  /** The connections that were made, in order. */
+  readonly flows: Flow[] = [];
+  readonly #cut = new Set<string>();
+  readonly #busy = new Map<string, (() => void)[]>();
+  readonly #listening = new Map<string, (stream: ByteStream) => void>();
+
+  /** The transport of a node on a machine; peers dial the machine by its name. */
+  node(id: string, options: Partial<StreamTransportOptions> = {}, machine = id): StreamNode {
+    const edge: StreamEdge = {
+      address: machine,
+      checkAddress: (_option, address) => String(address),
+      dial: (to) => this.dial(machine, to),
+      listen: (accept) => this.listen(machine, accept),
+      close: async () => void this.#listening.delete(machine),
+    };
+    return new StreamNode(checkStreamOptions({ id, cluster: 'test', ...options }, edge.checkAddress), edge);
+  }
+
+  /** From now on a machine takes connections. */
+  listen(machine: string, accept: (stream: ByteStream) => void): void {
+    this.#listening.set(machine, accept);
+  }
+
+  cut(machine: string): void {
+    this.#cut.add(machine);
+  }
+
+  heal(): void {
+    this.#cut.clear();
+  }
+
+  /** From now on the program there has no turn. */
+  pause(machine: string): void {
+    this.#busy.set(machine, []);
+  }
+
+  /** The program there sees all that has come, in order. */
+  resume(machine: string): void {
+    const missed = this.#busy.get(machine) ?? [];
+    this.#busy.delete(machine);
+    for (const event of missed) event();
+  }
+
+  dial(from: string, to: string): ByteStream {
+    const flow = new Flow(this, from, to);
+    this.flows.push(flow);
+    const greet = (): void => {
+      if (flow.isOver) return;
+      const accept = this.#listening.get(to);
+      if (!this.passes(from, to)) systemClock.after(GREET_AGAIN_MS, greet);
+      else if (accept === undefined) flow.end(Object.assign(new Error('nobody listens'), { code: 'ECONNREFUSED' }));
+      else {
+        flow.ends[0].isUnanswered = false;
+        this.happen(from, () => flow.ends[0].listener?.connected());
+        this.happen(to, () => accept(flow.ends[1]));
+      }
+    };
+    systemClock.after(LATENCY_MS, greet);
+    return flow.ends[0];
+  }
+
+  passes(from: string, to: string): boolean {
+    return !this.#cut.has(from) && !this.#cut.has(to);
+  }
+
+  /** Something that the program of a machine sees when it has a turn. */
+  happen(machine: string, event: () => void): void {
+    const missed = this.#busy.get(machine);
+    if (missed === undefined) event();
+    else missed.push(event);
+  }
+}
+
+/** One connection: the end that dialed, and the other one. */
+class Flow {
+  readonly wire: VirtualWire;
+  readonly ends: readonly [End, End];
+  /** Nothing gets through any more and nobody is told, as when a firewall forgot the connection. */
+  isForgotten = false;
+  isOver = false;
+
+  constructor(wire: VirtualWire, from: string, to: string) {
+    this.wire = wire;
+    this.ends = [new End(this, from, to), new End(this, to, from)];
+  }
+
+  end(error: Error | null): void {
+    if (this.isOver) return;
+    this.isOver = true;
+    for (const end of this.ends) this.wire.happen(end.machine, () => end.listener?.closed(error));
+  }
+}
+
+class End implements ByteStream {
+  readonly machine: string;
+  readonly remote: string;
+  readonly host: string;
+  readonly certificate = null;
+  isUnanswered = true;
+  listener: ByteStreamListener | null = null;
+  /** All that was written, in pieces. */
+  readonly written: Uint8Array[] = [];
+  readonly #flow: Flow;
+  /** How many of the pieces have left. */
+  #sent = 0;
+  #isSending = false;
+
+  constructor(flow: Flow, machine: string, other: string) {
+    this.#flow = flow;
+    this.machine = machine;
+    this.remote = other;
+    this.host = other;
+  }
+
+  begin(listener: ByteStreamListener): void {
+    this.listener = listener;
+  }
+
+  write(bytes: Uint8Array, written: () => void): void {
+    const { bytesAtATime } = this.#flow.wire;
+    for (let at = 0; at < bytes.length; at += bytesAtATime) this.written.push(bytes.slice(at, at + bytesAtATime));
+    queueMicrotask(written);
+    if (!this.#isSending) this.#send(SEND_AGAIN_MS);
+  }
+
+  /** The goodbye comes after all that was written. */
+  end(): void {
+    const rest = (): void => {
+      if (this.#isSending) systemClock.after(LATENCY_MS, rest);
+      else this.#flow.end(null);
+    };
+    systemClock.after(LATENCY_MS, rest);
+  }
+
+  destroy(): void {
+    const { wire, ends } = this.#flow;
+    if (this.#flow.isOver) return;
+    const other = ends[0] === this ? ends[1] : ends[0];
+    this.#flow.isOver = true;
+    systemClock.after(0, () => this.listener?.closed(null));
+    if (wire.passes(this.machine, this.host)) wire.happen(other.machine, () => other.listener?.closed(null));
+  }
+
+  #send(pauseMs: number): void {
+    const { wire, ends, isForgotten, isOver } = this.#flow;
+    this.#isSending = !isForgotten && !isOver && this.#sent < this.written.length;
+    if (!this.#isSending) return;
+    if (!wire.passes(this.machine, this.host)) {
+      systemClock.after(pauseMs, () => this.#send(2 * pauseMs));
+      return;
+    }
+    const other = ends[0] === this ? ends[1] : ends[0];
+    const isSlow = wire.bytesAtATime !== Infinity;
+    const pieces = this.written.slice(this.#sent, isSlow ? this.#sent + 1 : undefined);
+    this.#sent += pieces.length;
+    systemClock.after(isSlow ? SLOW_MS : LATENCY_MS, () => {
+      for (const piece of pieces) wire.happen(other.machine, () => other.listener?.data(piece));
+      this.#send(SEND_AGAIN_MS);
+    });
+  }
+}

@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import type { Journal, JournalRecord, ReplayItem, ReplayOptions } from '../../../src/entries/core.js';
+import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { Notebook } from '../log/log-cluster.js';
+import { uncaughtDuring } from '../raft/node-cluster.js';
+
+interface Options {
+  readonly journal?: Journal;
+  readonly members?: Readonly<Record<string, string | null>>;
+}
+
+/** Opens a node, and has it write something as soon as it takes part. */
+type Open = (options: Options) => Promise<AnyNode>;
+
+interface AnyNode {
+  status(): { readonly failed: Error | null; readonly admitted: boolean };
+  close(): Promise<void>;
+}
+
+const clock = new VirtualClock();
+
+/** What a node needs that is alone. */
+const alone = ({ journal = new MemoryJournal(), members = { a: null } }: Options) => {
+  return { transport: new MemoryNetwork({ clock }).transport('a'), journal, members, clock };
+};
+
+describe.each<[string, Open]>([
+  ['RaftNode', (options) => RaftNode.open({ ...alone(options), stateMachine: new Notebook() })],
+  ['MultiPaxosNode', (options) => MultiPaxosNode.open({ ...alone(options), stateMachine: new Notebook() })],
+  [
+    'RegisterNode',
+    async (options) => {
+      const node = await RegisterNode.open({ ...alone(options), changes: { set: () => 1 } });
+      clock.after(1, () => void node.change('k', 'set').catch(() => {}));
+      return node;
+    },
+  ],
+  [
+    'PaxosNode',
+    async (options) => {
+      const node = await PaxosNode.open(alone(options));
+      clock.after(1, () => void node.propose(Uint8Array.of(1)).catch(() => {}));
+      return node;
+    },
+  ],
+])('%s', (_, open) => {
+  it('reads what its own group has stored, and nothing else', async () => {
+    const journal = new CountingJournal();
+    await journal.append(
+      Array.from({ length: 10 }, (_item, i) => ({ group: 'other', index: i + 1, data: new Uint8Array(1) })),
+    );
+    await (await open({ journal })).close();
+    expect(journal.replayed).toBe(0);
+  });
+
+  it('that fails surfaces the error where nobody listens, and has it in its status', async () => {
+    const journal = new FailingJournal();
+    const node = await open({ journal });
+    expect(node.status().failed).toBeNull();
+    journal.isBroken = true;
+    const uncaught = await uncaughtDuring(() => clock.run(5000));
+    expect(uncaught).toMatchObject([{ message: 'no space' }]);
+    expect(node.status().failed).toMatchObject({ code: 'node-failed', cause: { message: 'no space' } });
+  });
+
+  it('refuses a Map of members, which would count as none', async () => {
+    const members = new Map([['a', null]]) as unknown as Record<string, null>;
+    await expect(open({ members })).rejects.toMatchObject({ code: 'invalid-option', option: 'members' });
+  });
+
+  it('says what it needs in place of a promised journal', async () => {
+    const journal = Promise.resolve(new MemoryJournal()) as unknown as Journal;
+    await expect(open({ journal })).rejects.toThrow('this is a promise: await it');
+  });
+});
+
+/** Counts what it hands out. */
+class CountingJournal extends MemoryJournal {
+  replayed = 0;
+
+  override async *replay(options?: ReplayOptions): AsyncGenerator<ReplayItem, void, void> {
+    for await (const item of super.replay(options)) {
+      this.replayed++;
+      yield item;
+    }
+  }
+}
+
+class FailingJournal extends MemoryJournal {
+  isBroken = false;
+
+  override async append(records: readonly JournalRecord[]): Promise<void> {
+    if (this.isBroken) throw new Error('no space');
+    return super.append(records);
+  }
+}

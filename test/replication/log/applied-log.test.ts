@@ -1,0 +1,91 @@
+import { getEventListeners } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import { AppliedLog, type StateMachine } from '../../../src/entries/host.js';
+
+interface Command {
+  readonly type: 'command';
+  readonly index: number;
+  readonly data: Uint8Array;
+}
+
+const entries = (count: number, bytes = 1): Command[] =>
+  Array.from({ length: count }, (_, i) => ({ type: 'command', index: i + 1, data: new Uint8Array(bytes) }));
+
+/** A log whose state machine takes 6 ms for whatever it gets. */
+function openLog(): {
+  readonly log: AppliedLog<never, Command, unknown>;
+  /** How many commands the state machine got each time. */
+  readonly batches: readonly number[];
+  readonly turns: readonly (() => void)[];
+  /** Resolves with the id of the first thing that the machine is asked for. */
+  readonly asked: Promise<number>;
+} {
+  const batches: number[] = [];
+  const turns: (() => void)[] = [];
+  let now = 0;
+  let submit!: (command: object) => void;
+  const asked = new Promise<number>(
+    (resolve) => (submit = (command) => 'id' in command && resolve(command.id as number)),
+  );
+  const clock = {
+    now: () => now,
+    after: () => () => {},
+    wall: () => 0,
+    soon: (turn: () => void) => turns.push(turn),
+  };
+  const apply: StateMachine['apply'] = (commands) => {
+    batches.push(commands.length);
+    now += 6;
+    return commands.map(() => null);
+  };
+  const stateMachine: StateMachine = { apply, snapshot: () => [], restore() {} };
+  const log = new AppliedLog<never, Command, unknown>({
+    ...{ stateMachine, clock, appliedIndex: 0, callTimeoutMs: 1000, maxPendingReads: 1, maxCommandBytes: 9 },
+    ...{ maxProposedBytes: 9, bytesOf: () => 1, termOf: () => 1, submit, applied() {}, failed() {} },
+  });
+  return { log, batches, turns, asked };
+}
+
+describe('a log that is applied', () => {
+  it('gives the event loop a turn while a state machine is busy with a large batch', async () => {
+    const { log, batches, turns } = openLog();
+    log.apply(entries(3500));
+    expect(batches).toEqual([1000, 1000]); // 12 ms
+    expect(turns).toHaveLength(1);
+    turns[0]!();
+    await log.reached(3500);
+    expect(batches).toEqual([1000, 1000, 1000, 500]);
+  });
+
+  it('gives the state machine few large entries at a time, which may hold many commands each', async () => {
+    const { log, batches } = openLog();
+    log.apply(entries(20, 16 * 1024));
+    expect(batches).toEqual([8, 8]);
+  });
+
+  it('gives the state machine nothing more once the node is over', () => {
+    const { log, batches } = openLog();
+    log.close(new Error('over'));
+    log.apply(entries(1));
+    expect(batches).toEqual([]);
+  });
+
+  it('rejects a read that the machine refuses since too many wait', async () => {
+    const { log, asked } = openLog();
+    let code: unknown;
+    const read = log.reads.read().catch((error: { code: string }) => (code = error.code));
+    log.overloaded(await asked);
+    log.close(new Error('over')); // ends a read that is open still
+    await read;
+    expect(code).toBe('overloaded');
+  });
+
+  it('leaves no listener with the signal of a change of members that is done', async () => {
+    const { log, asked } = openLog();
+    const { signal } = new AbortController();
+    const change = log.requests.change({ type: 'remove', member: 'c' }, { signal });
+    log.requests.resolve(await asked, 1);
+    await change;
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
+  });
+});

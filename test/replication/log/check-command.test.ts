@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { line, startLogCluster, write } from './log-cluster.js';
+
+type Options = LogNodeOptions<string>;
+type Open = (options: Options) => Promise<ReplicatedLog<string>>;
+
+it.each<[string, Open]>([
+  ['RaftNode', (options) => RaftNode.open(options)],
+  ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
+])('a command that the state machine does not want never gets into the log of %s', async (_, open) => {
+  const unwanted = line('unwanted');
+  const checkCommand = (command: Uint8Array): void => {
+    if (command.length === unwanted.length) throw new QuorateError('unwanted', 'not this one');
+  };
+  const cluster = await startLogCluster<ReplicatedLog<string>, Options>(
+    ({ stateMachine, ...options }) => open({ ...options, stateMachine: Object.assign(stateMachine, { checkCommand }) }),
+    {},
+  );
+  const leader = await cluster.leader();
+  await expect(leader.node.propose(unwanted)).rejects.toMatchObject({ code: 'unwanted', outcome: 'failed' });
+  await write(cluster, leader, 'one');
+  expect(leader.notebook.lines).toEqual(['one']);
+});

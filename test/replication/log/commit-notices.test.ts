@@ -1,0 +1,182 @@
+import { describe, expect, it } from 'vitest';
+import type { Clock, NodeId } from '../../../src/entries/core.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { CommitNotices, commitRoleOf } from '../../../src/replication/log/commit-notices.js';
+import { VirtualTime } from '../../virtual-time.js';
+import { line, Notebook } from './log-cluster.js';
+
+/** A leader whose messages are words: their role, and a number. */
+class Leader {
+  readonly time = new VirtualClock();
+  readonly sent: string[] = [];
+  readonly notices: CommitNotices<string>;
+
+  /** Its turns never end, so it does not notice that time stands still. */
+  constructor() {
+    const { time } = this;
+    this.notices = new CommitNotices<string>({
+      clock: { now: () => time.now(), wall: () => 0, after: (ms, callback) => time.after(ms, callback), soon() {} },
+      roleOf: (message) => (['notice', 'append'] as const).find((role) => message.startsWith(role)) ?? null,
+      send: (to, message) => this.sent.push(`${to}: ${message}`),
+    });
+  }
+
+  send(message: string, to: NodeId = 'b'): void {
+    if (!this.notices.holds(to, message)) this.sent.push(`${to}: ${message}`);
+  }
+
+  /** Commits so many times, and appends after a pause. Forgets what was sent. */
+  work(times: number, pauseMs = 1): this {
+    for (let i = 0; i < times; i++) {
+      this.send('notice');
+      this.time.advance(pauseMs);
+      this.send('append');
+    }
+    this.time.advance(5);
+    this.sent.length = 0;
+    return this;
+  }
+}
+
+describe('a notice of the commit index', () => {
+  it.each([
+    ['the leader has just become busy', () => new Leader().work(15)],
+    ['appends follow after 2 ms', () => new Leader().work(50, 2)],
+    ['the last one was needed', () => new Leader().work(50).work(1, 2)],
+  ])('leaves at once when %s', (_, begin) => {
+    const leader = begin();
+    leader.send('notice 1');
+    expect(leader.sent).toEqual(['b: notice 1']);
+  });
+
+  it('of a busy leader is dropped when an append to the same member overtakes it', () => {
+    const leader = new Leader().work(16);
+    leader.send('notice 1');
+    leader.send('notice 1', 'c');
+    leader.send('append 2');
+    leader.time.advance(100);
+    expect(leader.sent).toEqual(['b: append 2', 'c: notice 1']);
+  });
+
+  it('leaves after 2 ms when nothing follows: the newest one alone', () => {
+    const leader = new Leader().work(16);
+    leader.send('notice 1');
+    leader.time.advance(1.5);
+    leader.send('notice 2');
+    expect(leader.sent).toEqual([]);
+    leader.time.advance(0.5);
+    expect(leader.sent).toEqual(['b: notice 2']);
+  });
+
+  it('waits its own 2 ms, also behind one that was overtaken', () => {
+    const leader = new Leader().work(16);
+    leader.send('notice 1');
+    leader.time.advance(1);
+    leader.send('append 2');
+    leader.time.advance(0.5);
+    leader.send('notice 2');
+    leader.time.advance(1.5);
+    expect(leader.sent).toEqual(['b: append 2']);
+    leader.time.advance(0.5);
+    expect(leader.sent).toEqual(['b: append 2', 'b: notice 2']);
+  });
+
+  it('leaves before another message to the same member', () => {
+    const leader = new Leader().work(16);
+    leader.send('notice 1');
+    leader.send('timeoutNow');
+    expect(leader.sent).toEqual(['b: notice 1', 'b: timeoutNow']);
+  });
+
+  it('leaves when its node ends, and only once', () => {
+    const leader = new Leader().work(16);
+    leader.send('notice 1');
+    leader.notices.flush();
+    expect(leader.sent).toEqual(['b: notice 1']);
+    leader.time.advance(100);
+    expect(leader.sent).toHaveLength(1);
+  });
+
+  it('is a message without entries that is not a heartbeat', () => {
+    const messages = [0, 1].flatMap((round) => [[], ['entry']].map((entries) => ({ entries, round })));
+    expect(messages.map(commitRoleOf)).toEqual(['notice', 'append', 'append', 'append']);
+  });
+});
+
+describe.each([
+  ['Raft', RaftNode],
+  ['Multi-Paxos', MultiPaxosNode],
+])('a busy leader of %s', (_, Node) => {
+  /** Proposes 200 commands, each when the one before is applied. */
+  async function work() {
+    const time = new VirtualTime();
+    const clock: Clock = {
+      now: () => time.clock.now(),
+      wall: () => 0,
+      after: (ms, callback) => time.clock.after(ms, callback),
+      soon: (callback) => void time.clock.after(0.001, callback), // a turn takes time
+    };
+    const network = new MemoryNetwork({ clock, latencyMs: 0.1 });
+    const members = { a: null, b: null };
+    const open = async (id: NodeId) => {
+      const transport = network.transport(id);
+      const parts = { transport, clock, members, journal: new MemoryJournal(), stateMachine: new Notebook() };
+      return { transport, node: await Node.open(parts) };
+    };
+    const both = [await open('a'), await open('b')];
+    const leads = ({ node }: (typeof both)[number]): boolean => node.status().role === 'leader';
+    await time.until(() => both.some(leads));
+    const [leader, follower] = [both.find(leads)!, both.find((member) => !leads(member))!];
+    const sentBefore = leader.transport.status().peers[0]!.sent;
+    let isDone = false;
+    void (async () => {
+      for (let i = 0; i < 200; i++) await leader.node.propose(line('x'));
+      isDone = true;
+    })();
+    while (!isDone) await time.clock.run(0.05);
+    const lag = (): number => leader.node.status().appliedIndex - follower.node.status().appliedIndex;
+    return { time, leader, lag, sent: leader.transport.status().peers[0]!.sent - sentBefore };
+  }
+
+  it.each([
+    ['a VirtualClock', (clock: Clock): Clock => clock],
+    ['a clock without soon', (c: Clock): Clock => ({ now: () => c.now(), wall: () => 0, after: c.after.bind(c) })],
+  ])('tells each commit while %s stands still', async (_, clockOf) => {
+    const time = new VirtualTime();
+    const network = new MemoryNetwork();
+    const parts = { clock: clockOf(time.clock), members: { a: null, b: null } };
+    const open = (id: NodeId) =>
+      Node.open({
+        ...parts,
+        transport: network.transport(id),
+        journal: new MemoryJournal(),
+        stateMachine: new Notebook(),
+      });
+    const nodes = [await open('a'), await open('b')];
+    await time.until(() => nodes.every((node) => node.status().leader !== null));
+    const leader = nodes.find((node) => node.status().role === 'leader')!;
+    for (let i = 0; i < 50; i++) await leader.propose(line('x'));
+    await expect.poll(() => new Set(nodes.map((node) => node.status().appliedIndex)).size).toBe(1);
+  });
+
+  it('sends a follower little more than one message for each proposal', async () => {
+    expect((await work()).sent).toBeLessThan(250);
+  });
+
+  it('tells the last commit within 2 ms', async () => {
+    const { time, lag } = await work();
+    await time.clock.run(2.2);
+    expect(lag()).toBe(0);
+  });
+
+  it('tells the last commit when it closes', async () => {
+    const { time, leader, lag } = await work();
+    await leader.node.close();
+    await time.clock.run(0.2);
+    expect(lag()).toBe(0);
+  });
+});

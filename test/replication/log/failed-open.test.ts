@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { Notebook } from './log-cluster.js';
+
+type Open = (options: LogNodeOptions<string>) => Promise<ReplicatedLog<string>>;
+
+it.each<[string, Open]>([
+  ['RaftNode', (options) => RaftNode.open(options)],
+  ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
+])('%s: one whose transport fails when it is opened does not take part all the same', async (_, open) => {
+  const transport = new MemoryNetwork().transport('a');
+  const store = new MemoryStore();
+  const openAgain = (members = {}): Promise<ReplicatedLog<string>> =>
+    open({ transport, journal: new MemoryJournal({ store }), stateMachine: new Notebook(), members });
+  await (await openAgain({ a: null, b: 'host:1' })).close();
+  const { setAddress } = transport;
+  transport.setAddress = () => {
+    throw new Error('no resolver');
+  };
+  await expect(openAgain()).rejects.toThrow('no resolver');
+  transport.setAddress = setAddress;
+  await (await openAgain()).close();
+});

@@ -1,0 +1,100 @@
+import { describe, expect, it } from 'vitest';
+import type { Transport } from '../../../src/entries/core.js';
+import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { line, startLogCluster, write } from './log-cluster.js';
+
+type Options = LogNodeOptions<string>;
+type Open = (options: Options) => Promise<ReplicatedLog<string>>;
+
+const ids = ['a', 'b', 'c'];
+
+/** Opens nodes whose state machines begin new logs with a command; their transports announce what a test wants. */
+function beginning(open: Open, features?: readonly string[]): Open {
+  return ({ transport, stateMachine, ...options }) =>
+    open({
+      ...options,
+      transport: features === undefined ? transport : announcing(transport, features),
+      stateMachine: Object.assign(stateMachine, { firstCommand: () => line('begin') }),
+    });
+}
+
+/** A transport whose peers have said what they can do; one is no member, and knows nothing. */
+function announcing(transport: Transport, features: readonly string[]): Transport {
+  const status: Transport['status'] = () => {
+    const { peers, ...rest } = transport.status();
+    const all = peers.map((peer) => ({ ...peer, features }));
+    return { ...rest, peers: [...all, ...all.slice(0, 1).map((peer) => ({ ...peer, id: 'client', features: [] }))] };
+  };
+  return new Proxy(transport, {
+    get(target, name) {
+      if (name === 'status') return status;
+      const value: unknown = Reflect.get(target, name, target);
+      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
+    },
+  });
+}
+
+describe.each<[string, Open]>([
+  ['RaftNode', (options) => RaftNode.open(options)],
+  ['MultiPaxosNode', (options) => MultiPaxosNode.open(options)],
+])('the first command of a log on %s', (_, open) => {
+  it('is applied without being asked for, before all others', async () => {
+    const cluster = await startLogCluster(beginning(open), {});
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'one');
+    await cluster.run(50);
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['begin', 'one']);
+  });
+
+  it('does not come again when another member leads', async () => {
+    const cluster = await startLogCluster(beginning(open), {});
+    const former = await cluster.leader();
+    await cluster.run(50);
+    await cluster.stop(former.id);
+    const leader = await cluster.leader([former.id]);
+    await write(cluster, leader, 'one');
+    expect(leader.notebook.lines).toEqual(['begin', 'one']);
+  });
+
+  it('is not added to a log that began without it', async () => {
+    let current = open;
+    const cluster = await startLogCluster<ReplicatedLog<string>, Options>((options) => current(options), {});
+    await write(cluster, await cluster.leader(), 'one');
+    for (const id of ids) await cluster.stop(id);
+    current = beginning(open);
+    for (const id of ids) await cluster.start(id);
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'two');
+    expect(leader.notebook.lines).toEqual(['one', 'two']);
+  });
+
+  it('is there though a snapshot was asked for before any command was applied', async () => {
+    let current = open;
+    const cluster = await startLogCluster<ReplicatedLog<string>, Options>((options) => current(options), {});
+    await cluster.leader();
+    await cluster.run(50);
+    for (const { node } of cluster.running.values()) expect(await node.snapshot()).toBe(0);
+    for (const id of ids) await cluster.stop(id);
+    current = beginning(open);
+    for (const id of ids) await cluster.start(id);
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'one');
+    expect(leader.notebook.lines).toEqual(['begin', 'one']);
+  });
+
+  it.each([
+    ['is left out while a member is connected that does not know such commands', ['ping'], ['one']],
+    [
+      'is there when all members say that they know such commands, whatever others know',
+      ['ping', 'first-command'],
+      ['begin', 'one'],
+    ],
+  ])('%s', async (_title, features, lines) => {
+    const cluster = await startLogCluster(beginning(open, features), {});
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'one');
+    expect(leader.notebook.lines).toEqual(lines);
+  });
+});

@@ -1,0 +1,77 @@
+import { systemClock, type Clock, type NodeId, type ReportOptions } from '../../../src/entries/core.js';
+import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import type { Row, Scene, Wait, Waiting } from '../../house/table.js';
+import { VirtualTime } from '../../virtual-time.js';
+
+/** Why the parts of nodes are not tried by themselves. */
+export const PART = 'a part of nodes, made with all options of its node: see RaftNode';
+/** Why machines are not tried. */
+export const MACHINE = 'a machine, which gets all options of its node';
+
+/** A state machine that keeps nothing. */
+export const forgetful: StateMachine = { apply: (all) => all.map(() => null), snapshot: () => [], restore() {} };
+
+/** What a node of a cluster in memory is opened with. */
+export function partsOf(id: NodeId, ids: readonly NodeId[] = [id], network = new MemoryNetwork()) {
+  const members = Object.fromEntries(ids.map((member) => [member, null]));
+  return { transport: network.transport(id), journal: new MemoryJournal(), members };
+}
+
+type Open<Node> = (options: LogNodeOptions & { readonly electionTimeoutMs?: number }) => Promise<Node>;
+type Call<Node> = (leader: Node, other: NodeId) => Waiting['call'] | Promise<Waiting['call']>;
+
+/** A call on a leader that is cut off. It was elected in virtual time, which then stands still, so it goes on leading. */
+export function onLoneLeader<Node extends ReplicatedLog>(open: Open<Node>, call: Call<Node>): Wait {
+  const prepare = async ({ keep }: Scene): Promise<Waiting> => {
+    const [time, network, ids] = [new VirtualTime(), new MemoryNetwork(), ['a', 'b']];
+    const clock: Clock = { now: () => time.clock.now(), wall: () => 0, after: time.clock.after.bind(time.clock) };
+    const opened = ids.map((id) => open({ ...partsOf(id, ids, network), stateMachine: forgetful, clock }));
+    const nodes = (await Promise.all(opened)).map(keep);
+    await time.settled(Promise.all(nodes.map((node) => node.ready!())));
+    network.disconnect('a', 'b');
+    clock.after = systemClock.after;
+    const leader = nodes.find((node) => node.status().id === node.status().leader)!;
+    return {
+      call: await call(
+        leader,
+        ids.find((id) => id !== leader.status().id)!,
+      ),
+    };
+  };
+  return { prepare };
+}
+
+/** The row of the node of any log. */
+export function logRow<Node extends ReplicatedLog>(open: Open<Node>, waits: Row['waits'] = {}): Row {
+  const alone = (more: object, ids = ['a']): Promise<Node> =>
+    open({ ...partsOf('a', ids), stateMachine: forgetful, ...more });
+  const member = { id: 'z', address: null };
+  return {
+    make: (more) => alone(more),
+    async fails(options: ReportOptions, { keep }) {
+      const time = new VirtualTime();
+      const stateMachine = { ...forgetful, snapshot: () => JSON.parse('no snapshot') as never };
+      const node = keep(await alone({ ...options, stateMachine, clock: time.clock, snapshotEveryEntries: 1 }));
+      await time.settled(node.ready!());
+      await node.propose(Uint8Array.of(1));
+    },
+    waits: {
+      ready: {
+        timesOut: 'not-ready',
+        async prepare({ keep, clock }) {
+          const node = keep(await alone({ clock }, ['a', 'b']));
+          return { call: (options) => node.ready!(options) };
+        },
+      },
+      propose: onLoneLeader(open, (node) => (options) => node.propose(Uint8Array.of(1), options)),
+      read: onLoneLeader(open, (node) => (options) => node.read(options)),
+      changeMembers: onLoneLeader(
+        open,
+        (node) => (options) => node.changeMembers({ type: 'add', member, as: 'voter' }, options),
+      ),
+      ...waits,
+    },
+  };
+}

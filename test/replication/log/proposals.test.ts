@@ -1,0 +1,104 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { Proposals } from '../../../src/entries/host.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+
+/** The proposals of a node whose machine answers when the test says so. */
+class Proposing {
+  readonly clock = new VirtualClock();
+  /** How often the machine was asked. */
+  asked = 0;
+  /** What proposals were rejected with. */
+  readonly ends: unknown[] = [];
+  readonly proposals = new Proposals<string>({
+    clock: this.clock,
+    timeoutMs: 100,
+    maxBytes: 1000,
+    bytesOf: ({ length }) => length,
+    nextId: () => ++this.asked,
+    submit: () => {},
+  });
+
+  propose(bytes = 1): void {
+    this.proposals.propose(new Uint8Array(bytes)).catch((error: unknown) => this.ends.push(error));
+  }
+
+  /** Proposes, and has it put into the log. */
+  async accepted(index: number, term: number): Promise<void> {
+    this.propose();
+    await this.clock.run(0);
+    this.proposals.accepted(this.asked, index, term);
+  }
+}
+
+it('a proposal is lost when a later one of the same node gets its place in the log', async () => {
+  const node = new Proposing();
+  await node.accepted(7, 1);
+  await node.accepted(7, 3);
+  await node.clock.run(0);
+  expect(node.ends).toMatchObject([{ code: 'proposal-lost', outcome: 'unknown' }]);
+});
+
+it('a proposal is lost when a snapshot covers its place in the log, and no further one is', async () => {
+  const node = new Proposing();
+  await node.accepted(7, 1);
+  await node.accepted(8, 1);
+  node.proposals.overtaken(7);
+  await node.clock.run(0);
+  expect(node.ends).toMatchObject([{ code: 'proposal-lost', outcome: 'unknown' }]);
+});
+
+it('a proposal whose node closes in the same turn is rejected, and the machine is not asked', async () => {
+  const node = new Proposing();
+  node.propose();
+  node.proposals.close('closed');
+  await node.clock.run(0);
+  expect([node.ends, node.asked]).toEqual([['closed'], 0]);
+});
+
+it('proposals of one turn may have as many bytes as the limit says, and not one more', async () => {
+  const node = new Proposing();
+  for (const bytes of [400, 600]) node.propose(bytes);
+  await node.clock.run(0);
+  expect(node.ends).toEqual([]);
+  for (const bytes of [400, 601]) node.propose(bytes);
+  await node.clock.run(0);
+  expect(node.ends).toMatchObject([{ code: 'overloaded', outcome: 'failed' }]);
+});
+
+it('a proposal that the log has is not refused any more', async () => {
+  const node = new Proposing();
+  await node.accepted(7, 1);
+  node.proposals.refused(node.asked, () => new QuorateError('not-leader', 'too late'));
+  await node.clock.run(0);
+  expect(node.ends).toEqual([]);
+});
+
+it('a proposal that was refused waits for no place in the log any more', async () => {
+  const node = new Proposing();
+  node.propose();
+  await node.clock.run(0);
+  node.proposals.refused(node.asked, () => new QuorateError('not-leader', 'another node leads'));
+  node.proposals.accepted(node.asked, 7, 1);
+  expect(node.proposals.size).toBe(0);
+});
+
+it('proposals that were applied are timed, and those that ended in any other way are counted', async () => {
+  const node = new Proposing();
+  const { proposals } = node;
+  await node.accepted(1, 1);
+  await node.accepted(2, 1);
+  await node.accepted(3, 1);
+  await node.clock.run(20);
+  proposals.applied(1, 1, 'result', node.clock.now());
+  proposals.applied(2, 2, 'of another leader', node.clock.now());
+  expect([proposals.failed, proposals.size]).toEqual([1, 1]);
+  node.propose(600);
+  node.propose(600); // one too many
+  await node.clock.run(0);
+  expect(proposals.failed).toBe(2);
+  proposals.refused(node.asked, () => new QuorateError('refused', 'refused'));
+  await node.clock.run(100); // the third one times out
+  expect(proposals.failed).toBe(4);
+  expect(proposals.seconds.status()).toMatchObject({ count: 1, sum: 0.02 });
+});

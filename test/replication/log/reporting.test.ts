@@ -1,0 +1,104 @@
+import { describe, expect, it, vi } from 'vitest';
+import { unlessAborted } from '../../../src/base/waiting/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { openRequests, type LogNodeOptions } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { catchWarnings } from '../../warnings.js';
+import { partsOf } from './house-scenes.js';
+import { line, many, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.js';
+
+type Node = RaftNode<string>;
+type Options = LogNodeOptions<string> & { readonly trailingEntries?: number; readonly maxTrailingEntries?: number };
+
+const raft = (options: Options): Promise<Node> => RaftNode.open(options);
+const multiPaxos = (options: Options) => MultiPaxosNode.open(options) as Promise<unknown> as Promise<Node>;
+
+describe.each([
+  ['Raft', raft, { forwardProposals: true }],
+  ['Multi-Paxos', multiPaxos, {}],
+])('a node of %s', (_, open, withSecondChannel) => {
+  async function start(options: MemberOptions<Options> = {}) {
+    const onError = vi.fn();
+    const cluster = await startLogCluster<Node, Options>(open, { onError, ...options });
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'first');
+    return { cluster, leader, onError, follower: cluster.others(leader.id)[0]! };
+  }
+  const noRoom = new Error('no room');
+
+  it('reports a failed snapshot each time, unless a listener or a caller gets the error', async () => {
+    const { cluster, leader, onError } = await start({ snapshotEveryEntries: 10 });
+    vi.spyOn(leader.journal, 'checkpoint').mockRejectedValue(noRoom);
+    expect(await cluster.failure(leader.node.snapshot())).toBe(noRoom);
+    expect(onError).not.toHaveBeenCalled();
+    await write(cluster, leader, ...many(21));
+    expect(onError.mock.calls).toEqual([[noRoom], [noRoom]]);
+    leader.node.on('snapshotFailed', () => {});
+    await write(cluster, leader, ...many(10));
+    expect(onError).toHaveBeenCalledTimes(2);
+  });
+
+  it('reports a snapshot of the leader that it cannot store, and asks for it again', async () => {
+    const { cluster, leader, onError, follower } = await start({ trailingEntries: 0, maxTrailingEntries: 0 });
+    cluster.isolate(follower);
+    await write(cluster, leader, ...many(5));
+    for (const id of cluster.others(follower)) await cluster.settled(cluster.get(id).node.snapshot());
+    vi.spyOn(cluster.get(follower).journal, 'checkpoint').mockRejectedValueOnce(noRoom);
+    cluster.rejoin(follower);
+    await cluster.until('it has all', () => cluster.get(follower).notebook.lines.length === 6);
+    expect(onError.mock.calls).toEqual([[noRoom]]);
+  });
+
+  it('gives its own failure to onError when nobody listens, and names it as its problem', async () => {
+    const { cluster, leader, onError } = await start();
+    leader.notebook.beforeApply = () => Promise.reject(new QuorateError('malformed', 'install the new program'));
+    expect(await cluster.failure(leader.node.propose(line('x')))).toMatchObject({ code: 'node-failed' });
+    const error = { code: 'state-machine', message: expect.stringMatching(/install the new program$/) };
+    expect(onError.mock.calls).toMatchObject([[error]]);
+    expect(leader.node.status().problems).toMatchObject([{ reason: 'failed' }]);
+  });
+
+  it('reports nothing when a leader is lost, and counts what it saw', async () => {
+    const { cluster, leader, onError } = await start();
+    await cluster.stop(leader.id);
+    const next = await cluster.leader();
+    await write(cluster, next, 'one', 'two');
+    expect(onError).not.toHaveBeenCalled();
+    expect(next.node.status().metrics).toMatchObject({ leaderChanges: 2, proposalSeconds: { count: 2 } });
+  });
+
+  it('takes the context of a handler as the options of a call', async () => {
+    const { cluster, leader } = await start();
+    const [warnings, { clock }] = [catchWarnings(), cluster];
+    openRequests(leader.transport.channel('c'), { clock, handler: (_, context) => leader.node.read(context) });
+    await cluster.settled(openRequests(cluster.network.transport('z').channel('c'), { clock }).request(leader.id, 1));
+    expect(warnings).toEqual([]);
+  });
+
+  it.each([
+    [{ onError: 'print' }, 'onError'],
+    [{ log: {} }, 'log'],
+    [{ stateMachine: Object.assign(new Notebook(), { firstCommand: () => 'text' }) }, 'firstCommand'],
+    [
+      { transport: new MemoryNetwork({ codec: messagePackCodec() }).transport('a', { maxMessageBytes: 10_000 }) },
+      'fits into one message',
+    ],
+  ])('frees all its channels when it cannot be opened: case %#', async (wrong, message) => {
+    const options = { ...partsOf('a'), stateMachine: new Notebook(), ...withSecondChannel };
+    await expect(open({ ...options, ...(wrong as object) })).rejects.toThrow(message);
+    await (await open(options)).close();
+  });
+});
+
+it('a handler that gives up because its requester did is not reported', async () => {
+  const [network, onError, giveUp] = [new MemoryNetwork(), vi.fn(), new AbortController()];
+  await using server = openRequests(network.transport('a').channel('c'), { onError });
+  server.serve((_, { signal }) => (giveUp.abort(), unlessAborted(new Promise(() => {}), signal)));
+  await using client = openRequests(network.transport('b').channel('c'));
+  await client.request('a', 1, { signal: giveUp.signal }).catch(() => {});
+  await expect.poll(() => server.status()).toMatchObject({ served: 1, serving: 0 });
+  expect(onError).not.toHaveBeenCalled();
+});

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { roundNumber, RoundTrips } from '../../../src/replication/log/round-trips.js';
+
+interface Beat {
+  readonly term: number;
+  readonly round: number;
+  readonly isAnswer: boolean;
+}
+
+function timed(): { readonly clock: VirtualClock; readonly trips: RoundTrips<Beat> } {
+  const clock = new VirtualClock(1000);
+  const numberOf = (isAnswer: boolean) => (beat: Beat) =>
+    beat.isAnswer === isAnswer ? roundNumber(beat.term, beat.round) : 0;
+  return { clock, trips: new RoundTrips(clock, { asked: numberOf(false), answered: numberOf(true) }) };
+}
+
+it('a round trip lasts from the first heartbeat of its round to the answer of each member', async () => {
+  const { clock, trips } = timed();
+  for (const to of ['b', 'c']) trips.sent(to, { term: 1, round: 1, isAnswer: false });
+  await clock.run(10);
+  trips.received('b', { term: 1, round: 1, isAnswer: true });
+  await clock.run(10);
+  trips.received('c', { term: 1, round: 1, isAnswer: true });
+  const { b, c } = trips.status(['b', 'c']);
+  expect([b!.sum, c!.sum]).toEqual([0.01, 0.02]);
+});
+
+it('an answer to the same round of an earlier term, or to one that is long over, is not timed', async () => {
+  const { clock, trips } = timed();
+  trips.sent('b', { term: 1, round: 1, isAnswer: false });
+  await clock.run(5000);
+  trips.sent('b', { term: 2, round: 1, isAnswer: false });
+  trips.received('b', { term: 1, round: 1, isAnswer: true });
+  for (let round = 2; round <= 65; round++) trips.sent('b', { term: 2, round, isAnswer: false });
+  trips.received('b', { term: 2, round: 1, isAnswer: true });
+  expect(trips.status(['b'])['b']!.count).toBe(0);
+});
+
+it('a sender that was never asked takes no memory, and members are forgotten when they have gone', () => {
+  const { trips } = timed();
+  trips.sent('b', { term: 1, round: 1, isAnswer: false });
+  trips.received('stranger', { term: 1, round: 1, isAnswer: true });
+  expect(Object.keys(trips.status(['b', 'stranger']))).toEqual(['b']);
+  expect(trips.status([])).toEqual({});
+  expect(trips.status(['b'])).toEqual({});
+});

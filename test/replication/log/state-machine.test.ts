@@ -1,0 +1,122 @@
+import { expect, it } from 'vitest';
+import type { QuorateError } from '../../../src/entries/core.js';
+import type { LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.js';
+import { plainCommand, withSessions } from '../../../src/entries/host/sessions.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+
+type Wrong = Readonly<Partial<Record<keyof StateMachine, unknown>>>;
+
+const command = Uint8Array.of(1);
+type Node = ReplicatedLog & { on(event: 'failed', listener: (error: unknown) => void): unknown };
+
+const nodes = {
+  RaftNode: (options: LogNodeOptions): Promise<Node> => RaftNode.open(options),
+  MultiPaxosNode: (options: LogNodeOptions): Promise<Node> => MultiPaxosNode.open(options),
+};
+const kinds = Object.keys(nodes) as (keyof typeof nodes)[];
+
+/** A state machine as a program without types may have it. */
+function machine(wrong: Wrong): StateMachine {
+  const apply: StateMachine['apply'] = (commands) => commands.map(() => null);
+  return { apply, snapshot: () => [], restore() {}, ...wrong } as StateMachine;
+}
+
+/** A cluster of one, on a state machine; what happened to it is in `failures`. */
+async function alone(
+  kind: keyof typeof nodes,
+  stateMachine: StateMachine,
+  store = new MemoryStore(),
+): Promise<{ readonly log: ReplicatedLog; readonly failures: unknown[]; readonly clock: VirtualClock }> {
+  const clock = new VirtualClock();
+  const transport = new MemoryNetwork({ clock }).transport('a');
+  const journal = new MemoryJournal({ store });
+  const options = { transport, journal, clock, stateMachine, members: { a: null } };
+  const node = await nodes[kind](options);
+  const failures: unknown[] = [];
+  node.on('failed', (error) => failures.push(error));
+  await clock.run(5000);
+  return { log: node, failures, clock };
+}
+
+async function failureOf(clock: VirtualClock, call: Promise<unknown>): Promise<unknown> {
+  const settled = call.then(
+    () => 'nothing failed',
+    (error: unknown) => error,
+  );
+  await clock.run(100);
+  return settled;
+}
+
+const list = 'apply must return a list with one result for each command; it returned';
+
+it.each(kinds)('%s says what apply must return', async (kind) => {
+  const answers = { undefined: undefined, 'an object': {}, '"x"': 'x', '0 results for 1 commands': [] };
+  for (const [returned, value] of Object.entries(answers)) {
+    const { log, failures, clock } = await alone(kind, machine({ apply: () => value }));
+    await failureOf(clock, log.propose(command));
+    expect(failures).toMatchObject([{ code: 'state-machine', message: `${list} ${returned}` }]);
+  }
+});
+
+it('takes promises of other libraries for the results', async () => {
+  const later = { then: (resolve: (results: string[]) => void) => resolve(['done']) };
+  for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
+    const { log, clock } = await alone('RaftNode', wrap(machine({ apply: () => later })));
+    expect(await failureOf(clock, log.propose(plainCommand(command)))).toBe('nothing failed');
+  }
+});
+
+it.each<[string, unknown, string]>([
+  ['text', 'state', 'a list of chunks, such as [bytes], or a generator of them; it returned "state"'],
+  [
+    'bytes',
+    command,
+    'a list of chunks, such as [bytes], or a generator of them; it returned a value of type Uint8Array',
+  ],
+  ['nothing', undefined, 'a list of chunks, such as [bytes], or a generator of them; it returned undefined'],
+  ['a promise', Promise.resolve([command]), 'a value of type Promise: write `async *snapshot()` and yield the chunks'],
+  ['texts', ['state'], 'each chunk of snapshot must be a Uint8Array; it returned "state"'],
+  ['holes', [undefined], 'each chunk of snapshot must be a Uint8Array; it returned undefined'],
+])('says what snapshot must return in place of %s', async (_, returned, message) => {
+  for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
+    const { log, clock } = await alone('RaftNode', wrap(machine({ snapshot: () => returned })));
+    await failureOf(clock, log.propose(plainCommand(command)));
+    const error = (await failureOf(clock, log.snapshot())) as QuorateError;
+    expect(error).toMatchObject({ code: 'state-machine', message: expect.stringContaining(message) as string });
+  }
+});
+
+it.each(kinds)('%s says how restore gets its chunks where that made a mistake', async (kind) => {
+  const store = new MemoryStore();
+  const { log, clock } = await alone(kind, machine({ snapshot: () => [command] }), store);
+  await failureOf(clock, log.propose(command));
+  expect(await failureOf(clock, log.snapshot())).toBe('nothing failed');
+  await log.close();
+  const restore = (chunks: unknown): unknown => new Uint8Array((chunks as Uint8Array[])[0]!.length);
+  const message = expect.stringMatching(/^the state machine threw in restore: .*by `for await`/) as string;
+  await expect(alone(kind, machine({ restore }), store)).rejects.toMatchObject({ code: 'state-machine', message });
+  const own = new Error('an old format');
+  await expect(alone(kind, machine({ restore: () => Promise.reject(own) }), store)).rejects.toBe(own);
+});
+
+it('says how checkCommand refuses a command', async () => {
+  const message =
+    /^checkCommand must throw to refuse a command, and not be async; it returned (false|a value of type Promise)$/;
+  for (const returned of [() => false, () => Promise.reject(new Error('not this one'))]) {
+    for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
+      const { log } = await alone('RaftNode', wrap(machine({ checkCommand: returned })));
+      await expect(async () => log.propose(plainCommand(command))).rejects.toThrow(message);
+    }
+  }
+});
+
+it('says what firstCommand must return', async () => {
+  for (const wrap of [(inner: StateMachine) => inner, withSessions]) {
+    const wrong = alone('RaftNode', wrap(machine({ firstCommand: () => 'v1' })));
+    await expect(wrong).rejects.toThrow('what firstCommand returned is "v1"; it must be a Uint8Array');
+  }
+});

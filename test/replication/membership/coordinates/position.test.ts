@@ -1,0 +1,106 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../../src/entries/core.js';
+import { distance, isCoordinate } from '../../../../src/replication/membership/coordinates/coordinate.js';
+import { NetworkPosition } from '../../../../src/replication/membership/coordinates/position.js';
+import { isThorough } from '../../../budget.js';
+
+/** Round trips between so many processes: some regions, each process with a line of its own, and noise on each measurement. */
+function syntheticNetwork(size: number, seed: number) {
+  const random = seededRandom(seed);
+  const regions = Array.from({ length: 6 }, () => [random() * 160, random() * 80]);
+  const places = Array.from({ length: size }, (_, i) => {
+    const [x, y] = regions[i % regions.length]!;
+    return { x: x! + random() * 6, y: y! + random() * 6, line: 0.5 + random() * 4 };
+  });
+  const real = (a: number, b: number): number => {
+    const [from, to] = [places[a]!, places[b]!];
+    return Math.sqrt((from.x - to.x) ** 2 + (from.y - to.y) ** 2) + from.line + to.line;
+  };
+  const noise = (): number => (random() < 0.02 ? 5 : 1) * (1 + 0.1 * random()); // now and then an answer is late
+  return { real, random, measure: (a: number, b: number): number => real(a, b) * noise() };
+}
+
+/** Each process measures so many round trips to others at random. */
+function settle(size: number, rounds: number, seed: number, positions?: NetworkPosition[]) {
+  const { real, random, measure } = syntheticNetwork(size, seed);
+  const all = positions ?? Array.from({ length: size }, () => new NetworkPosition(random));
+  for (let round = 0; round < rounds; round++) {
+    for (let a = 0; a < size; a++) {
+      const b = (a + 1 + Math.floor(random() * (size - 1))) % size;
+      all[a]!.measured(`${b}`, measure(a, b), all[b]!.coordinate);
+    }
+  }
+  const errors = all.flatMap((from, a) =>
+    all.slice(a + 1).map((to, i) => {
+      const truth = real(a, a + 1 + i);
+      return Math.abs(distance(from.coordinate, to.coordinate) - truth) / truth;
+    }),
+  );
+  return { all, median: errors.sort((x, y) => x - y)[errors.length >> 1]! };
+}
+
+const centre = (all: readonly NetworkPosition[]): number => {
+  const sums = Array.from({ length: 8 }, (_, i) => all.reduce((sum, { coordinate }) => sum + coordinate[i]!, 0));
+  return Math.sqrt(sums.reduce((sum, each) => sum + (each / all.length) ** 2, 0));
+};
+
+describe('positions on a map of delays', () => {
+  it.each([1, 2, 3])(
+    'tell round trips within 15 percent after 300 measurements each, by the median (seed %i)',
+    (seed) => {
+      const { median } = settle(60, 300, seed);
+      expect(median).toBeLessThan(0.15);
+    },
+  );
+
+  it.runIf(isThorough)('stay where they are together, and as good', () => {
+    const before = settle(40, 300, 4);
+    const { median, all } = settle(40, 5000, 4, before.all);
+    expect(median).toBeLessThan(0.15);
+    expect(centre(all)).toBeLessThan(20);
+  });
+
+  it.each<[string, unknown, number]>([
+    ['a round trip that is not a number', far(), NaN],
+    ['a negative round trip', far(), -1],
+    ['a round trip of more than ten seconds', far(), 10_001],
+    ['a place that is not a number', far({ 0: NaN }), 10],
+    ['a place that is endlessly far away', far({ 3: Infinity }), 10],
+    ['a place beyond the earth', far({ 3: 20_001 }), 10],
+    ['a height below all', far({ 8: 0 }), 10],
+    ['a negative error', far({ 10: -1 }), 10],
+    ['too few numbers', far().slice(1), 10],
+    ['something else', 'there', 10],
+  ])('ignore %s', (_what, coordinate, roundTripMs) => {
+    const position = new NetworkPosition(seededRandom(1));
+    const before = position.coordinate;
+    expect(position.measured('liar', roundTripMs, coordinate)).toBe(false);
+    expect(position.coordinate).toEqual(before);
+  });
+
+  it.runIf(isThorough)('can be told to others, whatever one of them claims within the limits', () => {
+    const random = seededRandom(5);
+    const position = new NetworkPosition(random);
+    const any = (most: number): number => (random() < 0.3 ? most : (random() - 0.5) * 2 * most);
+    for (let i = 0; i < 20_000; i++) {
+      const place = Array.from({ length: 8 }, () => any(20_000));
+      const lie = [...place, Math.max(0.01, any(20_000)), any(20_000), random() * 1.5];
+      position.measured(`${i % 9}`, random() < 0.1 ? 0 : random() * 10_000, lie);
+      expect(isCoordinate(position.coordinate)).toBe(true);
+    }
+  });
+
+  it('count the median of three round trips, so one late answer moves nobody', () => {
+    const [steady, disturbed] = [1, 1].map((seed) => new NetworkPosition(seededRandom(seed)));
+    for (let i = 0; i < 30; i++) {
+      steady!.measured('b', 10, far());
+      disturbed!.measured('b', i === 20 ? 9000 : 10, far());
+    }
+    expect(disturbed!.coordinate).toEqual(steady!.coordinate);
+  });
+});
+
+/** A place ten milliseconds away from the origin, with some numbers replaced. */
+function far(changes: Readonly<Record<number, number>> = {}): number[] {
+  return Object.assign([10, 0, 0, 0, 0, 0, 0, 0, 0.01, 0, 0.5], changes);
+}

@@ -1,0 +1,161 @@
+import { describe, expect, it } from 'vitest';
+import { nextRandom, seedRandom } from '../../../src/entries/core.js';
+import { hashKey32 } from '../../../src/entries/hashing.js';
+import { create, type Member } from '../../../src/entries/membership.js';
+import { differenceOf, Digest, isDigest, partsFor } from '../../../src/replication/membership/digest.js';
+import { MemberTable } from '../../../src/replication/membership/member-table.js';
+import { isLiving } from '../../../src/replication/membership/member.js';
+import { memberOf, runOf, Solo } from './solo.js';
+
+const many = Array.from({ length: 1000 }, (_, i) => memberOf(`m${i}`));
+
+const digestOf = (members: readonly Member[], parts: number): Uint8Array => new Digest(members).bytes(parts);
+
+function tableOf(members: readonly Member[]): MemberTable {
+  const table = new MemberTable([], 0, {});
+  table.digest(null, 16); // it follows the table from now on
+  for (const member of members) table.add({ member, accuser: null }, null);
+  return table;
+}
+
+/** What all versions send. */
+function naiveDigest(members: readonly Member[], parts: number): Uint8Array {
+  const view = new DataView(new ArrayBuffer(4 * parts));
+  for (const { name, run, incarnation } of members) {
+    const place = hashKey32(name);
+    const at = 4 * (place % parts);
+    view.setInt32(at, view.getInt32(at, true) ^ hashKey32(`${run} ${incarnation}`, place), true);
+  }
+  return new Uint8Array(view.buffer);
+}
+
+describe('a digest', () => {
+  it.each([16, 512, 2048])('has the bytes of earlier versions, in %i parts', (parts) => {
+    const members = many.map((_, i) =>
+      memberOf(`${'~'.repeat(i % 7)}${i}`, { run: runOf(i ** 5), incarnation: i * i }),
+    );
+    expect(digestOf(members, parts)).toEqual(naiveDigest(members, parts));
+  });
+
+  it('follows a table whose members come, change and go', () => {
+    const random = seedRandom(1, 1);
+    const below = (count: number): number => Math.floor(nextRandom(random) * count);
+    const table = new MemberTable([], 0, {});
+    const self = memberOf('self');
+    for (let i = 0; i < 500; i++) {
+      const state = (['alive', 'alive', 'suspect', 'failed', 'left'] as const)[below(5)]!;
+      const member = memberOf(`m${below(8)}`, { state, run: runOf(100 + below(2)), incarnation: below(2) });
+      if (below(10) === 0) table.delete(member.name);
+      else table.set({ member, accuser: null }, null, i);
+      expect(table.digest(self, 16)).toEqual(naiveDigest([self, ...table.members()].filter(isLiving), 16));
+    }
+  });
+
+  it('finds the members of a part while they come, go and change places', () => {
+    const random = seedRandom(1, 1);
+    const below = (count: number): number => Math.floor(nextRandom(random) * count);
+    const table = new MemberTable([], 0, {});
+    for (let i = 0; i < 500; i++) {
+      const member = memberOf(`m${below(40)}`, { state: below(3) === 0 ? 'failed' : 'alive' });
+      if (below(10) === 0) table.delete(member.name);
+      else table.set({ member, accuser: null }, null, i);
+      table.next(random);
+      const part = below(16);
+      const theirs = new Uint8Array(64).fill(1, 4 * part + (i % 4), 4 * part + (i % 4) + 1);
+      const expected = [...table.members()].filter(({ name }) => hashKey32(name) % 16 === part);
+      expect(table.differing(theirs, new Uint8Array(64))).toEqual(expected);
+    }
+  });
+
+  it('finds the first and the last of thousands that came after it was made', () => {
+    const members = Array.from({ length: 3000 }, (_, i) => memberOf(`m${i}`));
+    const differing = tableOf(members).differing(digestOf(members, 2048), digestOf(members.slice(1, -1), 2048));
+    expect(differing).toEqual(expect.arrayContaining([members[0], members.at(-1)]));
+  });
+
+  it('is read where it stands in the bytes of a message', () => {
+    const message = Uint8Array.of(1, ...digestOf(many, 16), 1);
+    expect(differenceOf(message.subarray(1, -1), digestOf(many, 16))).toBeNull();
+  });
+
+  it('is the same in whatever order members are known', () => {
+    expect(differenceOf(digestOf(many, 512), digestOf([...many].reverse(), 512))).toBeNull();
+  });
+
+  it.each([
+    ['is missing', many.slice(1)],
+    ['was restarted', [memberOf('m0', { run: runOf(200) }), ...many.slice(1)]],
+    ['said something new', [memberOf('m0', { incarnation: 1 }), ...many.slice(1)]],
+  ])('finds a member that %s, and few others', (_, others) => {
+    const differing = tableOf(many).differing(digestOf(many, 512), digestOf(others, 512))!;
+    expect(differing).toContain(many[0]);
+    expect(differing.length).toBeLessThan(10);
+  });
+
+  it('has at most 2048 parts, and those that fit', () => {
+    expect([partsFor(2, 1e6), partsFor(1000, 1e6), partsFor(65_536, 1e6)]).toEqual([16, 512, 2048]);
+    expect([partsFor(1000, 1000), partsFor(1000, 63)]).toEqual([128, 0]);
+    expect([64, 8192, 4, 96, 16_384].map((bytes) => isDigest(new Uint8Array(bytes)))).toEqual([
+      true,
+      true,
+      false,
+      false,
+      false,
+    ]);
+  });
+});
+
+describe('two members that compare what they know', () => {
+  /** What each sends the other, by how many members it has in it, until both are silent. */
+  function compare(a: Solo, b: Solo): number[] {
+    const sizes: number[] = [];
+    a.clear().pass(10_000);
+    let message = a.sent.map((sent) => sent.message).find(({ type }) => type === 'sync');
+    for (let [to, from] = [b, a]; message !== undefined; [to, from] = [from, to]) {
+      if (message.type === 'sync') sizes.push(message.members.length);
+      to.clear().hear(from.machine.self.name, message);
+      message = to.sent.map((sent) => sent.message).find(({ type }) => type === 'sync');
+    }
+    return sizes;
+  }
+
+  it('send only what one of them lacks, and both know all then', () => {
+    const a = new Solo({ name: 'a' }).meet(memberOf('b'), ...many.slice(1));
+    const b = new Solo({ name: 'b' }).meet(memberOf('a'), ...many.slice(0, -1));
+    const sizes = compare(a, b);
+    expect(sizes).toHaveLength(3);
+    expect(Math.max(...sizes)).toBeLessThan(20);
+    for (const { machine } of [a, b]) expect([machine.member('m0'), machine.member('m999')]).not.toContain(undefined);
+  });
+
+  it('pass on no news that both know', () => {
+    const a = new Solo({ name: 'a' }).meet(memberOf('b'), ...many);
+    const b = new Solo({ name: 'b' }).meet(memberOf('a'), ...many);
+    a.pass(3000);
+    const before = a.machine.waiting.updates;
+    compare(a, b);
+    expect(a.machine.waiting.updates).toBeLessThan(before);
+  });
+
+  it.each([
+    [128, false],
+    [129, true],
+  ])('agree with %i news waiting: another comparison follows soon: %s', (news, isSoon) => {
+    const known = many.slice(0, news);
+    const solo = new Solo().meet(...known);
+    const state = solo.machine.state();
+    const machine = create(solo.options, { ...state, timers: { ...state.timers, sync: 180_000 } });
+    const digest = digestOf([machine.self, ...known], 64);
+    const message = { type: 'sync', ask: false, time: 0, members: [known[0]!], digest } as const;
+    machine.step({ type: 'message', from: 'm0', message }, 0);
+    expect(machine.state().timers['sync']! < 10_000).toBe(isSoon);
+  });
+
+  it('send all to one of an earlier version, which sends no digest', () => {
+    const solo = new Solo().meet(...many).clear();
+    solo.hear('m1', { type: 'sync', ask: true, time: 0, members: [many[1]!] });
+    expect(solo.sent).toMatchObject([
+      { message: { type: 'sync', members: expect.toSatisfy((all: unknown[]) => all.length === 1001) } },
+    ]);
+  });
+});

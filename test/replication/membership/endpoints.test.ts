@@ -1,0 +1,73 @@
+import { expect, it } from 'vitest';
+import { followEndpoints } from '../../../src/entries/balancer/layers.js';
+import { RendezvousHash } from '../../../src/entries/hashing.js';
+import { memberEndpoints, memberHealth } from '../../../src/entries/membership.js';
+import { groupOf } from './members.js';
+
+it('a hash ring follows the members', async () => {
+  const [a, b, c] = await groupOf('a', 'b', 'c');
+  const ring = new RendezvousHash();
+  const stop = new AbortController();
+  const lists: string[][] = [];
+  const following = followEndpoints(ring, memberEndpoints(a!), {
+    signal: stop.signal,
+    onEndpoints(endpoints) {
+      lists.push(endpoints.map(({ node }) => node));
+      if (lists.length === 1) void b!.leave();
+      else queueMicrotask(() => stop.abort());
+    },
+  });
+  await expect(following).rejects.toThrow('aborted');
+  expect(lists).toEqual([['a', 'b', 'c'], ['a', 'c']]); // prettier-ignore
+  expect([...ring.nodes].sort()).toEqual(['a', 'c']);
+  expect(c!.member('b')?.state).toBeDefined();
+});
+
+it('lists name where members say that they serve', async () => {
+  const [a, b] = await groupOf('a', 'b');
+  b!.setMetadata({ http: '10.0.0.2:80', zone: 'x' });
+  const endpoints = memberEndpoints(a!, {
+    toEndpoint: ({ metadata }) => (metadata['http'] ? { node: metadata['http'], zone: metadata['zone']! } : null),
+  });
+  for await (const list of endpoints) {
+    if (list.length === 0) continue;
+    expect(list).toEqual([{ node: '10.0.0.2:80', zone: 'x' }]);
+    break;
+  }
+  expect(await endpoints.next()).toEqual({ done: true, value: undefined });
+});
+
+it('lists follow what this member says of itself', async () => {
+  const [a] = await groupOf('a', 'b');
+  const endpoints = memberEndpoints(a!, { toEndpoint: ({ metadata }) => metadata['http'] ?? null });
+  expect((await endpoints.next()).value).toEqual([]);
+  const next = endpoints.next();
+  a!.setMetadata({ http: '10.0.0.1:80' });
+  expect((await next).value).toEqual([{ node: '10.0.0.1:80' }]);
+});
+
+it('health says that a member has left', async () => {
+  const [a, b] = await groupOf('a', 'b');
+  const health = memberHealth(a!);
+  expect(health.isHealthy('b')).toBe(true);
+  const told = new Promise((resolve) => health.subscribe((...change) => resolve(change)));
+  await b!.leave();
+  expect(await told).toEqual(['b', false]);
+});
+
+it('a member that names an invalid server does not hide the others', async () => {
+  const [a] = await groupOf('a', 'b');
+  const ring = new RendezvousHash();
+  const source = memberEndpoints(a!, { toEndpoint: ({ name }) => (name === 'a' ? '' : name) });
+  await new Promise((onError) => void followEndpoints(ring, source, { onError }));
+  expect([...ring.nodes]).toEqual(['b']);
+});
+
+it('lists end when the membership closes', async () => {
+  const [a] = await groupOf('a');
+  const endpoints = memberEndpoints(a!);
+  await endpoints.next();
+  const next = endpoints.next();
+  await a!.close();
+  expect([(await next).done, (await memberEndpoints(a!).next()).done]).toEqual([true, true]);
+});

@@ -1,0 +1,239 @@
+import { NOTHING, seedRandom, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
+import { parseGpid } from '../../../src/entries/id.js';
+import {
+  create,
+  initialState,
+  type Member,
+  type MembershipMachine,
+  type MembershipMachineOptions,
+  type MembershipMessage,
+  type MembershipOutput,
+  type MembershipState,
+} from '../../../src/entries/membership.js';
+import type { Envelope, MachineModel, MachinesState } from '../../../src/entries/testing.js';
+
+/**
+ * `restarts`: a new process that knows nothing takes the name, and joins; `restarts earlier`: by a clock that was set back. `leaves`: its
+ * process ends some time after it has left, unless it `returns`.
+ */
+export type Happening = 'restarts' | 'restarts earlier' | 'leaves' | 'returns';
+
+/** The bounds of a model. Within them any message may be lost or overtaken, and any timer may come at any moment. */
+export interface Bounds {
+  /** The members that run. All know each other from the start. */
+  readonly living: readonly NodeId[];
+  /** Members that have crashed, which nobody knows yet. The last of the living still passes on that they have joined. */
+  readonly dead?: readonly NodeId[];
+  /** How many probes of a member may end in a suspicion; a ping for another member uses one up. Others answer, help and gossip only. */
+  readonly probes: Readonly<Record<NodeId, number>>;
+  /** What happens to members, in this order, and each at any moment. @defaultValue nothing */
+  readonly script?: readonly (readonly [NodeId, Happening])[];
+  /** Whether members have addresses, which a new run takes over. @defaultValue `false` */
+  readonly hasAddresses?: boolean;
+  /** Whether others are asked to ping, too. @defaultValue `true` */
+  readonly hasHelpers?: boolean;
+  /** How many messages may be under way. @defaultValue any number */
+  readonly maxInFlight?: number;
+}
+
+/** Two of three members suspect one each: whichever they draw. */
+export function twoSuspicions(maxInFlight: number): Bounds {
+  return { living: ['a', 'b', 'c'], probes: { a: 1, b: 1 }, hasHelpers: false, maxInFlight };
+}
+
+/** Its history says whether a dead member was ever reported as living again. */
+type State = MachinesState<MembershipMessage, MembershipState, boolean>;
+
+/** How long a group on a good network may take to come to rest. */
+const REST_MS = 60_000;
+
+/** When the first run of each member began. */
+const START_US = 100;
+
+function optionsOf(name: NodeId, startTimeUs = START_US): MembershipMachineOptions {
+  const gpid = { ip: '10.0.0.1', port: name.charCodeAt(0), startTimeUs, pid: startTimeUs };
+  const once = { indirectProbes: 1, gossipFanout: 1, retransmitMultiplier: 1 }; // each says the same to one other only
+  return { name, gpid, seed: 1, ...once, syncIntervalMs: 2000, healIntervalMs: 2000 };
+}
+
+/** The processes that have one name, one after the other. */
+class Runs implements Machine<MembershipMessage, Happening, MembershipOutput, never, MembershipState> {
+  readonly #seeds: readonly NodeId[];
+  #machine: MembershipMachine;
+
+  constructor(state: MembershipState, seeds: readonly NodeId[]) {
+    this.#seeds = seeds;
+    this.#machine = create(optionsOf(state.self.name), state);
+  }
+
+  get wakeAt(): number {
+    return this.#machine.wakeAt;
+  }
+
+  step(input: Input<MembershipMessage, Happening>, now: number): void {
+    if (input.type !== 'command') return this.#machine.step(input, now);
+    if (input.command === 'leaves') return this.#machine.step({ type: 'command', command: { type: 'leave' } }, now);
+    if (input.command !== 'returns') {
+      const { self, random } = this.#machine.state();
+      const startUs = parseGpid(self.run).startTimeUs + (input.command === 'restarts' ? 10 : -10);
+      const options = { ...optionsOf(self.name, startUs), address: self.address };
+      this.#machine = create(options, { ...initialState(options), random });
+    }
+    this.#machine.step({ type: 'command', command: { type: 'join', seeds: this.#seeds } }, now);
+  }
+
+  take(): ReturnType<MembershipMachine['take']> {
+    return this.#machine.take();
+  }
+
+  state(): MembershipState {
+    return this.#machine.state();
+  }
+}
+
+/** A machine that goes on from an explored state, in which timers have no times. */
+function resume(name: NodeId, state: MembershipState, place: number): MembershipMachine {
+  const timers = Object.entries(state.timers).map(
+    ([timer, at]) => [timer, at === Infinity ? at : 100 + place] as const,
+  );
+  const heal = { heal: 1500 + place };
+  const periodic = {
+    member: { probe: 500 + place, sync: 1000 + place, ...heal },
+    displaced: heal,
+    leaving: {},
+    left: {},
+  }[state.standing];
+  const random = seedRandom(place);
+  return create(optionsOf(name), { ...state, random, timers: { ...Object.fromEntries(timers), ...periodic } });
+}
+
+/** Lets time pass on a network that loses nothing. Returns whether all come to know the truth, and have no news left. */
+function comesToRest(nodes: State['nodes']): boolean {
+  const machines = new Map(Object.entries(nodes).map(([id, { state }], place) => [id, resume(id, state, place)]));
+  const isTrue = ({ name, run, state, incarnation }: Member): boolean => {
+    const self = machines.get(name)?.self;
+    if (self === undefined) return state === 'failed' || (state === 'left' && name in nodes);
+    return state === 'alive' && run === self.run && incarnation === self.incarnation;
+  };
+  const isAtRest = (machine: MembershipMachine): boolean =>
+    machine.standing === 'member' &&
+    machine.size === machines.size &&
+    (machine.waiting.updates === 0 || machine.size === 1) && // alone, it has nobody to tell
+    [...machine.members()].every(isTrue);
+  for (;;) {
+    for (const [name, { standing }] of machines) if (standing === 'left') machines.delete(name);
+    const all = [...machines.values()];
+    if (all.every(isAtRest)) return true;
+    const next = all.reduce((a, b) => (b.wakeAt < a.wakeAt ? b : a));
+    if (next.wakeAt > REST_MS || !wake(machines, next)) return false;
+  }
+}
+
+/** Wakes a machine and delivers all that follows. Returns whether the messages came to an end. */
+function wake(machines: ReadonlyMap<NodeId, MembershipMachine>, woken: MembershipMachine): boolean {
+  const now = woken.wakeAt;
+  const envelopes: Envelope<MembershipMessage>[] = [];
+  const step = (machine: MembershipMachine | undefined, input: Input<MembershipMessage, never>): void => {
+    machine?.step(input, now);
+    for (const { to, message } of (machine?.take() ?? NOTHING).messages)
+      envelopes.push({ from: machine!.self.name, to, message });
+  };
+  step(woken, { type: 'wake' });
+  for (const { from, to, message } of envelopes) {
+    if (envelopes.length > 100) return false;
+    step(machines.get(to), { type: 'message', from, message });
+  }
+  return true;
+}
+
+/** Forgets what decides only how long something takes, or is only counted: the explorer tries all orders of timers anyway. */
+function normalize(state: MembershipState, probes: number, hasHelpers: boolean): void {
+  const { sequence, probe, relayed } = state.probing;
+  const isLast = sequence > probes; // the ping that follows the last suspicion carries news, and is never judged
+  Object.assign(state, {
+    counters: { ...state.counters, accused: 0, refuted: 0 },
+    probing: { sequence, slowness: 0, probe: isLast ? null : probe, relayed },
+    timers: { ...state.timers, ...((isLast || !hasHelpers) && { help: Infinity }) },
+  } satisfies Partial<MembershipState>);
+  if (probes > 0 && !isLast) return;
+  // The order of members says whom it probes next. For all else each of them is drawn.
+  const members = state.members.toSorted((a, b) => (a.update.member.name < b.update.member.name ? -1 : 1));
+  Object.assign(state, { members, cursor: 0 } satisfies Partial<MembershipState>);
+}
+
+/** Whether a member reports a process as living that it knew to be gone. */
+function isBack({ dead = [], script = [] }: Bounds, id: NodeId, output: MembershipOutput): boolean {
+  if (output.type === 'recovered') return dead.includes(output.member.name);
+  if (output.type !== 'joined' && output.type !== 'restarted') return false;
+  const happenings = (name: NodeId): Happening[] => script.filter(([to]) => to === name).map(([, what]) => what);
+  const { name, run } = output.member;
+  if (parseGpid(run).startTimeUs !== START_US || happenings(id).length > 0) return false;
+  return output.type === 'restarted' || !happenings(name).includes('returns');
+}
+
+/** Real machines that suspect each other, rightly and wrongly, while members restart and leave. */
+export function membershipModel(
+  bounds: Bounds,
+): MachineModel<MembershipMessage, Happening, MembershipOutput, never, MembershipState, boolean> {
+  const { living, dead = [], probes, script = [], hasAddresses, hasHelpers = true, maxInFlight = Infinity } = bounds;
+  const first = (name: NodeId): MembershipState =>
+    initialState({ ...optionsOf(name), address: hasAddresses ? name : null });
+  // All but a plain restart take an incarnation.
+  const announcements = script.filter(([, what]) => what !== 'restarts').length;
+  const others = living.length + dead.length - 1;
+  const suspicions = Object.values(probes).reduce((sum, count) => sum + count, 0);
+  const views = ({ nodes }: State): Member[] =>
+    Object.values(nodes).flatMap(({ state }) => state.members.map(({ update }) => update.member));
+  const incarnations = ({ nodes }: State): number =>
+    Object.values(nodes).reduce((sum, { state }) => sum + state.self.incarnation, 0);
+  return {
+    nodes: living,
+    initialState(id) {
+      const state = first(id);
+      const members = [...living, ...dead]
+        .filter((name) => name !== id)
+        .map((name) => ({ member: first(name).self, accuser: null }))
+        .map((update) => ({ update, suspicion: null, goneAt: Infinity }));
+      const updates = members
+        .filter(({ update }) => id === living.at(-1) && dead.includes(update.member.name))
+        .map(({ update }) => ({ key: update.member.name, value: update, bytes: 100, sent: 0 }));
+      const timers = { ...state.timers, probe: id in probes ? 1 : Infinity, gossip: updates.length > 0 ? 1 : Infinity };
+      return { ...state, members, updates, timers };
+    },
+    create: (id, state) => new Runs(state, living.filter((name) => name !== id).slice(0, 1)),
+    maxCommands: script.length,
+    commands: (id, _, given) => (script[given]?.[0] === id ? [script[given][1]] : []),
+    network: { lossy: true, maxInFlight },
+    draws: Array.from({ length: others }, (_, i) => (i + 0.5) / others),
+    // Comparisons that time brings are left to `comesToRest`.
+    mayFire: (id, timer, state) =>
+      timer === 'probe' ? state.probing.sequence <= probes[id]! : timer !== 'sync' && timer !== 'heal',
+    normalize: (state) => normalize(state, probes[state.self.name] ?? 0, hasHelpers),
+    history: {
+      initial: false,
+      output: (wasBack, id, output) => wasBack || isBack(bounds, id, output),
+    },
+    always: {
+      // Any message may be lost, so these states have all that the members can know.
+      'no live member stays dead, and no dead one stays alive': ({ messages, nodes }) =>
+        messages.length > 0 || comesToRest(nodes),
+      'no dead member comes back': ({ history }) => !history,
+      'incarnations do not fight': (state) => incarnations(state) <= suspicions + announcements,
+    },
+    sometimes: {
+      'a live member is taken for dead': (state) =>
+        views(state).some(({ name, state }) => state === 'failed' && living.includes(name)),
+      'each suspicion is refuted': (state) => incarnations(state) >= suspicions,
+      ...(script.length > 0 && {
+        'all know what became of the member': (state: State) => {
+          const { self } = state.nodes[script.at(-1)![0]]!.state;
+          const known = views(state).filter(({ name }) => name === self.name);
+          return (
+            state.commands === script.length &&
+            known.every(({ run, incarnation }) => run === self.run && incarnation === self.incarnation)
+          );
+        },
+      }),
+    },
+  };
+}

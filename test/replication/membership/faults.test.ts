@@ -1,0 +1,121 @@
+import { describe, expect, it } from 'vitest';
+import type { NodeId } from '../../../src/entries/core.js';
+import { budget, isThorough } from '../../budget.js';
+import { Group } from './group-simulation.js';
+
+const SEEDS = Array.from({ length: budget(1, 20) }, (_, i) => i + 1);
+
+function links(from: readonly NodeId[], to: readonly NodeId[]): (readonly [NodeId, NodeId])[] {
+  return from.flatMap((a) => to.map((b) => [a, b] as const));
+}
+
+/** A group that knows itself. */
+function settled(size: number, seed: number, options: Partial<ConstructorParameters<typeof Group>[0]> = {}): Group {
+  const group = new Group({ size, seed, ...options });
+  group.simulation.run(10_000);
+  return group;
+}
+
+describe.each(SEEDS)('a group, seed %i', (seed) => {
+  it.runIf(isThorough)('loses almost nobody when 30 % of all messages are lost', () => {
+    const group = settled(30, seed, { conditions: { loss: 0.3 } });
+    group.simulation.run(50_000);
+    expect(group.said('suspected').length).toBeGreaterThan(100);
+    expect(group.said('failed').length).toBeLessThan(5);
+    group.simulation.heal();
+    group.simulation.run(60_000);
+    expect(group.strangers()).toEqual([]);
+  });
+
+  it('keeps a member that some others do not hear', () => {
+    const group = settled(30, seed);
+    group.simulation.fault({ type: 'cut', ms: Infinity, links: links(['m3'], group.names.slice(20)) });
+    group.simulation.run(60_000);
+    expect(group.said('failed')).toEqual([]);
+  });
+
+  it('takes back half of its members after they stood still for 20 s', () => {
+    const group = settled(30, seed);
+    const paused = group.names.slice(0, 15);
+    for (const node of paused) group.simulation.fault({ type: 'pause', node, ms: 20_000 });
+    group.simulation.run(80_000);
+    expect(group.strangers()).toEqual([]);
+    // Those that stood still blame nobody for it.
+    const failed = group
+      .said('failed')
+      .filter(({ output }) => 'member' in output && !paused.includes(output.member.name));
+    expect(failed).toEqual([]);
+  });
+
+  it('becomes one again by itself after it was cut in two', () => {
+    const group = settled(30, seed);
+    const [left, right] = [group.names.slice(0, 15), group.names.slice(15)];
+    group.simulation.fault({ type: 'cut', ms: 120_000, links: [...links(left, right), ...links(right, left)] });
+    group.simulation.run(119_000);
+    expect(group.strangers()).toHaveLength(2 * 15 * 15);
+    group.simulation.run(90_000);
+    expect(group.strangers()).toEqual([]);
+  });
+
+  it('finds a member again that was alone for long', () => {
+    const group = settled(20, seed);
+    const others = group.names.filter((name) => name !== 'm5');
+    group.simulation.fault({ type: 'cut', ms: 300_000, links: [...links(['m5'], others), ...links(others, ['m5'])] });
+    group.simulation.run(400_000);
+    expect(group.strangers()).toEqual([]);
+  });
+
+  it('knows itself after all were restarted at once with equal names', () => {
+    const group = settled(40, seed);
+    for (const node of group.names)
+      group.simulation.fault({ type: 'crash', node, downMs: 500 + 100 * group.simulation.random() });
+    group.simulation.run(10_000);
+    expect(group.strangers()).toEqual([]);
+    expect(group.said('conflict')).toEqual([]);
+  });
+
+  it('follows a member that crashes and comes back again and again', () => {
+    const group = settled(20, seed);
+    for (let i = 0; i < 10; i++) {
+      group.simulation.fault({ type: 'crash', node: 'm7', downMs: 2000 });
+      group.simulation.run(5000);
+    }
+    group.simulation.run(5000);
+    expect(group.strangers()).toEqual([]);
+    expect(
+      new Set(
+        [...group.said('failed'), ...group.said('suspected')].map(
+          ({ output }) => 'member' in output && output.member.name,
+        ),
+      ),
+    ).toEqual(new Set(['m7']));
+  });
+});
+
+describe('a large group', () => {
+  it.runIf(isThorough)('costs a member as much as a small one', () => {
+    const sent = (size: number): number => {
+      const group = new Group({ size });
+      group.simulation.run(120_000);
+      const before = group.simulation.steps;
+      group.simulation.run(20_000);
+      return (group.simulation.steps - before) / size;
+    };
+    expect(sent(150) / sent(15)).toBeLessThan(1.1);
+  });
+
+  it.runIf(isThorough)('hears events while there is much news of members', () => {
+    const group = settled(100, 1);
+    for (const id of group.names) group.host(id).command({ type: 'describe', metadata: { text: 'x'.repeat(400) } });
+    group.simulation.run(100);
+    group.host('m1').command({ type: 'tell', name: 'e', body: new Uint8Array(300), relays: null });
+    group.simulation.run(3000);
+    expect(group.said('event')).toHaveLength(100);
+  });
+
+  it('does the same for the same seed, and something else for another', () => {
+    const trace = (seed: number): number => settled(20, seed).simulation.trace;
+    expect(trace(1)).toBe(trace(1));
+    expect(trace(1)).not.toBe(trace(2));
+  });
+});

@@ -1,0 +1,29 @@
+import { once } from 'node:events';
+import { afterEach } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { Membership, type MembershipOptions } from '../../../src/entries/membership.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+
+const open: Membership[] = [];
+
+afterEach(async () => {
+  await Promise.all(open.splice(0).map((membership) => membership.close()));
+});
+
+/** A member that is closed after the test, and gossips quickly. */
+export function member(network: MemoryNetwork, name: string, options: Partial<MembershipOptions> = {}): Membership {
+  const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1_700_000_000_000_000, pid: 1 + open.length };
+  const membership = new Membership({ transport: network.transport(name), gpid, gossipIntervalMs: 5, ...options });
+  open.push(membership);
+  return membership;
+}
+
+/** Members that know each other. */
+export async function groupOf(...names: string[]): Promise<Membership[]> {
+  const network = new MemoryNetwork({ codec: messagePackCodec() });
+  const members = names.map((name) => member(network, name));
+  for (const one of members) await one.join([names[0]!]);
+  while (members.some((one) => one.members().length < names.length))
+    await Promise.race(members.map((one) => once(one, 'joined')));
+  return members;
+}

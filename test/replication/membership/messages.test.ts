@@ -1,0 +1,75 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { packMessage, parseMessage, type MembershipMessage } from '../../../src/entries/membership.js';
+import { eventBytes, MESSAGE_BYTES, updateBytes } from '../../../src/replication/membership/messages.js';
+import { memberOf, runOf, Solo } from './solo.js';
+
+const event = { name: 'é', body: new Uint8Array([1]), origin: 'b', run: runOf(1), time: 3, relays: 2 };
+const updates = [
+  { member: memberOf('b', { metadata: { zone: 'ü' } }), accuser: null },
+  { member: memberOf('c', { state: 'suspect', address: null }), accuser: 'b' },
+];
+const news = { updates, events: [event] };
+const messages: readonly MembershipMessage[] = [
+  { type: 'ping', sequence: 1, run: runOf(1), ...news },
+  { type: 'ack', sequence: 1, coordinate: [0.5, -1], ...news },
+  { type: 'ack', sequence: 1, coordinate: null, ...news },
+  { type: 'nack', sequence: 1 },
+  { type: 'pingRequest', sequence: 1, run: runOf(1), target: 'c', ...news },
+  { type: 'gossip', ...news },
+  { type: 'sync', ask: true, time: 3, members: updates.map(({ member }) => member) },
+  { type: 'sync', ask: false, time: 3, members: [], digest: new Uint8Array(64).fill(7) },
+  { type: 'answer', to: 'a', by: 'b', time: 3, body: new Uint8Array(2) },
+  { type: 'answer', to: 'a', by: 'b', time: 3, body: new Uint8Array(2), run: runOf(1) },
+];
+
+describe('messages of a group', () => {
+  it.each(messages)('$type is the same after its way', (message) => {
+    const codec = messagePackCodec();
+    expect(parseMessage(codec.decode(codec.encode(packMessage(message))))).toEqual(message);
+  });
+
+  it.each(messages)('$type may have fields that are added later', (message) => {
+    expect(parseMessage([...packMessage(message), ...Array<null>(6).fill(null), 'new'])).toEqual(message);
+  });
+
+  it('are not larger than is counted', () => {
+    const counted = MESSAGE_BYTES + eventBytes(event) + updates.reduce((sum, update) => sum + updateBytes(update), 0);
+    for (const message of messages.slice(0, 6))
+      expect(messagePackCodec().encode(packMessage(message)).length).toBeLessThanOrEqual(counted);
+  });
+
+  it('do not let nobody suspect, or a member itself', () => {
+    const suspect = memberOf('c', { state: 'suspect' });
+    for (const accuser of [null, 'c', ''])
+      expect(
+        parseMessage(packMessage({ type: 'gossip', updates: [{ member: suspect, accuser }], events: [] })),
+      ).toBeUndefined();
+  });
+
+  it('never harm a machine, whatever they hold', () => {
+    const damaged = fc
+      .tuple(
+        fc.constantFrom(...messages),
+        fc.array(fc.nat(8), { maxLength: 4 }),
+        fc.constantFrom<unknown>(0, 1, 3, 2 ** 40, 0.5, 'b', 'self', runOf(5), null, true, [], {}, new Uint8Array(1)),
+      )
+      .map(([message, path, value]) => damage(packMessage(message), path, value));
+    const solo = new Solo();
+    let taken = 0;
+    for (const value of fc.sample(damaged, { numRuns: 3000, seed: 1 })) {
+      const message = parseMessage(value);
+      if (message === undefined) continue;
+      solo.hear('b', message).pass(20);
+      taken++;
+    }
+    expect(taken).toBeGreaterThan(100);
+  });
+});
+
+/** The value with another one at that place. */
+function damage(value: unknown, [first, ...rest]: readonly number[], other: unknown): unknown {
+  if (first === undefined || !Array.isArray(value) || value.length === 0) return other;
+  return value.with(first % value.length, damage(value[first % value.length], rest, other));
+}

@@ -1,0 +1,87 @@
+import { describe, expect, it } from 'vitest';
+import { mean, quantile, sum } from '../../../bench/membership/figures.js';
+import { blockOften, blockOnce, configurations, lifeguard } from '../../../bench/membership/lifeguard.js';
+import type { Configuration } from '../../../bench/membership/lifeguard.js';
+import * as serf from '../../../bench/membership/serf.js';
+import * as swim from '../../../bench/membership/swim.js';
+import { budget } from '../../budget.js';
+
+function runs<Run>(count: number, run: (seed: number) => Run): Run[] {
+  return Array.from({ length: count }, (_, i) => run(i + 1));
+}
+
+describe('as in the paper on SWIM', () => {
+  it('a crash is first noticed in period e / (e - 1), within three standard errors', () => {
+    const periods = runs(budget(300, 2000), (seed) => swim.periodsToDetect(16, seed));
+    const standardError = Math.sqrt(Math.E) / (Math.E - 1) / Math.sqrt(periods.length);
+    expect(Math.abs(mean(periods) - swim.detectionLaw(16))).toBeLessThan(3 * standardError);
+  });
+
+  it.each([8, 32])('each of %i members gets two messages a period', (size) => {
+    expect(swim.quiet(size, 1).messages).toBeCloseTo(2, 2);
+  });
+
+  it('a member pings each other one within 2n - 1 periods', () => {
+    expect(swim.quiet(16, 1).longestGap).toBeLessThanOrEqual(31);
+  });
+
+  it.each([8, 56])('news reaches half of %i members in about 0.57 ln n periods', (size) => {
+    const median = quantile(runs(20, (seed) => swim.periodsToInfect(size, seed)).flat(), 0.5);
+    expect(Math.abs(median - 0.57 * Math.log(size))).toBeLessThan(0.4);
+  });
+
+  it.each([
+    [0.05, 1],
+    [0.1, 1],
+    [0.1, 3],
+  ])('a loss of %d with %i helpers causes as many suspicions as its law says', (loss, helpers) => {
+    const all = runs(budget(10, 100), (seed) => swim.lossy(loss, helpers, seed));
+    const expected = swim.mistakeLaw(loss, helpers) * sum(all.map(({ pings }) => pings));
+    expect(Math.abs(sum(all.map(({ suspicions }) => suspicions)) - expected)).toBeLessThan(3 * Math.sqrt(expected));
+  });
+
+  it('suspicion keeps at least 12 of 17 members when 10 % of the messages are lost', () => {
+    expect(swim.lossy(0.1, 1, 1).kept).toBeGreaterThanOrEqual(12);
+  });
+});
+
+describe('as in the paper on Lifeguard', () => {
+  it.each([
+    ['SWIM', configurations.SWIM, 12_440, 12_900],
+    ['Lifeguard', configurations.Lifeguard, 12_450, 12_910],
+    ['α = 4', lifeguard(4, 6), 0.8312 * 12_440, 0.8442 * 12_900],
+    ['α = 2', lifeguard(2, 6), 0.5434 * 12_440, 0.5674 * 12_900],
+  ])(
+    '%s has the published median times until the first and all know, within a tenth',
+    (_, configuration, first, all) => {
+      const { firstMs, allMs } = blockOnce(configuration, 20, 16_384, 1);
+      expect(Math.abs(quantile(firstMs, 0.5) / first - 1)).toBeLessThan(0.1);
+      expect(Math.abs(quantile(allMs, 0.5) / all - 1)).toBeLessThan(0.1);
+    },
+  );
+
+  it('Lifeguard raises less than 2 % of the false alarms of SWIM, and a lower β more', () => {
+    const alarms = (configuration: Configuration): number => blockOften(configuration, 4, 32_768, 64, 1).falseAlarms;
+    const most = 0.02 * alarms(configurations.SWIM);
+    expect(alarms(configurations.Lifeguard)).toBeLessThan(most);
+    expect(alarms(lifeguard(5, 2))).toBeGreaterThan(most);
+  });
+});
+
+describe('beside serf', () => {
+  const settingOf = (loss: number): serf.Setting => ({ size: 30, loss, crashed: 0 });
+
+  it.each([0, 0.3])('99 of 100 have a broadcast sooner than its simulator says, at a loss of %d', (loss) => {
+    const delays = runs(30, (seed) => serf.spreadMs(settingOf(loss), seed)).flat();
+    expect(quantile(delays, 0.99)).toBeLessThan(serf.serfSpreadMs(settingOf(loss), 0.99));
+  });
+
+  it('a crash is known sooner than its defaults add up to', () => {
+    const times = runs(30, (seed) => quantile(serf.detectionMs(settingOf(0), seed), 0.99));
+    expect(mean(times)).toBeLessThan(serf.serfDetectionMs(settingOf(0), 0.99));
+  });
+
+  it('a busy member has less traffic than its simulator says', () => {
+    expect(serf.busiestBytes(30, 1)).toBeLessThan(serf.SERF_BYTES);
+  });
+});

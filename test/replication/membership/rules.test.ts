@@ -1,0 +1,308 @@
+import { describe, expect, it } from 'vitest';
+import type { GroupEvent } from '../../../src/entries/membership.js';
+import { MAX_INCARNATION } from '../../../src/replication/membership/member.js';
+import { suspicionMs, suspicionTimes } from '../../../src/replication/membership/suspicion.js';
+import { memberOf, runOf, Solo } from './solo.js';
+
+const others = ['b', 'c', 'd', 'e', 'f', 'g'].map((name) => memberOf(name));
+
+function hearEvent(solo: Solo, run: string, time: number): void {
+  const event: GroupEvent = { name: 'e', body: new Uint8Array(), origin: 'b', run, time, relays: null };
+  solo.hear('b', { type: 'gossip', updates: [], events: [event] });
+}
+
+describe('what is said of a member', () => {
+  it('counts by its run first: a restarted member lives, whatever incarnation the former run had reached', () => {
+    const solo = new Solo().meet(
+      memberOf('b', { incarnation: 100, state: 'failed' }),
+      memberOf('c', { incarnation: 100 }),
+    );
+    solo.gossip('c', memberOf('c', { incarnation: 100, state: 'failed' }));
+    solo.gossip('c', memberOf('c', { run: runOf(200), incarnation: 1 }));
+    expect(solo.machine.member('c')).toMatchObject({ state: 'alive', run: runOf(200) });
+    solo.gossip('d', memberOf('c', { incarnation: 1000 }));
+    expect(solo.machine.member('c')).toMatchObject({ run: runOf(200), incarnation: 1 });
+  });
+
+  it('is not believed of a run that is not a gpid', () => {
+    const solo = new Solo().gossip('b', memberOf('b', { run: 'x' }));
+    expect(solo.machine.member('b')).toBeUndefined();
+    expect(solo.machine.counters().badRuns).toBe(1);
+  });
+
+  it('does not bring back one that is forgotten', () => {
+    const solo = new Solo({ forgetAfterMs: 1000 }).meet(...others);
+    solo.gossip('c', memberOf('b', { state: 'failed' })).pass(900);
+    expect(solo.machine.member('b')?.state).toBe('failed');
+    solo.pass(200);
+    expect(solo.told('forgotten')).toMatchObject([{ member: { name: 'b' } }]);
+    solo.gossip('c', memberOf('b', { state: 'failed' })).meet(memberOf('b', { state: 'left' }));
+    expect(solo.machine.member('b')).toBeUndefined();
+  });
+
+  it('is in the end that it left, though some had taken it for failed before they heard that', () => {
+    const solo = new Solo().meet(...others).clear();
+    solo.gossip('c', memberOf('b', { state: 'failed' }));
+    solo.gossip('d', memberOf('b', { state: 'left', incarnation: 1 }));
+    expect(solo.machine.member('b')?.state).toBe('left');
+    expect(solo.outputs.map(({ type }) => type)).toEqual(['failed', 'left']);
+  });
+
+  it('lets one that left come back, as the same run or another', () => {
+    const solo = new Solo().meet(...others);
+    solo.gossip('b', memberOf('b', { state: 'left', incarnation: 1 }));
+    solo.gossip('b', memberOf('b', { incarnation: 2 }));
+    expect(solo.machine.member('b')?.state).toBe('alive');
+    solo.gossip('b', memberOf('b', { state: 'left', incarnation: 3 })).clear();
+    solo.gossip('b', memberOf('b', { run: runOf(200) }));
+    expect(solo.told('joined')).toHaveLength(1);
+  });
+
+  it('tells new metadata also when it comes with a suspicion, or with the answer to one', () => {
+    const solo = new Solo().meet(...others).clear();
+    solo.gossip('c', memberOf('b', { state: 'suspect' }), 'c');
+    solo.gossip('c', memberOf('b', { incarnation: 1, metadata: { zone: 'x' } }));
+    solo.gossip('c', memberOf('b', { incarnation: 2, metadata: { zone: 'y' }, state: 'suspect' }), 'c');
+    solo.gossip('c', memberOf('b', { incarnation: 3, metadata: { zone: 'z' }, state: 'suspect' }), 'c');
+    const told = ['suspected', 'recovered', 'updated', 'suspected', 'updated', 'updated'];
+    expect(solo.outputs.map(({ type }) => type)).toEqual(told);
+  });
+
+  it('finds no room for more than maxMembers, unless some are gone', () => {
+    const solo = new Solo({ maxMembers: 3 }).meet(...others);
+    expect(solo.machine.size).toBe(3);
+    expect(solo.told('refused')).toEqual([{ type: 'refused', name: 'd', limit: 3 }]);
+    solo.gossip('c', memberOf('b', { state: 'left' })).gossip('c', memberOf('g'));
+    expect(solo.machine.member('g')?.state).toBe('alive');
+    expect(solo.machine.member('b')).toBeUndefined();
+  });
+});
+
+describe('what is said of this member', () => {
+  it('is answered with a higher incarnation', () => {
+    const solo = new Solo().meet(...others);
+    solo.gossip('b', memberOf('self', { state: 'suspect', incarnation: 5 }), 'c');
+    expect(solo.machine.self).toMatchObject({ state: 'alive', incarnation: 6 });
+    solo.gossip('b', memberOf('self', { state: 'failed', incarnation: 6 }));
+    expect(solo.machine.self).toMatchObject({ state: 'alive', incarnation: 7 });
+    expect(solo.machine.slowness).toBe(2);
+  });
+
+  it('can be answered, whatever incarnation it has', () => {
+    const solo = new Solo().meet(...others);
+    solo.gossip('b', memberOf('self', { state: 'failed', incarnation: MAX_INCARNATION }));
+    expect(solo.machine.self).toMatchObject({ state: 'alive', run: runOf(101) });
+    expect(solo.machine.self.incarnation).toBeLessThan(MAX_INCARNATION);
+  });
+
+  it('is a conflict when a newer process with its name lives elsewhere, until that one is gone', () => {
+    const solo = new Solo().meet(...others);
+    const other = memberOf('self', { run: runOf(200), address: 'elsewhere:1' });
+    solo.gossip('b', other);
+    expect(solo.told('conflict')).toEqual([{ type: 'conflict', member: other }]);
+    solo.clear().pass(20_000).gossip('b', other);
+    expect(solo.outputs).toEqual([]);
+    expect(solo.sent.every(({ message }) => message.type === 'sync')).toBe(true); // it only asks
+    solo.meet({ ...other, state: 'failed' });
+    expect(solo.machine.self).toMatchObject({ state: 'alive', run: runOf(201) });
+    expect(solo.pass(5000).sent.some(({ message }) => message.type === 'ping')).toBe(true);
+  });
+
+  it('makes a joining member ask its seeds now and then, while another process has its name', () => {
+    const solo = new Solo().command({ type: 'join', seeds: ['b'] });
+    solo.gossip('b', memberOf('self', { run: runOf(200), address: 'elsewhere:1' }));
+    const { sent } = solo.clear().pass(45_000);
+    expect(sent[0]).toMatchObject({ to: 'b', message: { type: 'sync', members: [{ address: 'self:1' }] } });
+    expect(sent.length).toBeLessThanOrEqual(3);
+  });
+
+  it('is no conflict after the clock was set back: at one address there is one process', () => {
+    const solo = new Solo().meet(memberOf('self', { run: runOf(200), incarnation: 3 }));
+    expect(solo.told('conflict')).toEqual([]);
+    expect(solo.machine.self.run).toBe(runOf(201));
+  });
+});
+
+describe('a member that does not answer', () => {
+  /** Lets a member be probed that never answers, and looks at what happens to it. */
+  function silence(solo: Solo): Solo {
+    while (solo.told('suspected').length === 0) solo.pass(100);
+    return solo;
+  }
+
+  it('is pinged by others, too, before it is suspected', () => {
+    const { sent } = silence(new Solo().meet(...others));
+    const asked = sent.filter(({ message }) => message.type === 'pingRequest');
+    expect(new Set(asked.map(({ to }) => to)).size).toBe(3);
+  });
+
+  it('is told that it is suspected, with the next ping', () => {
+    const solo = new Solo().meet(memberOf('b'));
+    silence(solo).clear().pass(3000);
+    const pings = solo.sent.filter(({ message }) => message.type === 'ping');
+    expect(pings[0]?.message).toMatchObject({
+      updates: [{ member: { name: 'b', state: 'suspect' }, accuser: 'self' }],
+    });
+  });
+
+  it('fails the sooner, the more members suspect it on their own', () => {
+    const timeFor = (...accusers: readonly string[]): number => {
+      const solo = new Solo().meet(...others);
+      for (const accuser of accusers) solo.gossip(accuser, memberOf('b', { state: 'suspect' }), accuser);
+      return solo.machine.state().timers['suspect b']!;
+    };
+    expect(timeFor('c')).toBe(24_000);
+    expect(timeFor('c', 'c', 'c')).toBe(24_000);
+    expect(timeFor('c', 'd')).toBe(11_381);
+    expect(timeFor('c', 'd', 'e')).toBe(4000);
+    expect(timeFor('c', 'd', 'e', 'f')).toBe(4000);
+  });
+
+  it('has the least time after as many confirmations as the option says', () => {
+    const timeFor = (suspicionConfirmations: number, ...accusers: string[]): number => {
+      const solo = new Solo({ suspicionConfirmations }).meet(...others);
+      for (const accuser of accusers) solo.gossip(accuser, memberOf('b', { state: 'suspect' }), accuser);
+      return solo.machine.state().timers['suspect b']!;
+    };
+    expect([timeFor(0, 'c'), timeFor(1, 'c'), timeFor(1, 'c', 'd')]).toEqual([4000, 24_000, 4000]);
+    expect(() => timeFor(-1)).toThrow('suspicionConfirmations');
+  });
+
+  it('fails also where its suspicion was the first that was heard of it', () => {
+    const solo = new Solo().meet(memberOf('b', { state: 'suspect' })).pass(60_000);
+    expect(solo.machine.member('b')?.state).toBe('failed');
+  });
+
+  it('has the published times to answer', () => {
+    const times = { minMs: 2000, maxMs: 30_000, confirmations: 3 };
+    expect([suspicionMs(times, 0), suspicionMs(times, 1) - 2000, suspicionMs(times, 3)]).toEqual([
+      30_000, 14_000, 2000,
+    ]);
+    const options = { probeIntervalMs: 1000, suspicionMultiplier: 3, maxSuspicionFactor: 6, suspicionConfirmations: 2 };
+    expect([10, 100].map((size) => suspicionTimes(size, options).minMs / 3)).toEqual([1000, 2000]);
+    expect(suspicionTimes(2, { ...options, suspicionMultiplier: 4 })).toEqual({
+      minMs: 4000,
+      maxMs: 4000,
+      confirmations: 0,
+    });
+  });
+});
+
+describe('a member that is slow itself', () => {
+  /** How long the intervals are when nobody ever answers. */
+  function intervals(options: ConstructorParameters<typeof Solo>[0]): { interval: number; timeout: number } {
+    const solo = new Solo({ forgetAfterMs: 2 ** 40, suspicionMultiplier: 1000, ...options })
+      .meet(...others)
+      .pass(60_000);
+    const times: { type: string; at: number }[] = [];
+    while (times.length < 9) {
+      solo.clear().pass(50);
+      for (const { message } of solo.sent.slice(0, 1))
+        if (message.type === 'ping' || message.type === 'pingRequest') times.push({ type: message.type, at: solo.now });
+    }
+    const first = times.findIndex(({ type }) => type === 'ping');
+    const [ping, help, next] = times.slice(first);
+    return { interval: next!.at - ping!.at, timeout: help!.at - ping!.at };
+  }
+
+  it('takes up to 8 s for an interval, as memberlist does', () => {
+    expect(intervals({})).toEqual({ interval: 8000, timeout: 500 });
+  });
+
+  it('takes up to 9 s, and 4.5 s for an answer, as the paper on Lifeguard says', () => {
+    expect(intervals({ maxStretch: 9, stretchTimeout: true })).toEqual({ interval: 9000, timeout: 4500 });
+  });
+
+  it('counts helpers that say nothing against itself, and not those that had no answer either', () => {
+    const solo = new Solo().meet(...others);
+    while (!solo.sent.some(({ message }) => message.type === 'pingRequest')) solo.pass(10);
+    for (const { to, message } of [...solo.sent])
+      if (message.type === 'pingRequest') solo.hear(to, { type: 'nack', sequence: message.sequence });
+    solo.pass(600);
+    expect(solo.told('suspected')).toHaveLength(1);
+    expect(solo.machine.slowness).toBe(0);
+  });
+
+  it('suspects nobody for what it missed while it stood still', () => {
+    const solo = new Solo().meet(...others);
+    while (!solo.sent.some(({ message }) => message.type === 'ping')) solo.pass(10);
+    solo.gossip('c', memberOf('b', { state: 'suspect' }), 'c').clear();
+    solo.now += 60_000;
+    solo.pass(100);
+    expect(solo.told('suspected')).toEqual([]);
+    expect(solo.machine.member('b')?.state).toBe('suspect');
+    expect(solo.machine.counters().pauses).toBe(1);
+  });
+});
+
+describe('a member of a group', () => {
+  it('pings each of the others once in a round', () => {
+    const solo = new Solo().meet(...others);
+    const pinged: string[] = [];
+    while (pinged.length < 12) {
+      solo.clear().pass(10);
+      for (const { to, message } of [...solo.sent]) {
+        if (message.type !== 'ping') continue;
+        pinged.push(to);
+        solo.hear(to, { type: 'ack', sequence: message.sequence, coordinate: null, updates: [], events: [] });
+      }
+    }
+    for (const round of [pinged.slice(0, 6), pinged.slice(6)]) expect(new Set(round).size).toBe(6);
+  });
+
+  it('answers pings for its own run only, and says which one that is', () => {
+    const solo = new Solo().meet(...others).clear();
+    const ping = { type: 'ping', sequence: 7, updates: [], events: [] } as const;
+    solo.hear('b', { ...ping, run: runOf(50) });
+    expect(solo.sent).toMatchObject([
+      { to: 'b', message: { type: 'gossip', updates: [{ member: solo.machine.self }] } },
+    ]);
+    solo.clear().hear('b', { ...ping, run: solo.machine.self.run });
+    expect(solo.sent).toMatchObject([{ to: 'b', message: { type: 'ack', sequence: 7 } }]);
+  });
+
+  it('tells each event once, also one that is older than all that it remembers', () => {
+    const solo = new Solo().meet(...others);
+    for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
+    for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
+    expect(solo.told('event')).toHaveLength(1500);
+    expect(solo.machine.state().seen).toHaveLength(1024);
+    expect(solo.machine.waiting.events).toBeLessThanOrEqual(1024);
+  });
+
+  it('hears a member that was restarted, though its logical clock begins anew', () => {
+    const solo = new Solo().meet(...others);
+    for (let time = 1; time <= 1500; time++) hearEvent(solo, runOf(1), time);
+    hearEvent(solo, runOf(2), 1);
+    expect(solo.told('event')).toHaveLength(1501);
+  });
+
+  it('remembers for 1024 runs which of their events it has told, and tells none of the others twice', () => {
+    const solo = new Solo().meet(...others);
+    for (let run = 1; run <= 3000; run++) hearEvent(solo, runOf(run), run);
+    for (let run = 1; run <= 3000; run++) hearEvent(solo, runOf(run), run);
+    expect(solo.told('event')).toHaveLength(3000);
+    expect(solo.machine.state().forgottenRuns).toHaveLength(1024);
+  });
+
+  it('passes an answer on to the one that asked', () => {
+    const solo = new Solo().meet(...others).clear();
+    const answer = { type: 'answer', to: 'c', by: 'b', time: 1, body: new Uint8Array(1) } as const;
+    expect(solo.hear('b', answer).sent).toEqual([{ to: 'c', message: answer }]);
+    expect(solo.hear('b', { ...answer, to: 'self' }).told('answer')).toHaveLength(1);
+  });
+
+  it('takes no answer to what its former run asked', () => {
+    const solo = new Solo().meet(...others).clear();
+    const answer = { type: 'answer', to: 'self', by: 'b', time: 1, body: new Uint8Array(1) } as const;
+    expect(solo.hear('b', { ...answer, run: runOf(50) }).told('answer')).toEqual([]);
+    expect(solo.hear('b', { ...answer, run: solo.machine.self.run }).told('answer')).toHaveLength(1);
+  });
+
+  it('says in an answer which run asked', () => {
+    const solo = new Solo().meet(...others).clear();
+    const event: GroupEvent = { name: 'e', body: new Uint8Array(), origin: 'b', run: runOf(7), time: 1, relays: 0 };
+    solo.command({ type: 'answer', event, body: new Uint8Array(1) });
+    expect(solo.sent).toMatchObject([{ to: 'b', message: { type: 'answer', run: runOf(7) } }]);
+  });
+});

@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { counter, map, MergeState, register, set, type MergedMap, type MergeType } from '../../../src/entries/merge.js';
+import { RangeSet } from '../../../src/entries/merge/ranges.js';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
+import type { DeltaEntry } from '../../../src/replication/merge/store.js';
+
+const shape = { title: register<string>(), tags: set<number>(), nested: map(map(set<string>())) };
+const context = { vector: { a: 2, b: 1 }, beyond: {} };
+const entry = (fields: Partial<DeltaEntry>): DeltaEntry => ({
+  actor: 'a',
+  count: 1,
+  path: ['tags', 1],
+  value: new Uint8Array(),
+  ...fields,
+});
+
+describe('a merged state', () => {
+  it.each<[string, Partial<DeltaEntry>[]]>([
+    ['actors out of order', [{ actor: 'b' }, {}]],
+    ['one write twice', [{}, {}]],
+    ['a write that its context lacks', [{ count: 3 }]],
+    ['too long a path', [{ path: Array<string>(17).fill('k') }]],
+    ['a key that is not finite', [{ path: ['tags', Infinity] }]],
+  ])('refuses bytes with %s, and stays as it is', (_, entries) => {
+    const state = new MergeState(shape, { id: 'x' });
+    const before = state.encode();
+    expect(() => state.merge(encodeDelta({ context, entries: entries.map(entry) }))).toThrow('not a merged state');
+    expect(state.encode()).toEqual(before);
+  });
+
+  it('refuses too large a value, and maps that are nested too deep to be read back', () => {
+    let deep: MergeType<unknown> = counter();
+    for (let i = 0; i < 16; i++) deep = map(deep);
+    const { data } = new MergeState({ ...shape, deep }, { id: 'a', maxValueBytes: 100 });
+    expect(() => data.title.set('x'.repeat(100))).toThrow('maxValueBytes is 100');
+    let at = data.deep as MergedMap<string, never>;
+    for (let i = 0; i < 15; i++) at = at.get('k');
+    expect(() => at.get('k')).toThrow('nested deeper');
+  });
+
+  it('removes all below a key of nested maps, also the second time', () => {
+    const { nested } = new MergeState(shape, { id: 'a' }).data;
+    for (let i = 0; i < 2; i++) {
+      for (const key of ['x', 'y']) nested.get('k').get(key).add('element');
+      expect([nested.delete('k'), nested.keys(), nested.delete('k')]).toEqual([true, [], false]);
+    }
+  });
+
+  it('ends up equal when two copies of a program wrote under one name', () => {
+    const clock = { now: () => 0, wall: () => 0, after: () => () => {} };
+    const [a, b] = [1, 2].map(() => new MergeState(shape, { id: 'a', random: () => 0, clock }));
+    for (const [i, { data }] of [a!, b!].entries()) {
+      data.title.set(`title ${i}`);
+      data.tags.add(i);
+    }
+    const bytes = a!.encode();
+    a!.merge(b!.encode());
+    b!.merge(bytes);
+    expect(a!.encode()).toEqual(b!.encode());
+  });
+
+  it('shows nothing of what a program wrote as another kind', () => {
+    const other = new MergeState({ title: counter() }, { id: 'a' });
+    other.data.title.add(-1);
+    const state = new MergeState({ title: register<string>() }, { id: 'b' });
+    state.merge(other.encode());
+    expect(state.data.title.get()).toBeUndefined();
+  });
+});
+
+it('a set of ranges has the same sum after its pages were joined', () => {
+  const [shrunk, small] = [new RangeSet(), new RangeSet()];
+  const keys = Array.from({ length: 1000 }, (_, i) => String(1000 + i));
+  for (const key of keys) shrunk.set(key, 'v');
+  for (const [i, key] of keys.entries()) void (i % 10 === 0 ? small.set(key, 'v') : shrunk.delete(key));
+  expect([shrunk.sum('', null), [...shrunk.entries('', null)]]).toEqual([
+    small.sum('', null),
+    [...small.entries('', null)],
+  ]);
+});

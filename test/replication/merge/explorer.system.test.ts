@@ -1,0 +1,175 @@
+import { describe, expect, it } from 'vitest';
+import { newestCount } from '../../../src/entries/clock.js';
+import { seedRandom, type Input, type Machine, type NodeId } from '../../../src/entries/core.js';
+import { MergeState, set } from '../../../src/entries/merge.js';
+import { exploreMachines, formatPath, VirtualClock, type ExploreResult } from '../../../src/entries/testing.js';
+import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.js';
+import {
+  initialMergeState,
+  MergeMachine,
+  type MergeCommand,
+  type MergeMachineState,
+  type MergeOutput,
+} from '../../../src/replication/merge/replica/machine.js';
+import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
+import { RETIREMENTS } from '../../../src/replication/merge/retired.js';
+import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
+
+const nodes = ['a', 'b'];
+const shape = { tags: set() };
+
+interface Change {
+  readonly type: 'add' | 'delete';
+  readonly element: string;
+}
+
+const add = (element: string): Change => ({ type: 'add', element });
+const remove = (element: string): Change => ({ type: 'delete', element });
+
+/** The state of a machine, and which writes it has seen come and go. */
+interface Explored extends MergeMachineState {
+  run: NodeId;
+  gone: string[];
+}
+
+const runOf = (id: NodeId, number: number): NodeId => `${id}~${String(number).padStart(8, '0')}`;
+
+/** A machine with a program that changes its values. */
+class Changing implements Machine<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, Explored> {
+  readonly #values: MergeState<typeof shape>;
+  readonly #machine: MergeMachine;
+  readonly #gone: string[];
+
+  constructor(id: NodeId, state: Explored) {
+    const number = Number(state.run.slice(-8));
+    const random = (): number => (number + 0.5) / 36 ** 8;
+    this.#values = new MergeState(shape, { id, random, clock: new VirtualClock() });
+    const { store, replica } = this.#values;
+    const { gone, ...others } = state;
+    this.#gone = gone;
+    this.#machine = new MergeMachine(
+      { store, compareEveryMs: 1000, forgetAfterMs: 0, maxMessageBytes: 60_000, maxIncomingBytes: Infinity },
+      others,
+    );
+    replica.past = this.#machine.past;
+    store.listen({ ...this.#machine.indexed, written: () => {} });
+  }
+
+  get wakeAt(): number {
+    return this.#machine.wakeAt;
+  }
+
+  step(input: Input<MergeMessage, MergeCommand | Change>, now: number): void {
+    const before = this.#there();
+    if (input.type !== 'command') this.#machine.step(input, now);
+    else {
+      const { command } = input;
+      if ('element' in command) {
+        this.#values.data.tags[command.type](command.element);
+        this.#machine.step({ type: 'command', command: { type: 'written' } }, now);
+      } else this.#machine.step({ type: 'command', command }, now);
+    }
+    const after = this.#there();
+    this.#gone.push(...before.filter((dot) => !after.includes(dot)));
+  }
+
+  take(): ReturnType<MergeMachine['take']> {
+    return this.#machine.take();
+  }
+
+  state(): Explored {
+    return { ...this.#machine.state(), gone: this.#gone };
+  }
+
+  #there(): string[] {
+    const { store } = this.#values;
+    return dotsOf(store.deltaOf(store.context));
+  }
+}
+
+const dotsOf = ({ entries }: Delta): string[] => entries.map(({ actor, count }) => `${actor} ${count}`);
+
+function initialState(id: NodeId): Explored {
+  const peers = nodes.filter((other) => other !== id);
+  return { ...initialMergeState(runOf(id, 0), seedRandom(1)), peers, gone: [] };
+}
+
+/** Takes a record in, and names the next run after those that are known. */
+function replay(state: Explored, write: Uint8Array): void {
+  const store = new MergeStore();
+  if (state.values !== undefined) store.merge(decodeDelta(state.values));
+  const before = dotsOf(store.deltaOf(store.context));
+  store.merge(decodeDelta(write));
+  const all = store.deltaOf(store.context);
+  state.values = encodeDelta(all);
+  state.gone.push(...before.filter((dot) => !dotsOf(all).includes(dot)));
+  const id = state.run.slice(0, -9);
+  while (newestCount(store.context, state.run) > 0) state.run = runOf(id, Number(state.run.slice(-8)) + 1);
+}
+
+interface Limits {
+  readonly changes: readonly Change[];
+  readonly maxInFlight: number;
+  readonly crashes: number;
+  readonly lost: number;
+  readonly isOrdered?: boolean;
+}
+
+/** Each change is made by the replica of its place in turn, when it makes a difference there. */
+function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limits): ExploreResult<unknown> {
+  const isOver = (given: number, messages: readonly unknown[]): boolean =>
+    given === changes.length && messages.length === 0;
+  return exploreMachines<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, Explored, boolean>({
+    nodes,
+    initialState,
+    create: (id, state) => new Changing(id, state),
+    replay,
+    network: { ordered: isOrdered, lossy: lost, maxInFlight },
+    crashes,
+    maxCommands: changes.length,
+    commands: (id, state, given) => {
+      const change = changes[given]!;
+      const isThere = decodeDelta(state.values!).entries.some(({ path }) => path[1] === change.element);
+      return id === nodes[given % 2] && isThere === (change.type === 'delete') ? [change] : [];
+    },
+    normalize: (state) => {
+      state.catchingUp = null;
+      state.gone = [...new Set(state.gone)].sort();
+    },
+    renumber: (state, by) => void ((state as Explored & { writeCount: number }).writeCount -= by),
+    history: { initial: false, output: (isRefused, _, { type }) => isRefused || type === 'outdated' },
+    always: {
+      'nothing that was removed comes back': ({ nodes: all }) =>
+        Object.values(all).every(({ state }) =>
+          dotsOf(decodeDelta(state.values!)).every((dot) => !state.gone.includes(dot)),
+        ),
+      'no member is refused': ({ history }) => !history,
+    },
+    sometimes: {
+      'both are equal after all changes': ({ nodes: all, commands, messages }) => {
+        const [a, b] = Object.values(all).map(({ state }) => String(state.values));
+        return isOver(commands, messages) && a === b;
+      },
+      ...(crashes > 0 && {
+        'a run is forgotten': ({ nodes: all }) =>
+          Object.values(all).every(({ state }) => decodeDelta(state.values!).context.vector[RETIREMENTS] === 2),
+      }),
+    },
+  });
+}
+
+describe('all states of two replicas of merged values', () => {
+  it.each([
+    { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 0, lost: 1 },
+    { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 0 },
+    { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 1 },
+    { changes: [add('x'), remove('x'), add('x')], maxInFlight: 2, crashes: 2, lost: 0 },
+    { changes: [add('x'), remove('x')], maxInFlight: 3, crashes: 1, lost: 0 },
+    { changes: [add('x'), remove('x')], maxInFlight: 2, crashes: 1, lost: 0, isOrdered: false },
+  ])('with %j bring nothing back', (limits) => {
+    const result = explore(limits);
+    expect(result.violation?.path && formatPath(result.violation.path)).toBeUndefined();
+    expect(result.complete).toBe(true);
+    expect(result.properties.map(({ outcome }) => outcome)).not.toContain('undecided');
+  });
+});

@@ -1,0 +1,111 @@
+import { seededRandom, type Channel, type NodeId, type Transport } from '../../../src/entries/core.js';
+import { counter, map, register, set } from '../../../src/entries/merge.js';
+import { openMergeReplica, type MergeReplica, type MergeReplicaOptions } from '../../../src/entries/merge/replica.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import type { MergeMessage } from '../../../src/replication/merge/replica/messages.js';
+import { VirtualTime } from '../../virtual-time.js';
+import { sorted } from './naive.js';
+
+const shape = { tags: set<string | number>(), title: register<string>(), counts: map(counter()) };
+type Options = Partial<MergeReplicaOptions<typeof shape>>;
+export type Replica = MergeReplica<typeof shape>;
+
+/** A transport whose messages go to `route`, which sends them on as often as it likes. */
+function routed(transport: Transport, maxBytes: number, route: Route): Transport {
+  return {
+    id: transport.id,
+    channel(name, options) {
+      const channel = transport.channel(name, options);
+      const routedChannel: Channel = {
+        name,
+        supports: { ...channel.supports, maxBytes: Math.min(maxBytes, channel.supports.maxBytes) },
+        send: (to, message) => {
+          route(to, message as MergeMessage, (passed) => void channel.send(to, passed));
+          return true;
+        },
+        listen: (listener) => channel.listen(listener),
+      };
+      return routedChannel;
+    },
+    setAddress: (id, address) => transport.setAddress(id, address),
+    status: () => transport.status(),
+    close: () => transport.close(),
+    [Symbol.asyncDispose]: () => transport.close(),
+  };
+}
+
+type Route = (to: NodeId, message: MergeMessage, send: (message: unknown) => void) => void;
+
+const FIELDS_OF_CAUSES = ['after', 'fetches', 'question', 'answers'];
+const FIELDS_OF_FORGETTING = ['run', 'members', 'retirements'];
+
+function omit(message: object, fields: readonly string[]): object {
+  return Object.fromEntries(Object.entries(message).filter(([name]) => !fields.includes(name)));
+}
+
+/** Replicas on a virtual clock. */
+export class Group extends VirtualTime {
+  readonly random: () => number;
+  readonly network = new MemoryNetwork({ clock: this.clock, latencyMs: 1 });
+  readonly replicas = new Map<NodeId, Replica>();
+  readonly #transports = new Map<NodeId, Transport>();
+  lossRate = 0;
+  maxMessageBytes = Infinity;
+  /** After how many milliseconds each copy of a message is sent: none when it is lost. */
+  delays: (from: NodeId, to: NodeId, message: MergeMessage) => readonly number[] = () => [0];
+  /** These talk like programs that do not forget runs, and take changes in as they come. */
+  readonly older = new Set<NodeId>();
+
+  constructor(seed = 1) {
+    super();
+    this.random = seededRandom(seed);
+  }
+
+  static async start(ids: readonly NodeId[] = ['a', 'b', 'c'], options: Options = {}, seed = 1): Promise<Group> {
+    const group = new Group(seed);
+    for (const id of ids) await group.open(id, ids, options);
+    return group;
+  }
+
+  async open(id: NodeId, ids: readonly NodeId[], options: Options = {}): Promise<Replica> {
+    const inner = this.network.transport(id);
+    const transport = routed(inner, this.maxMessageBytes, (to, message, send) => {
+      if (this.random() < this.lossRate) return;
+      const unsaid = this.older.has(id) ? FIELDS_OF_FORGETTING : [];
+      const unknown = this.older.has(id) || this.older.has(to) ? FIELDS_OF_CAUSES : [];
+      const passed = omit(message, [...unsaid, ...unknown]);
+      for (const delayMs of this.delays(id, to, message)) {
+        if (delayMs === 0) send(passed);
+        else this.clock.after(delayMs, () => this.#transports.get(id)?.channel('merge').send(to, passed));
+      }
+    });
+    const members = Object.fromEntries(ids.map((member) => [member, null]));
+    const { clock, random } = this;
+    const replica = await openMergeReplica({ transport, members, shape, clock, random, ...options });
+    this.replicas.set(id, replica);
+    this.#transports.set(id, inner);
+    return replica;
+  }
+
+  async close(id: NodeId): Promise<void> {
+    await this.replicas.get(id)!.close();
+    await this.#transports.get(id)!.close();
+    this.replicas.delete(id);
+    this.#transports.delete(id);
+  }
+
+  get all(): Replica[] {
+    return Array.from(this.replicas.values());
+  }
+
+  /** Waits until all show the same. */
+  async equal(): Promise<void> {
+    await this.until(() => new Set(this.all.map(textOf)).size === 1);
+  }
+}
+
+/** What a replica shows. */
+export function textOf({ data }: Replica): string {
+  const counts = sorted(data.counts.keys()).map((key) => [key, data.counts.get(key).value]);
+  return JSON.stringify([sorted(Array.from(data.tags, String)), data.title.get(), counts]);
+}

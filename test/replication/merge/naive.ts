@@ -1,0 +1,65 @@
+import type { Key } from '../../../src/entries/core.js';
+
+/** A change as its author made it: what it wrote at a path, and which changes of that path it had seen. */
+export interface Operation {
+  readonly id: number;
+  readonly path: string;
+  /** `null`: a removal. */
+  readonly value: unknown;
+  /** Those that it replaces or removes. */
+  readonly covers: ReadonlySet<number>;
+  /** What arrives with it: earlier changes that its bytes sum up. */
+  readonly includes: readonly Operation[];
+}
+
+let lastId = 0;
+
+/** What a merged state must show, by the definition: all changes that a replica knows, looked at anew each time. */
+export class NaiveReplica {
+  readonly known = new Map<number, Operation>();
+
+  /** Writes, or removes with `null`. */
+  change(path: string, value: unknown): Operation {
+    return this.#note(
+      path,
+      value,
+      this.#at(path).map(({ id }) => id),
+      [],
+    );
+  }
+
+  /** Adds to a counter: replaces nothing, and brings along what this replica added before. */
+  add(path: string, amount: number, own: readonly Operation[]): Operation {
+    return this.#note(path, amount, [], own);
+  }
+
+  #note(path: string, value: unknown, covers: readonly number[], includes: readonly Operation[]): Operation {
+    const operation = { id: ++lastId, path, value, covers: new Set(covers), includes };
+    this.receive(operation);
+    return operation;
+  }
+
+  receive(operation: Operation): void {
+    for (const each of [...operation.includes, operation]) this.known.set(each.id, each);
+  }
+
+  #at(path: string): Operation[] {
+    return Array.from(this.known.values()).filter((operation) => operation.path === path);
+  }
+
+  /** The values at a path that no known change replaced or removed. */
+  values(path: string): unknown[] {
+    const all = this.#at(path);
+    const covered = new Set(all.flatMap(({ covers }) => Array.from(covers)));
+    return all.filter(({ id, value }) => value !== null && !covered.has(id)).map(({ value }) => value);
+  }
+
+  sum(path: string): number {
+    return this.values(path).reduce<number>((sum, amount) => sum + (amount as number), 0);
+  }
+}
+
+/** Keys in an order that all replicas share. */
+export function sorted<K extends Key>(keys: Iterable<K>): K[] {
+  return Array.from(keys).sort((a, b) => (a < b ? -1 : 1));
+}

@@ -1,0 +1,176 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { InvalidOptionError, MalformedError, seededRandom } from 'quorate/core';
+import { answerComparison, beginComparison, RangeSet, type ComparisonOptions } from 'quorate/merge/ranges';
+import { allCases, budget, isThorough } from '../../../budget.js';
+
+type Versions = ReadonlyMap<string, string>;
+
+function setOf(versions: Versions): RangeSet {
+  const set = new RangeSet();
+  for (const [key, version] of versions) set.set(key, version);
+  return set;
+}
+
+interface Outcome {
+  /** What each side found that the other one needs. */
+  readonly keys: readonly [readonly string[], readonly string[]];
+  readonly messages: number;
+  readonly bytes: number;
+}
+
+/** Lets two sets compare each other. `between` is called before each answer. */
+function compare(a: RangeSet, b: RangeSet, options: ComparisonOptions = {}, between = (): void => {}): Outcome {
+  const keys: [string[], string[]] = [[], []];
+  let [messages, bytes] = [0, 0];
+  let message: Uint8Array | null = beginComparison(a, options);
+  while (message !== null) {
+    between();
+    expect(message.length).toBeLessThanOrEqual(options.maxBytes ?? 60_000);
+    bytes += message.length;
+    const side = ++messages % 2; // the second one answers first
+    const answer = answerComparison([a, b][side]!, message, options);
+    expect(answer.keys.length).toBeLessThanOrEqual(options.maxKeys ?? 1000);
+    keys[side]!.push(...answer.keys);
+    message = answer.reply;
+  }
+  return { keys, messages, bytes };
+}
+
+/** The naive twin: the keys of `a` that `b` lacks or has in another version. */
+const missing = (a: Versions, b: Versions): string[] =>
+  [...a].flatMap(([key, version]) => (b.get(key) === version ? [] : [key])).sort();
+
+/** Keys that are short and alike, or long, or not Latin. */
+const keys = fc.oneof(
+  fc.string({ maxLength: 4, unit: fc.constantFrom('a', 'b', '\0') }),
+  fc.nat(2000).map((n) => `${'long'.repeat(120)}${n}`),
+  fc.nat(2000).map((n) => `\u4e2d${n}`),
+);
+const entries = fc.array(fc.tuple(keys, fc.constantFrom('1', '2')), { maxLength: 400, size: 'max' });
+
+describe('a comparison', () => {
+  it.each([{}, { maxBytes: 8192 }, { maxKeys: 7 }])('finds all keys in which two sets differ, with %j', (options) => {
+    let differences = 0;
+    fc.assert(
+      fc.property(entries, entries, entries, (both, one, two) => {
+        const [a, b] = [new Map([...both, ...one]), new Map([...both, ...two])];
+        const found = compare(setOf(a), setOf(b), options);
+        expect([...new Set(found.keys[0])].sort()).toEqual(missing(a, b));
+        expect([...new Set(found.keys[1])].sort()).toEqual(missing(b, a));
+        differences += found.keys[0].length;
+      }),
+      { ...allCases, numRuns: budget(8, 500) },
+    );
+    expect(differences).toBeGreaterThan(budget(100, 1000));
+  });
+
+  it('goes on while the sets change, and ends', () => {
+    const random = seededRandom(1);
+    const draw = (): string => `key ${Math.floor(random() * 100_000)}`;
+    const [a, b] = [new RangeSet(), new RangeSet()];
+    for (let i = 0; i < 5000; i++) {
+      const key = draw();
+      for (const set of [a, b]) set.set(key, '');
+    }
+    a.set('steady', 'new');
+    const change = (): void => {
+      for (let i = 0; i < 50; i++) [a, b][i % 2]!.set(draw(), '');
+    };
+    const { keys: found, messages } = compare(a, b, {}, change);
+    expect(found[0]).toContain('steady');
+    expect(messages).toBeLessThan(30);
+  });
+
+  it('ends after some messages, whatever the other side says', () => {
+    const first = beginComparison(setOf(new Map([['a', '1']])));
+    const other = setOf(new Map([['b', '1']]));
+    expect(answerComparison(other, first).reply).not.toBeNull();
+    const last = Uint8Array.of(1, 0xe8, 0x07, ...first.subarray(2)); // the same as message number 1000
+    expect(answerComparison(other, last).reply).toBeNull();
+  });
+
+  it('notices two keys that have swapped their versions', () => {
+    const one = new Map([
+      ['a', 'x'],
+      ['b', 'y'],
+    ]);
+    const two = new Map([
+      ['a', 'y'],
+      ['b', 'x'],
+    ]);
+    expect(compare(setOf(one), setOf(two)).keys[0]).toEqual(['a', 'b']);
+  });
+});
+
+describe.runIf(isThorough)('the cost of a comparison of 100,000 ids of 32 bytes', () => {
+  const random = seededRandom(1);
+  const id = (): string => Array.from({ length: 32 }, () => String.fromCharCode(Math.floor(random() * 256))).join('');
+  const [a, b] = [new RangeSet(), new RangeSet()];
+  let differences = 0;
+
+  // What negentropy needs, of which each allows one and a half.
+  it.each([
+    [0, 1, 356],
+    [1, 4, 1800],
+    [100, 6, 110_000],
+    [1000, 14, 764_000],
+  ])('with %i differences is at most that of others: %i messages, %i bytes', (count, messages, bytes) => {
+    while (a.size < 100_000) {
+      const key = id();
+      for (const set of [a, b]) set.set(key, '');
+    }
+    while (differences < count) [a, b][differences++ % 2]!.set(id(), '');
+    const found = compare(a, b);
+    expect(found.keys[0].length + found.keys[1].length).toBe(count);
+    expect(found.messages).toBeLessThanOrEqual(1.5 * messages);
+    expect(found.bytes).toBeLessThanOrEqual(1.5 * bytes);
+  });
+});
+
+describe('a message of a comparison', () => {
+  const set = setOf(new Map(Array.from({ length: 2000 }, (_, i) => [`key ${i}`, 'a'])));
+  const other = setOf(new Map(Array.from({ length: 2000 }, (_, i) => [`key ${i}`, i % 9 === 0 ? 'b' : 'a'])));
+
+  it('is refused or answered when it is damaged, and never more', () => {
+    const messages = [beginComparison(set)];
+    for (let i = 0; i < 4; i++) {
+      const { reply } = answerComparison(i % 2 === 0 ? other : set, messages.at(-1)!);
+      if (reply !== null) messages.push(reply);
+    }
+    const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
+    let refused = 0;
+    fc.assert(
+      fc.property(fc.constantFrom(...messages), damage, fc.nat(), (message, changes, end) => {
+        const damaged = message.slice(0, end % 3 === 0 ? end % message.length : message.length);
+        for (const [at, byte] of changes) if (damaged.length > 0) damaged[at % damaged.length] = byte;
+        try {
+          const { keys: found, reply } = answerComparison(set, damaged);
+          expect(found.length).toBeLessThanOrEqual(1000);
+          expect(reply?.length ?? 0).toBeLessThanOrEqual(60_000);
+        } catch (error) {
+          expect(error).toBeInstanceOf(MalformedError);
+          refused++;
+        }
+      }),
+      { ...allCases, numRuns: budget(200, 20_000) },
+    );
+    expect(refused).toBeGreaterThan(100);
+  });
+
+  it.each([
+    ['', 'nothing'],
+    ['0200', 'a later version'],
+    ['0100000000000000', 'a range behind the last one'],
+    ['0100000402ffffffffffff0f', 'a list that is longer than the message'],
+    ['0100000461620002610000', 'ranges out of order'],
+  ])('%s is refused: %s', (hex) => {
+    const message = Uint8Array.from(Buffer.from(hex, 'hex'));
+    expect(() => answerComparison(set, message)).toThrow(MalformedError);
+  });
+
+  it('has limits that are checked', () => {
+    expect(() => beginComparison(set, { maxBytes: 100 })).toThrow(InvalidOptionError);
+    expect(() => answerComparison(set, beginComparison(set), { maxKeys: 0 })).toThrow(InvalidOptionError);
+  });
+});

@@ -1,0 +1,203 @@
+import { describe, expect, it } from 'vitest';
+import { Session, SessionReplica } from '../../../src/entries/session-token.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { budget } from '../../budget.js';
+import { Group, textOf, type Replica } from './group.js';
+
+describe('replicas of merged values', () => {
+  it('tell each other each change at once', async () => {
+    const { clock, all } = await Group.start();
+    const changed: string[] = [];
+    for (const replica of all) replica.on('change', () => changed.push(replica.status().id));
+    await clock.run(10);
+    all[0]!.data.tags.add('red');
+    all[0]!.data.counts.get('x').add(2);
+    await clock.run(2);
+    expect(all.map(textOf)).toEqual(all.map(() => '[["red"],null,[["x",2]]]'));
+    expect(changed).toEqual(['b', 'c']);
+  });
+
+  it('go on while they are cut in two, and are equal soon after', async () => {
+    const group = await Group.start(['a', 'b', 'c', 'd']);
+    const [a, b, c, d] = group.all;
+    a!.data.tags.add('old').add('removed');
+    await group.equal();
+    for (const left of ['a', 'b']) for (const right of ['c', 'd']) group.network.disconnect(left, right);
+    a!.data.tags.add('left').delete('removed');
+    b!.data.counts.get('x').add(1);
+    c!.data.tags.add('right');
+    d!.data.counts.get('x').add(2);
+    await group.clock.run(60_000);
+    expect(textOf(a!)).not.toBe(textOf(c!));
+    for (const left of ['a', 'b']) for (const right of ['c', 'd']) group.network.connect(left, right);
+    await group.clock.run(100);
+    expect(group.all.map(textOf)).toEqual(group.all.map(() => '[["left","old","right"],null,[["x",3]]]'));
+  });
+
+  it('find what was lost on the way, removals too', async () => {
+    for (let seed = 1; seed <= budget(2, 50); seed++) {
+      const group = await Group.start(['a', 'b', 'c'], {}, seed);
+      group.lossRate = 0.3;
+      for (let i = 0; i < 50; i++) {
+        const { data } = group.all[Math.floor(group.random() * 3)]!;
+        const element = Math.floor(group.random() * 10);
+        const key = String(element % 3);
+        if (group.random() < 0.5) data.tags.add(element);
+        else data.tags.delete(element);
+        if (group.random() < 0.3) data.counts.get(key).add(1);
+        if (group.random() < 0.1) data.counts.delete(key);
+        await group.clock.run(group.random() * 100);
+      }
+      await group.equal();
+      for (const replica of group.all) await replica.close();
+    }
+  });
+
+  it('go on while one after the other is upgraded, and one goes back', async () => {
+    for (let seed = 1; seed <= budget(1, 30); seed++) {
+      const ids = ['a', 'b', 'c'];
+      const group = await Group.start(ids, {}, seed);
+      group.lossRate = 0.3;
+      for (const older of ['abc', 'bc', 'c', '', 'a']) {
+        for (const id of ids) group.older[older.includes(id) ? 'add' : 'delete'](id);
+        for (let i = 0; i < 20; i++) {
+          const { tags } = group.all[Math.floor(group.random() * 3)]!.data;
+          tags[group.random() < 0.5 ? 'add' : 'delete'](Math.floor(group.random() * 10));
+          await group.clock.run(group.random() * 100);
+        }
+        await group.equal();
+      }
+      for (const replica of group.all) await replica.close();
+    }
+  });
+
+  it('tell an older program what does not fit into one message', async () => {
+    const group = new Group();
+    group.maxMessageBytes = 12_288;
+    group.older.add('b');
+    const [a, b] = [await group.open('a', ['a', 'b']), await group.open('b', ['a', 'b'])];
+    await group.clock.run(10);
+    for (let i = 0; i < 20; i++) a.data.tags.add('long'.repeat(250) + i);
+    await group.clock.run(100);
+    expect(b.data.tags.size).toBe(20);
+  });
+
+  it('that are new, or lost everything, get all from the others, in pieces', async () => {
+    const group = await Group.start(['a', 'b']);
+    const [a] = group.all;
+    const long = 'long'.repeat(1000);
+    for (let i = 0; i < budget(300, 1000); i++) a!.data.tags.add(long + i);
+    const ids = ['a', 'b', 'c'];
+    for (const replica of group.all) replica.setMembers(Object.fromEntries(ids.map((id) => [id, null])));
+    const c = await group.open('c', ids);
+    const openedAt = group.clock.now();
+    await group.until(() => c.data.tags.size === a!.data.tags.size);
+    expect(group.clock.now() - openedAt).toBeLessThan(1000); // before the next comparison
+    await group.equal();
+  });
+
+  it('bring their values back from a journal, and write under another name then', async () => {
+    const journal = new MemoryJournal();
+    const group = await Group.start(['a'], { journal });
+    group.all[0]!.data.tags.add('red').add('blue').delete('blue');
+    await group.clock.run(10);
+    await group.close('a');
+    const again = await group.open('a', ['a'], { journal });
+    expect(Array.from(again.data.tags)).toEqual(['red']);
+    again.data.counts.get('x').add(1);
+    await group.clock.run(10);
+    await group.close('a');
+    const last = await group.open('a', ['a'], { journal });
+    expect(textOf(last)).toBe('[["red"],null,[["x",1]]]');
+    expect(Object.keys(last.positions())).toHaveLength(2);
+  });
+
+  it('lose nothing that was changed right before they close', async () => {
+    const journal = new MemoryJournal();
+    const group = await Group.start(['a', 'b']);
+    const c = await group.open('c', ['a', 'b', 'c'], { journal });
+    const [a, b] = group.all;
+    for (const replica of [a!, b!]) replica.setMembers({ a: null, b: null, c: null });
+    await group.clock.run(10);
+    c.data.tags.add('red');
+    await Promise.all([c.close(), c.close()]);
+    await group.clock.run(10);
+    expect([a, b].map((replica) => replica!.data.tags.has('red'))).toEqual([true, true]);
+    await group.close('c');
+    const again = await group.open('c', ['c'], { journal });
+    expect(again.data.tags.has('red')).toBe(true);
+  });
+
+  it('say when a change is durable, or why it cannot be', async () => {
+    const journal = new MemoryJournal();
+    const { all } = await Group.start(['a'], { journal });
+    const [a] = all;
+    const failed = new Promise((resolve) => a!.on('failed', resolve));
+    a!.data.tags.add('red');
+    await a!.flush();
+    const records: unknown[] = [];
+    for await (const record of journal.replay()) records.push(record);
+    expect(records).toHaveLength(1);
+    const full = new Error('the disk is full');
+    journal.append = () => Promise.reject(full);
+    a!.data.tags.add('blue');
+    await expect(a!.flush()).rejects.toMatchObject({ code: 'node-failed' });
+    expect(await failed).toBe(full);
+    await a!.close();
+  });
+
+  it('keep what a removed one had told, and do not listen to it', async () => {
+    const group = await Group.start();
+    const [a, b, c] = group.all;
+    c!.data.counts.get('x').add(5);
+    await group.equal();
+    for (const replica of [a!, b!]) replica.setMembers({ a: null, b: null });
+    c!.data.counts.get('x').add(1);
+    await group.clock.run(5000);
+    expect([a, b].map((replica) => replica!.data.counts.get('x').value)).toEqual([5, 5]);
+  });
+
+  it('count messages that are none, and go on', async () => {
+    const group = await Group.start(['a', 'b']);
+    const stranger = group.network.transport('c').channel('merge');
+    const [a] = group.all;
+    a!.setMembers({ a: null, b: null, c: null });
+    const bytes = Uint8Array.of(9, 9, 9);
+    const wrong = [null, { type: 'x' }, { type: 'delta', delta: bytes, rest: null }, { type: 'ask', events: bytes }];
+    const ranges = { type: 'ranges', ranges: bytes };
+    const part = { type: 'part', transfer: 't', number: 0, isLast: true, delta: bytes, after: bytes };
+    const transfers = [part, { ...part, number: -1 }, { type: 'fetch', context: bytes }, { type: 'fetch' }];
+    for (const message of [...wrong, ...transfers, ranges, { type: 'compare', context: bytes, ranges: bytes }])
+      stranger.send('a', message);
+    await group.clock.run(10);
+    expect(a!.status().malformed).toBe(10);
+    a!.data.tags.add('red');
+    await group.equal();
+  });
+
+  it('keep the guarantees of a session: it reads what it wrote from another one', async () => {
+    const group = await Group.start();
+    const { clock } = group;
+    const [a, b] = group.all;
+    const [onA, onB] = [a!, b!].map((replica) => new SessionReplica({ ...pick(replica), clock }));
+    const session = new Session();
+    session.receive((await onA!.run(session.token, () => a!.data.tags.add('red'))).token);
+    const read = onB!.run(session.token, () => b!.data.tags.has('red'));
+    expect(onB!.waiting).toBe(1);
+    expect((await group.settled(read)).value).toBe(true);
+  });
+
+  it('keep the guarantees of a session: it does not read from another one what it removed', async () => {
+    const group = await Group.start();
+    const { clock } = group;
+    const [a, b] = group.all;
+    b!.data.tags.add('red');
+    await group.equal();
+    const [onA, onB] = [a!, b!].map((replica) => new SessionReplica({ ...pick(replica), clock }));
+    const { token } = await onA!.run('', () => a!.data.tags.delete('red'));
+    const read = onB!.run(token, () => b!.data.tags.has('red'));
+    expect((await group.settled(read)).value).toBe(false);
+  });
+});
+
+const pick = ({ positions, onChange }: Replica): Pick<Replica, 'positions' | 'onChange'> => ({ positions, onChange });

@@ -1,0 +1,282 @@
+import { describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import {
+  counter,
+  document,
+  growingCounter,
+  map,
+  MergeState,
+  multiRegister,
+  register,
+  set,
+  type MergeShape,
+} from '../../../src/entries/merge.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { sorted } from './naive.js';
+
+const random = seededRandom(1);
+const clock = new VirtualClock(0, 1_700_000_000_000);
+
+function replicas<Shape extends MergeShape>(shape: Shape, ids = ['a', 'b', 'c']): MergeState<Shape>[] {
+  return ids.map((id) => new MergeState(shape, { id, random, clock }));
+}
+
+function exchange(states: readonly MergeState<MergeShape>[]): void {
+  for (const to of states) for (const from of states) to.merge(from.encode());
+  for (const to of states) for (const from of states) to.merge(from.encode());
+}
+
+describe('a merged set', () => {
+  it('keeps what one replica adds while another one removes it', () => {
+    const [a, b] = replicas({ tags: set() });
+    a!.data.tags.add('red');
+    exchange([a!, b!]);
+    a!.data.tags.add('red');
+    b!.data.tags.delete('red');
+    exchange([a!, b!]);
+    expect(a!.data.tags.has('red')).toBe(true);
+    expect(b!.data.tags.has('red')).toBe(true);
+  });
+
+  it('does not bring back what was removed, whatever arrives late', () => {
+    const [a, b, c] = replicas({ tags: set() });
+    a!.data.tags.add('red');
+    const late = a!.takeDelta()!;
+    c!.merge(late);
+    b!.merge(late);
+    b!.data.tags.delete('red');
+    a!.merge(b!.takeDelta()!);
+    a!.merge(late);
+    a!.merge(c!.encode());
+    expect(a!.data.tags.size).toBe(0);
+  });
+
+  it('is empty in the end when all that was added was removed (a case of riak_dt)', () => {
+    const [a, b, c] = replicas({ tags: set() });
+    a!.data.tags.add('Z');
+    c!.merge(a!.encode());
+    a!.data.tags.delete('Z');
+    b!.data.tags.add('Z');
+    a!.merge(b!.encode());
+    b!.data.tags.delete('Z');
+    for (const other of [b!, c!]) a!.merge(other.encode());
+    expect(Array.from(a!.data.tags)).toEqual([]);
+  });
+
+  it('keeps numbers and texts apart, and any text', () => {
+    const [a, b] = replicas({ tags: set<string | number>() });
+    const elements = [1, '1', -1.5, '', '__proto__', 'ü', '漢'.repeat(300), 2 ** 53];
+    for (const element of elements) a!.data.tags.add(element);
+    b!.merge(a!.takeDelta()!);
+    expect(sorted(Array.from(b!.data.tags, String))).toEqual(sorted(elements.map(String)));
+    for (const element of elements) expect(b!.data.tags.has(element)).toBe(true);
+    expect(() => a!.data.tags.add(NaN)).toThrow(expect.objectContaining({ code: 'invalid-key' }));
+  });
+});
+
+describe('a merged counter', () => {
+  it('counts what is added after two removals, of which the second one saw an older sum', () => {
+    const [a, b, c] = replicas({ visits: map(counter()) });
+    const change = (state: typeof a, how: (visits: NonNullable<typeof a>['data']['visits']) => unknown): Uint8Array => {
+      how(state!.data.visits);
+      return state!.takeDelta()!;
+    };
+    const first = change(b, (visits) => visits.get('x').add(71));
+    c!.merge(change(b, (visits) => visits.get('x').add(3)));
+    const removal = change(c, (visits) => visits.delete('x'));
+    for (const late of [removal, first]) a!.merge(late);
+    change(a, (visits) => visits.get('x').add(1));
+    change(b, (visits) => visits.get('x').add(31));
+    change(a, (visits) => visits.delete('x'));
+    exchange([a!, b!, c!]);
+    expect([a, b, c].map((state) => state!.data.visits.get('x').value)).toEqual([31, 31, 31]);
+  });
+
+  it('loses nothing and counts nothing twice, whatever is repeated', () => {
+    const [a, b] = replicas({ visits: counter() });
+    a!.data.visits.add(2);
+    const delta = a!.takeDelta()!;
+    a!.data.visits.add(3);
+    b!.data.visits.add(-1);
+    for (const bytes of [a!.takeDelta()!, delta, a!.encode(), delta]) b!.merge(bytes);
+    expect(b!.data.visits.value).toBe(4);
+  });
+
+  it('that is removed while others add keeps what the removal had not seen, and no more', () => {
+    const [a, b, c] = replicas({ visits: map(counter()) });
+    a!.data.visits.get('x').add(5);
+    exchange([a!, b!, c!]);
+    a!.data.visits.get('x').add(1);
+    b!.data.visits.delete('x');
+    c!.data.visits.delete('x');
+    expect(b!.data.visits.has('x')).toBe(false);
+    exchange([a!, b!, c!]);
+    for (const { data } of [a!, b!, c!]) expect(data.visits.get('x').value).toBe(1);
+  });
+
+  it('leaves nothing behind once the replicas that added have gone on', () => {
+    const [a, b] = replicas({ visits: map(counter()) });
+    a!.data.visits.get('x').add(5);
+    exchange([a!, b!]);
+    b!.data.visits.delete('x');
+    exchange([a!, b!]);
+    a!.data.visits.get('x').add(1);
+    expect(a!.data.visits.get('x').value).toBe(1);
+    expect(a!.store.size).toBe(1);
+    a!.data.visits.delete('x');
+    expect(a!.store.size).toBe(0);
+  });
+
+  it('that only grows refuses to shrink, and none takes fractions', () => {
+    const [a] = replicas({ up: growingCounter(), any: counter() });
+    expect(() => a!.data.up.add(-1)).toThrow('amount is -1');
+    expect(() => a!.data.any.add(0.5)).toThrow('amount is 0.5');
+    a!.data.any.add(Number.MAX_SAFE_INTEGER);
+    expect(() => a!.data.any.add(1)).toThrow(expect.objectContaining({ code: 'overflow' }));
+  });
+});
+
+describe('a merged register', () => {
+  it('has the later of two writes at once', () => {
+    const [a, b] = replicas({ title: register<string>() });
+    b!.data.title.set('earlier');
+    clock.advance(1);
+    a!.data.title.set('later');
+    exchange([a!, b!]);
+    expect([a!.data.title.get(), b!.data.title.get()]).toEqual(['later', 'later']);
+  });
+
+  it('has one winner everywhere when both writes have one time', () => {
+    const [a, b] = replicas({ title: register<string>() });
+    b!.data.title.set('of b');
+    a!.data.title.set('of a');
+    exchange([a!, b!]);
+    expect([a!.data.title.get(), b!.data.title.get()]).toEqual(['of b', 'of b']);
+  });
+
+  it('replaces what it has seen, though the clock of that replica is an hour ahead, and does not follow it', () => {
+    const ahead = new MergeState(
+      { title: register<string>() },
+      { id: 'z', random, clock: new VirtualClock(0, clock.wall() + 3_600_000) },
+    );
+    const [a, b] = replicas({ title: register<string>() });
+    ahead.data.title.set('tomorrow');
+    a!.merge(ahead.encode());
+    a!.data.title.set('today');
+    ahead.merge(a!.encode());
+    expect(ahead.data.title.get()).toBe('today');
+    clock.advance(1);
+    b!.data.title.set('now');
+    b!.merge(a!.encode());
+    expect(b!.data.title.get()).toBe('now');
+  });
+
+  it('returns copies of what it was given', () => {
+    const [a] = replicas({ title: register<{ words: string[] }>() });
+    const value = { words: ['one'] };
+    a!.data.title.set(value);
+    value.words.push('two');
+    a!.data.title.get()!.words.push('three');
+    expect(a!.data.title.get()).toEqual({ words: ['one'] });
+  });
+});
+
+describe('a merged multi-value register', () => {
+  it('has both of two writes at once, in one order everywhere, until the next one', () => {
+    const [a, b, c] = replicas({ draft: multiRegister<string>() });
+    a!.data.draft.set('old');
+    exchange([a!, b!, c!]);
+    b!.data.draft.set('of b');
+    a!.data.draft.set('of a');
+    exchange([a!, b!, c!]);
+    for (const { data } of [a!, b!, c!]) expect(data.draft.get()).toEqual(['of a', 'of b']);
+    c!.data.draft.set('both');
+    exchange([a!, b!, c!]);
+    expect(a!.data.draft.get()).toEqual(['both']);
+  });
+});
+
+describe('a merged document', () => {
+  /** Updates that are words, sorted. */
+  const words = (updates: readonly Uint8Array[]): Uint8Array => {
+    const all = updates.flatMap((update) => new TextDecoder().decode(update).split(' '));
+    return new TextEncoder().encode(sorted(new Set(all)).join(' '));
+  };
+  const textOf = (update: Uint8Array | undefined): string => new TextDecoder().decode(update);
+
+  it('has the updates that two replicas made at once', () => {
+    const [a, b] = replicas({ text: document(words) });
+    expect(a!.data.text.get()).toBeUndefined();
+    a!.data.text.update(new TextEncoder().encode('one'));
+    b!.data.text.update(new TextEncoder().encode('two'));
+    exchange([a!, b!]);
+    expect([a!, b!].map(({ data }) => textOf(data.text.get()))).toEqual(['one two', 'one two']);
+  });
+
+  it('puts its updates together now and then, so that it does not grow with each of them', () => {
+    const [a] = replicas({ text: document(words) });
+    for (let i = 0; i < 100; i++) a!.data.text.update(new TextEncoder().encode(String(i)));
+    expect(a!.store.size).toBeLessThanOrEqual(16);
+    expect(textOf(a!.data.text.get()).split(' ')).toHaveLength(100);
+  });
+
+  it('may grow beyond the bytes of a value, and still takes updates', () => {
+    const a = new MergeState({ text: document(words) }, { id: 'a', random, clock, maxValueBytes: 1000 });
+    for (let i = 0; i < 200; i++) a.data.text.update(new TextEncoder().encode(`word${i}`.padEnd(90, 'x')));
+    expect(textOf(a.data.text.get()).split(' ')).toHaveLength(200);
+    expect(a.store.size).toBeLessThan(50); // for 18 kB
+  });
+});
+
+describe('a merged state', () => {
+  it('writes under another name in each run, so that a copy or a backup never reuses a write', () => {
+    const [a, b] = replicas({ tags: set() });
+    a!.data.tags.add('before');
+    const backup = a!.encode();
+    a!.data.tags.add('lost');
+    b!.merge(a!.encode());
+    const [restored] = replicas({ tags: set() }, ['a']);
+    restored!.merge(backup);
+    restored!.data.tags.add('new');
+    b!.merge(restored!.encode());
+    expect(sorted(b!.data.tags)).toEqual(['before', 'lost', 'new']);
+    expect(restored!.actor).not.toBe(a!.actor);
+  });
+
+  it('ends up equal even if two replicas do use one name', () => {
+    const clones = [1, 2].map(
+      () => new MergeState({ title: register<string>(), tags: set() }, { id: 'a', random: () => 0.5, clock }),
+    );
+    const [a, b] = clones;
+    a!.data.title.set('one');
+    b!.data.tags.add('two');
+    exchange(clones);
+    expect(a!.encode()).toEqual(b!.encode());
+  });
+
+  it('keeps the values of programs that have more of them', () => {
+    const [newer] = replicas({ tags: set(), more: register<number>() });
+    const [older] = replicas({ tags: set() }, ['b']);
+    newer!.data.more.set(5);
+    older!.merge(newer!.encode());
+    const [another] = replicas({ more: register<number>() }, ['d']);
+    another!.merge(older!.encode());
+    expect(another!.data.more.get()).toBe(5);
+  });
+
+  it('shows nothing where a program of another kind wrote', () => {
+    const [a] = replicas({ value: set() });
+    a!.data.value.add('x');
+    const [b] = replicas({ value: map(counter()) }, ['b']);
+    b!.merge(a!.encode());
+    expect(b!.data.value.get('x').value).toBe(0);
+    expect(b!.data.value.keys()).toEqual([]);
+    b!.data.value.get('x').add(1);
+    expect(b!.data.value.get('x').value).toBe(1);
+  });
+
+  it('says what is wrong with a shape or an id', () => {
+    expect(() => new MergeState({ tags: set as never }, { id: 'a' })).toThrow('shape.tags is');
+    expect(() => new MergeState({}, { id: 'a'.repeat(120) })).toThrow('at most 119 characters');
+  });
+});

@@ -1,0 +1,44 @@
+import { describe, expect, it } from 'vitest';
+import { createFastPaxos, parseFastPaxosMessage, parsePaxosMessage } from '../../../../src/entries/paxos/core.js';
+import { ballot, ScriptedNode, value } from '../single-decree/script.js';
+
+const members = ['a', 'b', 'c', 'd', 'e'];
+
+/** A node that has sent its value, and has accepted it itself. */
+function proposed(): ScriptedNode {
+  const node = new ScriptedNode({ members, create: createFastPaxos });
+  node.propose(1);
+  node.stored();
+  return node;
+}
+
+describe('a proposer of Fast Paxos', () => {
+  it('sends its value to all at once, when it has accepted it durably', () => {
+    const message = { type: 'accept', ballot: null, value: value(1) };
+    expect(proposed().sent()).toEqual(members.slice(1).map((to) => ({ to, message, after: 1 })));
+  });
+
+  it('has it chosen by four of five, not by a majority', () => {
+    const node = proposed();
+    for (const from of ['b', 'c']) node.receive(from, { type: 'accepted', ballot: null });
+    expect(node.outputs).toEqual([]);
+    node.receive('d', { type: 'accepted', ballot: null });
+    expect(node.outputs).toEqual([{ output: { type: 'chosen', value: value(1) }, after: 0 }]);
+  });
+
+  it('goes on with a ballot when it meets with another one, and never proposes in the fast round again', () => {
+    const node = proposed();
+    node.sent();
+    node.receive('b', { type: 'refused', ballot: null, promised: null });
+    node.wake();
+    expect(node.sent('prepare', 'b')).toMatchObject([{ message: { ballot: ballot(1, 'a') } }]);
+    const restarted = new ScriptedNode({ members, create: createFastPaxos, records: proposed().records });
+    restarted.propose(2);
+    expect(restarted.sent('accept')).toEqual([]);
+  });
+});
+
+it('messages of the fast round are none of plain Paxos', () => {
+  const message = { type: 'accept', ballot: null, value: value(1) };
+  expect([parseFastPaxosMessage(message), parsePaxosMessage(message)]).toEqual([message, undefined]);
+});

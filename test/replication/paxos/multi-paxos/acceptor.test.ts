@@ -1,0 +1,130 @@
+import { describe, expect, it } from 'vitest';
+import type {
+  Ballot,
+  LogEntry,
+  MultiPaxosMessage,
+  MultiPaxosOptions,
+  MultiPaxosRecord,
+} from '../../../../src/entries/paxos/core.js';
+import { founding, Member, told } from './script.js';
+
+const ballot = (round: number, proposer: string): Ballot => ({ round, proposer });
+const first = ballot(1, 'b');
+/** An entry that counts for 500 bytes. */
+const entry = (index: number): LogEntry => {
+  return { type: 'command', index, ballot: first, data: new Uint8Array(500 - 64) };
+};
+const accept = (...indexes: number[]): MultiPaxosMessage => {
+  return { type: 'accept', ballot: first, entries: indexes.map(entry), chosenIndex: 0, round: 0 };
+};
+const heartbeat = (chosenIndex = 0, of = first): MultiPaxosMessage => {
+  return { type: 'accept', ballot: of, entries: [], chosenIndex, round: 1 };
+};
+const prepare = (of: Ballot, from = 1): MultiPaxosMessage => ({ type: 'prepare', ballot: of, from });
+const member = (options: Partial<MultiPaxosOptions> = {}): Member => new Member(founding(), options);
+const votesOf = ({ records }: Member): number[] =>
+  records.flatMap((record) => (record.type === 'vote' ? [record.entry.index] : []));
+
+describe('an acceptor of Multi-Paxos says', () => {
+  it('that it has promised when that write is durable, and not an earlier one', () => {
+    const asked = member()
+      .hears('b', prepare(first))
+      .hears('c', prepare(ballot(2, 'c')));
+    const { messages } = asked.stores(1).hears('c', prepare(ballot(2, 'c')));
+    expect(messages).toMatchObject([{ message: { type: 'promised' }, after: 2 }]);
+  });
+
+  it('at a heartbeat no more than what is durable, in whatever order it came', () => {
+    const oneTurn = member().hears('b', accept(3), accept(1, 2));
+    const twoTurns = member().hears('b', accept(3)).hears('b', accept(1, 2));
+    for (const asked of [oneTurn, twoTurns]) {
+      const { messages } = asked.hears('b', heartbeat());
+      expect(messages).toMatchObject([{ message: { type: 'accepted', acceptedIndex: 0 } }]);
+    }
+  });
+
+  it('that it knows other members once that is durable', () => {
+    const voters = ['a', 'b'].map((id) => ({ id, address: null }));
+    const change: LogEntry = { type: 'membership', index: 1, ballot: first, data: { voters, learners: [] } };
+    const asked = member().hears('b', { type: 'accept', ballot: first, entries: [change], chosenIndex: 0, round: 0 });
+    const { messages, state, records } = asked.stores().hears('b', heartbeat(1));
+    expect(records.at(-1)).toMatchObject({ type: 'ballots', chosenIndex: 1 });
+    expect(messages).toMatchObject([{ message: { type: 'accepted' }, after: state.writeCount }]);
+  });
+});
+
+describe('an acceptor of Multi-Paxos takes', () => {
+  it('no more ahead of its disk than maxOpenBytes, also when that came in one turn', () => {
+    const asked = member({ maxOpenBytes: 1000 }).hears('b', accept(1), accept(2)).hears('b', accept(3));
+    expect(votesOf(asked)).toEqual([1, 2]);
+  });
+
+  it('nothing far behind its log', () => {
+    expect(votesOf(member().hears('b', accept(70_000)))).toEqual([]);
+  });
+
+  it('nothing again that it knows to be chosen', () => {
+    const asked = member().hears('b', accept(1)).hears('b', heartbeat(1));
+    const entries = [entry(1), entry(2)];
+    asked.hears('c', { type: 'accept', ballot: ballot(2, 'c'), entries, chosenIndex: 1, round: 0 });
+    expect(votesOf(asked)).toEqual([1, 2]);
+  });
+});
+
+describe('an acceptor of Multi-Paxos tells a candidate', () => {
+  const second = ballot(2, 'c');
+
+  it('its votes in pieces of maxAcceptBytes', () => {
+    const asked = member({ maxAcceptBytes: 1000 }).hears('b', accept(1, 2, 3));
+    const { messages } = asked.at(asked.state.timers.election - 1).hears('c', prepare(second));
+    expect(messages).toMatchObject([
+      { message: { votes: [{ entry: { index: 1 } }, { entry: { index: 2 } }], next: 3 } },
+    ]);
+  });
+
+  it('of its checkpoint, when the log does not reach back far enough', () => {
+    const asked = member().hears('b', accept(1, 2)).hears('b', heartbeat(2)).stores();
+    asked.does({ type: 'compacted', index: 2, firstIndex: 2 }).at(asked.state.timers.election - 1);
+    expect(asked.hears('c', prepare(second)).messages).toMatchObject([
+      { message: { type: 'truncated', ballot: second, snapshotIndex: 2 } },
+    ]);
+  });
+
+  it('nothing that was read for it, when another one has asked since', () => {
+    const asked = member({ logMemoryBytes: 0 }).hears('b', accept(1)).stores().hears('b', heartbeat(1));
+    asked.at(asked.state.timers.election - 1).hears('c', prepare(second));
+    expect(asked.outputs.map(({ output }) => output.type)).toContain('readLog');
+    asked.hears('b', prepare(ballot(3, 'b'), 2));
+    expect(asked.does({ type: 'logRead', reader: '', entries: [entry(1)] }).messages).toEqual([]);
+  });
+});
+
+describe('a follower of Multi-Paxos', () => {
+  it('writes at a heartbeat what is chosen, so that it knows that after a restart', () => {
+    const { records } = member().hears('b', accept(1)).stores().hears('b', heartbeat(1));
+    expect(records.at(-1)).toMatchObject({ type: 'ballots', chosenIndex: 1 });
+  });
+
+  it('asks again for a read when the leader is there and has not answered', () => {
+    const asked = member({ heartbeatIntervalMs: 50 }).hears('b', heartbeat()).does({ type: 'read', id: 1 });
+    const { messages } = asked.at(50).hears('b', heartbeat());
+    expect(messages.filter(({ message }) => message.type === 'readIndex')).toHaveLength(1);
+  });
+
+  it('applies one piece of its journal after the other', () => {
+    const votes = [1, 2, 3].map((number): MultiPaxosRecord => {
+      return { type: 'vote', number, ballot: first, entry: entry(number), chosenIndex: number - 1 };
+    });
+    const asked = new Member([...founding(), ...votes], { logMemoryBytes: 0, maxApplyBytes: 1 });
+    const read = told(asked, 'readLog');
+    asked.does({ type: 'logRead', reader: 'a', entries: [entry(1)] });
+    expect([...read, ...told(asked, 'readLog')]).toMatchObject([{ from: 1 }, { from: 2 }]);
+  });
+});
+
+it('a member of Multi-Paxos gives up to lead when it promises another one to follow', () => {
+  const candidate = member()
+    .campaign()
+    .hears('b', prepare(ballot(2, 'b')));
+  expect(candidate.state.role).toBe('follower');
+});

@@ -1,0 +1,106 @@
+import { describe, expect, it } from 'vitest';
+import type {
+  Ballot,
+  LogEntry,
+  MultiPaxosMessage,
+  MultiPaxosRecord,
+  Vote,
+} from '../../../../src/entries/paxos/core.js';
+import { founding, leaderOf, Member } from './script.js';
+
+const first: Ballot = { round: 1, proposer: 'a' };
+const old: Ballot = { round: 1, proposer: 'Z' };
+const vote = (index: number): Vote => {
+  return { ballot: old, entry: { type: 'command', index, ballot: old, data: Uint8Array.of(index) } };
+};
+const promised = (from: number, next: number | null, ...votes: readonly Vote[]): MultiPaxosMessage => {
+  return { type: 'promised', ballot: first, from, votes, next };
+};
+const types = ({ messages }: Member): string[] => messages.map(({ message }) => message.type);
+
+describe('a member of Multi-Paxos does not want to lead', () => {
+  it('while its disk hangs', () => {
+    const entries: LogEntry[] = [vote(1).entry];
+    const member = new Member(founding(), { stalledWriteMs: 500 });
+    member.hears('b', { type: 'accept', ballot: { round: 1, proposer: 'b' }, entries, chosenIndex: 0, round: 0 });
+    expect(types(member.campaign())).toEqual([]);
+  });
+
+  it('while a checkpoint is on its way', () => {
+    const ballot: Ballot = { round: 1, proposer: 'b' };
+    const member = new Member().hears('b', { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 1 });
+    member.hears('b', { type: 'truncated', ballot, snapshotIndex: 9 });
+    expect(types(member.campaign())).toEqual([]);
+  });
+
+  it('before it takes part', () => {
+    expect(types(new Member(founding(false)).campaign())).not.toContain('prepare');
+  });
+
+  it('when it lacks more than it can hold in memory', () => {
+    const member = new Member().campaign().stores();
+    expect(member.hears('b', promised(1, null, vote(2_000_000))).state.role).toBe('follower');
+  });
+});
+
+describe('a candidate of Multi-Paxos that is told votes in pieces', () => {
+  it('asks for the next piece at once, and waits an election timeout for it', () => {
+    const member = new Member().campaign().stores();
+    const { election } = member.state.timers;
+    member.at(election - 1).hears('b', promised(1, 2, vote(1)));
+    expect(member.messages).toMatchObject([{ to: 'b', message: { type: 'prepare', from: 2 } }]);
+    expect(member.state.timers.election).toBeGreaterThan(election);
+  });
+
+  it('does not lead when one is missing', () => {
+    const member = new Member().campaign().stores();
+    member.hears('b', promised(1, 2, vote(1))).hears('b', promised(3, null, vote(3)));
+    expect(member.state.role).toBe('candidate');
+  });
+});
+
+describe('a new leader of Multi-Paxos', () => {
+  it('proposes nothing behind a change of members that it found', () => {
+    const voters = ['a', 'b'].map((id) => ({ id, address: null }));
+    const change: LogEntry = { type: 'membership', index: 1, ballot: old, data: { voters, learners: [] } };
+    const member = new Member().campaign().stores();
+    member.hears('b', promised(1, null, { ballot: old, entry: change }, vote(2)));
+    expect(member.state.log.entries.map((entry) => entry?.type)).toEqual(['membership']);
+  });
+
+  it('has promised its own ballot, and accepts nothing below', () => {
+    const member = new Member([...founding(), { type: 'ballots', promised: null, begun: first, chosenIndex: 0 }]);
+    const ballot: Ballot = { round: 2, proposer: 'a' };
+    member.campaign().stores().hears('b', { type: 'promised', ballot, from: 1, votes: [], next: null });
+    const lower: Ballot = { round: 1, proposer: 'b' };
+    member.hears('b', { type: 'accept', ballot: lower, entries: [vote(1).entry], chosenIndex: 0, round: 0 });
+    expect(types(member)).toContain('refused');
+    expect(member.state.role).toBe('leader');
+  });
+
+  it('that is alone writes which ballot it has begun', () => {
+    const voters = [{ id: 'a', address: null }];
+    const alone: MultiPaxosRecord[] = [
+      { type: 'founding', membership: { voters, learners: [] }, identity: 'mine', admitted: true },
+      { type: 'introduced' },
+    ];
+    expect(new Member(alone).campaign().records.at(-1)).toMatchObject({ type: 'ballots', begun: first });
+  });
+
+  it('proposes once what waited, however often it begins another ballot', () => {
+    const member = leaderOf();
+    member
+      .at(member.state.timers.heartbeat)
+      .hears('b', { type: 'accepted', ballot: first, acceptedIndex: 0, round: 1 });
+    member.does({ type: 'changeMembers', id: 1, change: { type: 'remove', member: 'c' } });
+    member.does({ type: 'propose', id: 2, payloads: [Uint8Array.of(7)] }).stores();
+    member.hears('b', { type: 'accepted', ballot: first, acceptedIndex: 1, round: 0 });
+    for (const round of [2, 3]) {
+      const ballot: Ballot = { round, proposer: 'a' };
+      member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
+      member.hears('b', { type: 'refused', ballot, promised: { round, proposer: 'b' } });
+    }
+    const { entries } = member.state.log;
+    expect(entries.map((entry) => entry?.type)).toEqual(['membership', 'command']);
+  });
+});

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { exploreMachines } from '../../../../src/entries/testing.js';
+import { budget } from '../../../budget.js';
+import { multiPaxos, type MultiPaxosModelOptions } from '../../../models/multi-paxos.js';
+
+const cases: [string, MultiPaxosModelOptions][] = [
+  ['two ballots, two proposals', { ballots: 2, proposals: 2, network: { maxInFlight: budget(2, 3), lossy: true } }],
+  [
+    'a loss, a repetition and a crash',
+    { ballots: 2, crashes: 1, network: { maxInFlight: budget(2, 3), lossy: 1, duplicating: 1 } },
+  ],
+  ['three ballots, two proposals', { ballots: 3, proposals: 2, network: { maxInFlight: 2, lossy: true } }],
+];
+it.each(cases.slice(0, budget(2, 3)))(
+  'Multi-Paxos chooses one value for each place, in every order of events: %s',
+  (_, options) => {
+    const result = exploreMachines(multiPaxos(options));
+    expect(result).toMatchObject({ complete: true, violation: null });
+    for (const { name, outcome } of result.properties) expect([name, outcome]).toEqual([name, 'holds']);
+  },
+);

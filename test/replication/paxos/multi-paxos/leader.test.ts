@@ -1,0 +1,161 @@
+import { describe, expect, it } from 'vitest';
+import type { Ballot, MultiPaxosCommand, MultiPaxosMessage } from '../../../../src/entries/paxos/core.js';
+import { leaderOf, told, type Member } from './script.js';
+
+const first: Ballot = { round: 1, proposer: 'a' };
+const accepted = (acceptedIndex: number, round = 0, ballot = first): MultiPaxosMessage => {
+  return { type: 'accepted', ballot, acceptedIndex, round };
+};
+/** A proposal that counts for so many bytes. */
+const propose = (id: number, bytes = 100): MultiPaxosCommand => {
+  return { type: 'propose', id, payloads: [new Uint8Array(bytes - 64)] };
+};
+const remove = (id: number, member: string): MultiPaxosCommand => {
+  return { type: 'changeMembers', id, change: { type: 'remove', member } };
+};
+/** The next heartbeat, and what \`b\` answers. */
+const beat = (member: Member, acceptedIndex: number, ballot = first): Member => {
+  member.at(member.state.timers.heartbeat);
+  return member.hears('b', accepted(acceptedIndex, member.state.round, ballot));
+};
+/** Another member leads. */
+const depose = (member: Member): Member => {
+  return member.hears('b', {
+    type: 'accept',
+    ballot: { round: 9, proposer: 'b' },
+    entries: [],
+    chosenIndex: 0,
+    round: 1,
+  });
+};
+
+describe('a leader of Multi-Paxos that is deposed', () => {
+  it('refuses reads, and a change of members that has not begun', () => {
+    const member = leaderOf().does({ type: 'read', id: 1 }).does(remove(2, 'c'));
+    expect(told(depose(member), 'refused').map(({ id }) => id)).toEqual([1, 2]);
+  });
+
+  it('cannot tell what becomes of a change that it has proposed, and refuses what waited for that', () => {
+    const member = beat(leaderOf(), 0).does(remove(1, 'c')).does(propose(2));
+    depose(member);
+    expect(told(member, 'lost').map(({ id }) => id)).toEqual([1]);
+    expect(told(member, 'refused').map(({ id }) => id)).toEqual([2]);
+  });
+
+  it('has neither a lease nor anything open', () => {
+    const member = beat(leaderOf({ leaseReads: true }), 0).does(propose(1));
+    expect(member.state.leaseUntil).toBeGreaterThan(0);
+    member.at(member.state.timers.heartbeat);
+    expect(depose(member).state).toMatchObject({ leaseUntil: -Infinity, rounds: [], openBytes: 0 });
+  });
+});
+
+describe('a leader of Multi-Paxos that changes the members', () => {
+  it('makes one change at a time', () => {
+    const member = leaderOf().does(remove(1, 'c')).does(remove(2, 'b'));
+    expect(told(member, 'refused')).toMatchObject([{ id: 2, reason: 'changing' }]);
+  });
+
+  it('says that a change which is given up may be made all the same', () => {
+    const member = leaderOf().does(remove(1, 'c')).does({ type: 'cancelChange', id: 1 });
+    expect(told(member, 'lost')).toEqual([{ type: 'lost', id: 1 }]);
+  });
+
+  it('has a new voter catch up before it votes', () => {
+    const member = beat(leaderOf(), 0);
+    const change = { type: 'add', member: { id: 'd', address: null }, as: 'voter' } as const;
+    member.does({ type: 'changeMembers', id: 1, change }).stores().hears('b', accepted(1));
+    const ballot: Ballot = { round: 2, proposer: 'a' };
+    member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null });
+    const steps = (): number => member.records.filter((one) => one.type === 'vote').length;
+    beat(beat(member, 1, ballot), 1, ballot);
+    expect(steps()).toBe(1);
+    member.hears('d', accepted(1, member.state.round, ballot));
+    expect(steps()).toBe(2);
+  });
+
+  it('has nothing open once a change is made', () => {
+    const member = beat(leaderOf(), 0).does(remove(1, 'c')).stores().hears('b', accepted(1));
+    const ballot: Ballot = { round: 2, proposer: 'a' };
+    member.stores().hears('b', { type: 'promised', ballot, from: 2, votes: [], next: null }).stores();
+    expect(member.state).toMatchObject({ role: 'leader', openBytes: 0 });
+  });
+});
+
+describe('what a leader of Multi-Paxos has open', () => {
+  const refused = (member: Member): unknown[] => told(member, 'refused').map(({ reason }) => reason);
+
+  it('may be as much as maxOpenBytes', () => {
+    const member = leaderOf({ maxOpenBytes: 1000 }).does(propose(1, 500)).does(propose(2, 500));
+    expect(refused(member)).toEqual([]);
+    expect(refused(member.does(propose(3)))).toEqual(['overloaded']);
+  });
+
+  it('may be one proposal that is larger', () => {
+    const member = leaderOf({ maxOpenBytes: 1000 }).does(propose(1, 5000));
+    expect(refused(member)).toEqual([]);
+    expect(refused(member.does(propose(2)))).toEqual(['overloaded']);
+  });
+});
+
+describe('a leader of Multi-Paxos that is answered', () => {
+  const peer = ({ state }: Member) => state.peers.find(({ id }) => id === 'b');
+
+  it('takes nothing for chosen that it has not proposed', () => {
+    const member = leaderOf().does(propose(1)).stores().hears('b', accepted(9)).hears('c', accepted(9));
+    expect(member.state.chosenIndex).toBe(1);
+  });
+
+  it('forgets nothing because of an answer that comes late', () => {
+    const member = leaderOf().does(propose(1)).does(propose(2));
+    member.hears('b', accepted(2, 2)).hears('b', accepted(1, 1)).hears('b', accepted(1));
+    expect(peer(member)).toMatchObject({ acceptedIndex: 2, round: 2 });
+  });
+
+  it('tells a member once what is chosen', () => {
+    const member = beat(leaderOf(), 0).does(propose(1)).stores().hears('b', accepted(1));
+    expect(member.messages).toMatchObject([{ to: 'b', message: { chosenIndex: 1 } }]);
+    expect(member.does({ type: 'applied', index: 1 }).messages).toEqual([]);
+  });
+});
+
+describe('a leader of Multi-Paxos whose log is on its disk only', () => {
+  /** `c` lacks the only entry. */
+  const behind = (): Member => {
+    return beat(leaderOf({ logMemoryBytes: 0 }), 0)
+      .does(propose(1))
+      .stores()
+      .hears('b', accepted(1));
+  };
+  /** What is read for it at the next two heartbeats. */
+  const read = (member: Member): unknown[] => {
+    return [1, 2].flatMap(() => told(member.at(member.state.timers.heartbeat), 'readLog'));
+  };
+
+  it('reads for a member that is behind once at a time', () => {
+    expect(read(behind())).toMatchObject([{ reader: 'c', from: 1 }]);
+  });
+
+  it('reads again when what it sent is lost', () => {
+    const member = behind();
+    read(member);
+    const entry = { type: 'command', index: 1, ballot: first, data: new Uint8Array(36) } as const;
+    member.does({ type: 'logRead', reader: 'c', entries: [entry] });
+    expect(member.messages).toMatchObject([{ to: 'c', message: { entries: [{ index: 1 }] } }]);
+    expect(read(member)).toMatchObject([{ reader: 'c', from: 1 }]);
+  });
+});
+
+it('a member that is far behind gets a few messages at a time, so that it catches up with a busy leader', () => {
+  const member = beat(leaderOf({ maxAcceptBytes: 1 }), 0);
+  for (let index = 1; index <= 20; index++) member.does(propose(index)).stores().hears('b', accepted(index));
+  const toC = (): unknown[] => {
+    return member.messages.flatMap(({ to, message }) =>
+      to === 'c' && message.type === 'accept' ? message.entries.map(({ index }) => index) : [],
+    );
+  };
+  member.hears('c', accepted(0, 1));
+  expect(toC()).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+  member.hears('c', accepted(3));
+  expect(toC()).toEqual([9, 10, 11]);
+});

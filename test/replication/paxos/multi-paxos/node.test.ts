@@ -1,0 +1,402 @@
+import { describe, expect, it } from 'vitest';
+import type { NodeId, Transport } from '../../../../src/entries/core.js';
+import { openRequests } from '../../../../src/entries/host.js';
+import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../../src/entries/paxos.js';
+import { choose, flexible } from '../../../../src/entries/quorum.js';
+import { snapshotHeader } from '../../../../src/replication/paxos/multi-paxos/record-codec.js';
+import { line, many, startLogCluster, write, type LogCluster, type MemberOptions } from '../../log/log-cluster.js';
+
+type Options = MultiPaxosNodeOptions<string>;
+type Cluster = LogCluster<MultiPaxosNode<string>, Options>;
+
+function startCluster(options: MemberOptions<Options> & { readonly ids?: readonly NodeId[] } = {}): Promise<Cluster> {
+  return startLogCluster<MultiPaxosNode<string>, Options>((all) => MultiPaxosNode.open(all), options);
+}
+
+const member = (id: string, address: string | null = null) => ({ id, address });
+const members = (...ids: string[]) => ids.map((id) => member(id));
+/** A node that is to join: a blank journal, and nobody whom it knows. */
+const JOINING = { members: {} };
+
+describe('a node of Multi-Paxos', () => {
+  it('applies what was proposed on all members, and answers with the result', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    expect(await cluster.settled(leader.node.propose(line('one')))).toBe('1: one');
+    const both = [leader.node.propose(line('two')), leader.node.propose(line('three'))];
+    expect(await cluster.settled(Promise.all(both))).toEqual(['2: two', '3: three']);
+    await cluster.run(20);
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['one', 'two', 'three']);
+    expect(leader.notebook.batches).toContainEqual(['two', 'three']); // of one turn, in one batch
+  });
+
+  it('that does not lead refuses proposals, and says who does', async () => {
+    const cluster = await startCluster();
+    const { id } = await cluster.leader();
+    const { node } = cluster.get(cluster.others(id)[0]!);
+    expect(await cluster.failure(node.propose(line('x')))).toMatchObject({ code: 'not-leader', leader: id });
+  });
+
+  it('whose disk is slower than those of the others has little waiting there, and all in the end', async () => {
+    const cluster = await startCluster({ maxOpenBytes: 20_000, maxAcceptBytes: 5000 });
+    const leader = await cluster.leader();
+    const { journal, notebook } = cluster.get(cluster.others(leader.id)[0]!);
+    let disk = Promise.resolve();
+    let waiting = 0;
+    let most = 0;
+    journal.beforeAppend = () => {
+      const bytes = journal.appended.at(-1)!.reduce((sum, { data }) => sum + data.length, 0);
+      waiting += bytes;
+      most = Math.max(most, waiting);
+      const write = (): Promise<void> => new Promise((resolve) => void cluster.clock.after(bytes / 200, resolve));
+      disk = disk.then(write).then(() => void (waiting -= bytes));
+      return disk;
+    };
+    const proposals = many(300).map(async (text, i) => {
+      await new Promise<void>((resolve) => void cluster.clock.after(i, resolve));
+      return leader.node.propose(line(text.padEnd(1000)));
+    });
+    await cluster.settled(Promise.all(proposals));
+    expect(most).toBeGreaterThan(10_000);
+    expect(most).toBeLessThan(30_000);
+    await cluster.until('the slow one has all', () => notebook.lines.length === 300);
+  });
+
+  it('shows everything that was acknowledged once a read is confirmed, whoever is asked', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'seen');
+    for (const { node, notebook } of cluster.running.values()) {
+      await cluster.settled(node.read());
+      expect(notebook.lines).toEqual(['seen']);
+    }
+  });
+
+  it('confirms a read only when its state machine shows what was chosen before', async () => {
+    const cluster = await startCluster();
+    const { node, notebook } = await cluster.leader();
+    let release = (): void => {};
+    notebook.beforeApply = () => new Promise((resolve) => (release = resolve));
+    const proposal = node.propose(line('slow'));
+    await cluster.run(10);
+    let done = false;
+    const read = node.read().then(() => (done = true));
+    await cluster.run(50);
+    expect(done).toBe(false);
+    release();
+    await cluster.settled(Promise.all([proposal, read]));
+    expect(notebook.lines).toEqual(['slow']);
+  });
+
+  it('goes on where it was after all have stopped', async () => {
+    const cluster = await startCluster();
+    await write(cluster, await cluster.leader(), ...many(5));
+    for (const id of ['a', 'b', 'c']) await cluster.stop(id);
+    for (const id of ['a', 'b', 'c']) await cluster.start(id);
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'after');
+    expect(leader.notebook.lines).toEqual([...many(5), 'after']);
+  });
+
+  it('loses nothing that was acknowledged when the leader goes', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, ...many(5));
+    await cluster.stop(leader.id);
+    const next = await cluster.leader();
+    await write(cluster, next, 'after');
+    expect(next.notebook.lines).toEqual([...many(5), 'after']);
+  });
+
+  it('that is cut off while it leads does not know what becomes of a proposal, and gives way', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'before');
+    cluster.isolate(leader.id);
+    const proposal = leader.node.propose(line('lost'));
+    const next = await cluster.leader([leader.id]);
+    await write(cluster, next, 'instead');
+    cluster.rejoin(leader.id);
+    expect(await cluster.failure(proposal)).toMatchObject({ code: 'replaced', outcome: 'failed' });
+    await cluster.run(200);
+    expect(leader.notebook.lines).toEqual(['before', 'instead']);
+  });
+
+  it('that lost its journal is told so, and takes part no more', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'one');
+    const gone = cluster.others(leader.id)[0]!;
+    await cluster.stop(gone);
+    cluster.wipe(gone);
+    const { node } = await cluster.start(gone);
+    const failure = new Promise((resolve) => node.on('failed', resolve));
+    expect(await cluster.settled(failure)).toMatchObject({ code: 'journal-lost' });
+  });
+
+  it('that has failed says so in its status, and claims no leadership', async () => {
+    const cluster = await startCluster({ ids: ['a'] });
+    const { node, notebook } = await cluster.leader();
+    expect(node.status().failed).toBeNull();
+    node.on('failed', () => {});
+    notebook.apply = () => Promise.reject(new Error('torn page'));
+    await cluster.failure(node.propose(line('x')));
+    expect(node.status()).toMatchObject({ failed: { code: 'node-failed' }, role: 'follower', leader: null, peers: [] });
+  });
+
+  it('of a new cluster need not wait for all others', async () => {
+    const cluster = await startCluster({ ids: [], newCluster: true });
+    const founders = { members: { a: null, b: null, c: null } };
+    await cluster.start('a', founders);
+    await cluster.start('b', founders);
+    await write(cluster, await cluster.leader(), 'two are enough');
+  });
+
+  it('refuses quorums that do not meet, be they plain data, and those of others than the voters', async () => {
+    const one = { phase1: choose(1, 'a', 'b', 'c'), phase2: choose(1, 'a', 'b', 'c') };
+    await expect(startCluster({ quorums: () => one })).rejects.toMatchObject({ code: 'quorums-disjoint' });
+    const strangers = flexible({ phase2: choose(2, 'x', 'y', 'z') });
+    await expect(startCluster({ quorums: () => strangers })).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('refuses a change of members for which there would be no quorums', async () => {
+    const quorums = (voters: readonly NodeId[]) => {
+      if (voters.length < 3) throw new Error('three at least');
+      return flexible({ phase2: choose(2, ...voters) });
+    };
+    const cluster = await startCluster({ quorums });
+    const { node } = await cluster.leader();
+    const change = node.changeMembers({ type: 'remove', member: 'a' });
+    expect(await cluster.failure(change)).toMatchObject({ code: 'invalid-change', outcome: 'failed' });
+  });
+
+  it('refuses what does not fit into a message', async () => {
+    const cluster = await startCluster({ maxOpenBytes: 1000 });
+    const { node } = await cluster.leader();
+    expect(await cluster.failure(node.propose(new Uint8Array(1001)))).toMatchObject({ code: 'too-large' });
+  });
+
+  it('refuses proposals beyond its limit, and takes others once those are done', async () => {
+    const cluster = await startCluster({ maxOpenBytes: 1000 });
+    const leader = await cluster.leader();
+    const first = leader.node.propose(new Uint8Array(800));
+    await Promise.resolve();
+    expect(await cluster.failure(leader.node.propose(new Uint8Array(800)))).toMatchObject({
+      code: 'overloaded',
+      outcome: 'failed',
+    });
+    await cluster.settled(first);
+    await cluster.run(20);
+    await cluster.settled(leader.node.propose(new Uint8Array(800)));
+  });
+});
+
+describe('a snapshot', () => {
+  it('is taken when it is time, and the journal drops the votes before it', async () => {
+    const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 2 });
+    const leader = await cluster.leader();
+    await write(cluster, leader, ...many(25));
+    await cluster.run(50);
+    for (const id of ['a', 'b', 'c']) {
+      expect(cluster.get(id).node.status().snapshotIndex).toBeGreaterThanOrEqual(20);
+      expect(cluster.store(id).records.filter(({ index }) => index > 0).length).toBeLessThan(10);
+    }
+  });
+
+  it('leaves no more bytes of commands behind it than are applied between two, however few these are', async () => {
+    const cluster = await startCluster({ snapshotEveryBytes: 1000 });
+    const leader = await cluster.leader();
+    for (const text of many(50)) await write(cluster, leader, text.padEnd(100));
+    const { snapshotIndex, lastIndex } = leader.node.status();
+    expect(lastIndex - snapshotIndex).toBeLessThan(10);
+    const kept = cluster.store(leader.id).records.filter(({ index }) => index > 0).length - (lastIndex - snapshotIndex);
+    expect(kept).toBeGreaterThan(5);
+    expect(kept).toBeLessThan(12);
+    await cluster.stop(leader.id);
+    const again = await cluster.start(leader.id);
+    await cluster.until('it has all', () => again.notebook.lines.length === 50);
+  });
+
+  it('that fails is told, and the node goes on and takes the next when it is time', async () => {
+    const cluster = await startCluster({ snapshotEveryEntries: 10 });
+    const leader = await cluster.leader();
+    const heard: unknown[] = [];
+    leader.node.on('snapshotFailed', (error) => heard.push(error));
+    const broken = new Error('no more paper');
+    const good = leader.notebook.snapshot.bind(leader.notebook);
+    leader.notebook.snapshot = () => {
+      throw broken;
+    };
+    await write(cluster, leader, ...many(15));
+    expect(heard).toEqual([broken]);
+    expect(leader.node.status()).toMatchObject({ failed: null, snapshotFailure: { error: broken } });
+    leader.notebook.snapshot = good;
+    await write(cluster, leader, ...many(10));
+    expect(leader.node.status().snapshotIndex).toBeGreaterThan(0);
+    expect(leader.node.status().snapshotFailure).toBeNull();
+  });
+
+  it('is what a member gets that was away for longer than the log is kept', async () => {
+    const cluster = await startCluster({ snapshotEveryEntries: 10, trailingEntries: 0 });
+    const leader = await cluster.leader();
+    const away = cluster.others(leader.id)[0]!;
+    await cluster.stop(away);
+    await cluster.run(100);
+    await write(cluster, leader, ...many(40));
+    const back = await cluster.start(away);
+    await cluster.until('it has all', () => back.notebook.lines.length === 40);
+    expect(back.notebook.restored).toBeGreaterThan(0);
+    await write(cluster, leader, 'after');
+    await cluster.run(20);
+    expect(back.notebook.lines).toEqual([...many(40), 'after']);
+  });
+
+  it('arrives though the log goes on growing faster than a snapshot travels', async () => {
+    const cluster = await startCluster({ snapshotEveryEntries: 10 });
+    const leader = await cluster.leader();
+    const away = cluster.others(leader.id)[0]!;
+    await cluster.stop(away);
+    await cluster.run(100);
+    await write(cluster, leader, ...many(40).map((line) => line.padEnd(150_000)));
+    const { notebook } = await cluster.start(away);
+    const hasCaughtUp = (): boolean => leader.notebook.lines.length - notebook.lines.length < 10;
+    for (let count = 0; count < 50 && !hasCaughtUp(); count++) await write(cluster, leader, ...many(10));
+    expect(notebook.restored).toBe(1);
+    expect(hasCaughtUp()).toBe(true);
+  });
+
+  it('takes no promise with it that a member gives while it gets the snapshot of another', async () => {
+    const cluster = await startCluster();
+    const { id: first } = await cluster.leader();
+    const [own, second] = cluster.others(first) as [NodeId, NodeId];
+    const { node, notebook } = cluster.get(own);
+    const transports = [first, second].map(async (id) => {
+      await cluster.stop(id);
+      return cluster.network.transport(id);
+    });
+    const [leader, candidate] = (await Promise.all(transports)) as [Transport, Transport];
+    const index = node.status().lastIndex + 10;
+    const membership = { voters: members('a', 'b', 'c'), learners: [] };
+    const header = snapshotHeader.encode({ index, firstIndex: index + 1, voteCount: 0, membership });
+    const data = Uint8Array.of(...header, ...line('["one"]'));
+    let send = (): void => {};
+    const sent = new Promise<void>((resolve) => (send = resolve));
+    const handler = () => sent.then(() => ({ sequence: 1, offset: 0, size: data.length, data }));
+    const requests = openRequests(leader.channel('multi-paxos/checkpoints'), { clock: cluster.timers, handler });
+    const ballot = { round: 50, proposer: first };
+    leader.channel('multi-paxos').send(own, { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 1 });
+    leader.channel('multi-paxos').send(own, { type: 'truncated', ballot, snapshotIndex: index });
+    await cluster.run(150); // it misses the leader
+    const higher = { round: 90, proposer: second };
+    candidate.channel('multi-paxos').send(own, { type: 'prepare', ballot: higher, from: index + 1 });
+    await cluster.run(5);
+    send();
+    await cluster.until('the snapshot', () => notebook.restored > 0);
+    await requests.close();
+    await cluster.stop(own);
+    const again = await cluster.start(own);
+    const answers: unknown[] = [];
+    leader.channel('multi-paxos').listen({ message: (_, message) => answers.push(message) });
+    leader.channel('multi-paxos').send(own, { type: 'accept', ballot, entries: [], chosenIndex: 0, round: 2 });
+    await cluster.run(5);
+    expect(again.notebook.lines).toEqual(['one']);
+    expect(answers).toContainEqual({ type: 'refused', ballot, promised: higher });
+  });
+
+  it('is where a member begins that starts again', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, ...many(5));
+    expect(await cluster.settled(leader.node.snapshot())).toBe(leader.node.status().appliedIndex);
+    await write(cluster, leader, 'after');
+    await cluster.stop(leader.id);
+    const again = await cluster.start(leader.id);
+    expect(again.notebook.lines).toEqual(many(5));
+    await cluster.until('it has all', () => again.notebook.lines.length === 6);
+  });
+});
+
+describe('a change of members', () => {
+  it('makes a blank node a voter that has the whole log', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, ...many(20));
+    const joining = await cluster.start('d', JOINING);
+    await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d'), as: 'voter' }));
+    expect(leader.node.status()).toMatchObject({ members: ['a', 'b', 'c', 'd'], learners: [], changing: false });
+    await cluster.run(20);
+    expect(joining.notebook.lines).toEqual(many(20));
+  });
+
+  it('shows in the status where each member is reached, those included that do not vote', async () => {
+    const cluster = await startCluster({ members: { a: 'host:1', b: 'host:2', c: null } });
+    const leader = await cluster.leader();
+    expect(leader.node.status().addresses).toEqual({ a: 'host:1', b: 'host:2', c: null });
+    await cluster.settled(leader.node.changeMembers({ type: 'add', member: member('d', 'host:4'), as: 'learner' }));
+    await cluster.run(20);
+    const addresses = { a: 'host:1', b: 'host:2', c: null, d: 'host:4' };
+    for (const { node } of cluster.running.values()) expect(node.status().addresses).toEqual(addresses);
+  });
+
+  it('replaces all members by others, whose clients miss nothing', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'before');
+    for (const id of ['d', 'e', 'f']) await cluster.start(id, JOINING);
+    const change = { type: 'set', voters: members('d', 'e', 'f'), learners: [] } as const;
+    await cluster.settled(leader.node.changeMembers(change));
+    for (const id of ['a', 'b', 'c']) await cluster.stop(id);
+    const next = await cluster.leader();
+    expect(['d', 'e', 'f']).toContain(next.id);
+    await write(cluster, next, 'after');
+    await cluster.run(20);
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toEqual(['before', 'after']);
+  });
+
+  it('holds proposals up, and loses none', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    const change = leader.node.changeMembers({ type: 'remove', member: cluster.others(leader.id)[0]! });
+    const proposals = Promise.all(
+      many(50).map(async (text, i) => {
+        await new Promise<void>((resolve) => void cluster.clock.after(i, resolve));
+        return leader.node.propose(line(text));
+      }),
+    );
+    await cluster.settled(Promise.all([change, proposals]));
+    expect(leader.notebook.lines).toHaveLength(50);
+  });
+
+  it('is refused while another one waits, which its signal ends', async () => {
+    const cluster = await startCluster();
+    const { node } = await cluster.leader();
+    const change = { type: 'add', member: member('d'), as: 'voter' } as const; // which is not there
+    const patience = new AbortController();
+    const waiting = node.changeMembers(change, { signal: patience.signal });
+    await cluster.run(100);
+    expect(await cluster.failure(node.changeMembers(change))).toMatchObject({ code: 'change-in-progress' });
+    patience.abort(new Error('enough'));
+    expect(await cluster.failure(waiting)).toEqual(new Error('enough'));
+    await cluster.run(20);
+    await cluster.settled(node.changeMembers({ type: 'remove', member: 'd' }));
+  });
+
+  it('that would leave nobody is refused', async () => {
+    const cluster = await startCluster();
+    const { node } = await cluster.leader();
+    const nobody = { type: 'set', voters: [], learners: members('a') } as const;
+    expect(await cluster.failure(node.changeMembers(nobody))).toMatchObject({ code: 'invalid-change' });
+  });
+
+  it('with which there would be too many, before and after together, is refused, and holds nothing up', async () => {
+    const cluster = await startCluster();
+    const leader = await cluster.leader();
+    const forty = (letter: string) => members(...Array.from({ length: 40 }, (_, i) => `${letter}${i}`));
+    const to = (learners: ReturnType<typeof forty>) => {
+      return leader.node.changeMembers({ type: 'set', voters: members('a', 'b', 'c'), learners });
+    };
+    await cluster.settled(to(forty('x')));
+    expect(await cluster.failure(to(forty('y')))).toMatchObject({ code: 'invalid-change' });
+    await write(cluster, leader, 'after');
+  });
+});

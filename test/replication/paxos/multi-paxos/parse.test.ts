@@ -1,0 +1,167 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
+import type { Accept, MultiPaxosMessage, Promised } from '../../../../src/replication/paxos/multi-paxos/messages.js';
+import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.js';
+import { message } from './any-message.js';
+
+const ballot = { round: 4, proposer: 'b' };
+const older = { round: 2, proposer: 'c' };
+const above = { round: 4, proposer: 'c' };
+const voters = [
+  { id: 'a', address: null },
+  { id: 'b', address: 'host:1' },
+];
+const entries: readonly LogEntry[] = [
+  { type: 'command', index: 6, ballot: older, data: Uint8Array.of(1, 2) },
+  { type: 'noop', index: 7, ballot, data: null },
+  { type: 'membership', index: 8, ballot, data: { voters, learners: [{ id: 'c', address: null }] } },
+];
+const [command, noop, members] = entries as [LogEntry, LogEntry, LogEntry];
+const accept: Accept = { type: 'accept', ballot, entries, chosenIndex: 5, round: 0 };
+const promised: Promised = {
+  type: 'promised',
+  ballot,
+  from: 5,
+  votes: [
+    { ballot: older, entry: command },
+    { ballot, entry: members },
+  ],
+  next: 9,
+};
+
+/** One message of each kind, to be spoiled. */
+const examples: readonly MultiPaxosMessage[] = [
+  { type: 'prepare', ballot, from: 5 },
+  promised,
+  accept,
+  { type: 'accepted', ballot, acceptedIndex: 8, round: 2 },
+  { type: 'refused', ballot: older, promised: ballot },
+  { type: 'truncated', ballot, snapshotIndex: 9 },
+  { type: 'readIndex', ask: 2, incarnation: 7 },
+  { type: 'readIndexReply', ask: 2, incarnation: 7, index: 5 },
+  { type: 'introduction', identity: 'journal' },
+  { type: 'introductionReply', identity: 'journal', known: 'other' },
+];
+
+const texts = ['identity', 'known'];
+const places = ['from', 'ask', 'snapshotIndex', 'next'];
+const fields = examples.flatMap((example) => Object.keys(example).map((field) => ({ example, field })));
+
+/** Values that the field may not have, whatever the rest says. */
+function wrongFor(field: string): readonly unknown[] {
+  const never = [undefined, -1, 1.5, NaN, Infinity, Number.MAX_SAFE_INTEGER + 1, 'x'.repeat(65), '', 1n, {}, [1], true];
+  if (texts.includes(field)) return [...never, null, 0, 5];
+  if (places.includes(field)) return [...never, 0, Number.MAX_SAFE_INTEGER, '1', []];
+  return [...never, null, '1', new Uint8Array(1)];
+}
+
+describe('parseMultiPaxosMessage', () => {
+  it('accepts every message that a node sends, and gives it back as it was', () => {
+    fc.assert(
+      fc.property(message, (sent) => {
+        expect(parseMultiPaxosMessage(structuredClone(sent))).toEqual(sent);
+      }),
+      { numRuns: 1000 },
+    );
+  });
+
+  it.each(examples)('makes $type anew, without fields that it does not know', (example) => {
+    const parsed = parseMultiPaxosMessage({ ...example, extra: 'x', __proto__: { more: 1 } });
+    expect(parsed).toStrictEqual(example);
+    expect(parsed).not.toBe(example);
+  });
+
+  it('strips unknown fields of ballots, entries, votes and members too', () => {
+    const strange = (value: unknown): unknown => {
+      if (Array.isArray(value)) return value.map(strange);
+      if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
+      return { ...Object.fromEntries(Object.entries(value).map(([key, part]) => [key, strange(part)])), extra: 1 };
+    };
+    expect(parseMultiPaxosMessage(strange(accept))).toStrictEqual(accept);
+    expect(parseMultiPaxosMessage(strange(promised))).toStrictEqual(promised);
+  });
+
+  it.each(fields)('drops $example.type whose $field is of another kind or out of range', ({ example, field }) => {
+    for (const value of wrongFor(field)) {
+      const parsed = parseMultiPaxosMessage({ ...example, [field]: value });
+      expect({ value, parsed }).toEqual({ value, parsed: undefined });
+    }
+  });
+
+  it.each(['unknown', 'toString', '__proto__', 'Accept', ''])('drops the unknown type "%s"', (name) => {
+    for (const example of examples) expect(parseMultiPaxosMessage({ ...example, type: name })).toBeUndefined();
+  });
+
+  it.each([undefined, null, 0, 'accept', [], [accept], new Uint8Array(3), () => accept])(
+    'drops %s, which is no message at all',
+    (value) => {
+      expect(parseMultiPaxosMessage(value)).toBeUndefined();
+    },
+  );
+
+  it('never throws, whatever a part of a message is replaced by', () => {
+    const names = ['type', 'ballot', 'entries', 'votes', 'from', 'next', 'promised', 'ask', 'identity'];
+    const value = fc.anything({
+      withBigInt: true,
+      withTypedArray: true,
+      withNullPrototype: true,
+      withSparseArray: true,
+    });
+    fc.assert(
+      fc.property(message, fc.constantFrom(...names), value, (base, field, any) => {
+        const parsed = parseMultiPaxosMessage({ ...base, [field]: any });
+        if (parsed !== undefined) expect(parseMultiPaxosMessage(parsed)).toEqual(parsed);
+      }),
+      { numRuns: 2000 },
+    );
+  });
+});
+
+describe('parseMultiPaxosMessage drops an accept', () => {
+  const cases: readonly [string, readonly unknown[]][] = [
+    ['with a gap between entries', [command, { ...noop, index: 8 }]],
+    ['with the same place twice', [command, { ...noop, index: 6 }]],
+    ['whose entries go backwards', [noop, command]],
+    ['with an entry that was proposed in a higher ballot', [{ ...command, ballot: above }]],
+    ['with an entry that was proposed in no ballot', [{ ...command, ballot: null }]],
+    ['with an entry for place 0', [{ ...command, index: 0 }]],
+    ['with an entry for the last place that a number can name', [{ ...command, index: Number.MAX_SAFE_INTEGER }]],
+    ['with an entry of an unknown kind', [{ ...command, type: 'commands' }]],
+    ['with a command that is no bytes', [{ ...command, data: [1, 2] }]],
+    ['with members that are none', [{ ...members, data: null }]],
+    ['with members of whom none votes', [{ ...members, data: { voters: [], learners: voters } }]],
+    ['with a member that both votes and learns', [{ ...members, data: { voters, learners: [voters[0]] } }]],
+    ['with an entry that is no object', [6]],
+    ['with a hole in the list', Array(1)],
+    ['with more entries than any sender would put into one', new Array((1 << 20) + 1).fill(command)],
+  ];
+
+  it.each(cases)('%s', (_, list) => {
+    expect(parseMultiPaxosMessage({ ...accept, entries: list })).toBeUndefined();
+  });
+});
+
+describe('parseMultiPaxosMessage drops a promise', () => {
+  const [first, second] = promised.votes as [unknown, unknown];
+  const cases: readonly [string, Partial<Record<keyof Promised, unknown>>][] = [
+    ['whose votes begin before it does', { from: 7 }],
+    ['whose votes go backwards', { votes: [second, first] }],
+    ['with two votes for one place', { votes: [first, first] }],
+    ['with a vote that was cast above the promised ballot', { votes: [{ ballot: above, entry: command }] }],
+    ['with a vote for what was proposed later', { votes: [{ ballot: older, entry: noop }] }],
+    ['with a vote in no ballot', { votes: [{ entry: command }] }],
+    ['with a vote for nothing', { votes: [{ ballot }] }],
+    ['that goes on at a vote that it has told', { next: 8 }],
+    ['that goes on without having told anything', { votes: [] }],
+  ];
+
+  it.each(cases)('%s', (_, spoiled) => {
+    expect(parseMultiPaxosMessage({ ...promised, ...spoiled })).toBeUndefined();
+  });
+});
+
+it('a refusal names a higher ballot than the one that it refuses, or is dropped', () => {
+  expect(parseMultiPaxosMessage({ type: 'refused', ballot, promised: ballot })).toBeUndefined();
+  expect(parseMultiPaxosMessage({ type: 'refused', ballot, promised: older })).toBeUndefined();
+});

@@ -1,0 +1,48 @@
+import { expect, it } from 'vitest';
+import type { NodeId } from '../../../../src/entries/core.js';
+import { calmConditions, simulate, type TimedFault } from '../../../../src/entries/testing.js';
+import { budget } from '../../../budget.js';
+import { MultiPaxosCluster, Seen } from './cluster.js';
+import * as paxos from '../../../../src/entries/paxos/core.js';
+
+const nodes: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
+const isAway = (id: NodeId): boolean => id === 'd' || id === 'e';
+const backAt = 4000;
+
+/** Sees whether a leader that a majority follows loses its office when the others are back. */
+class Watched extends MultiPaxosCluster {
+  isDeposed = false;
+  #now = 0;
+
+  override start(...[id, disk]: Parameters<MultiPaxosCluster['start']>): ReturnType<MultiPaxosCluster['start']> {
+    const machine = super.start(id, disk);
+    const step = machine.step.bind(machine);
+    machine.step = (input, now) => step(input, (this.#now = now));
+    return machine;
+  }
+
+  override deliver(...[host, output]: Parameters<MultiPaxosCluster['deliver']>): void {
+    if (output.type === 'role' && this.#now > backAt && !isAway(host.id)) this.isDeposed ||= output.leader === null;
+    super.deliver(host, output);
+  }
+}
+
+/** `d` and `e` hear nothing of the others, nor those of them; what was sent meanwhile arrives at once when it is over. */
+function heldUp(): TimedFault {
+  const links = nodes.flatMap((from) => nodes.map((to) => [from, to] as const));
+  const ms = backAt - 1000;
+  return { at: 1000, fault: { type: 'clog', links: links.filter(([from, to]) => isAway(from) !== isAway(to)), ms } };
+}
+
+function isDeposed(seed: number): boolean {
+  const setup = { founders: nodes, spares: [], founded: true, options: { electionTimeoutMs: 300, seed } };
+  const cluster = new Watched(paxos, setup, new Seen());
+  const run = { nodes, seed, seeds: 1, durationMs: backAt + 500, settleMs: 500, conditions: calmConditions };
+  simulate({ ...run, faults: [heldUp()] }, () => cluster);
+  return cluster.isDeposed;
+}
+
+it('a minority that was cut off for a while deposes no leader of Multi-Paxos when it is back', () => {
+  const seeds = Array.from({ length: budget(12, 40) }, (_, i) => i + 1);
+  expect(seeds.filter(isDeposed)).toEqual([]);
+});

@@ -1,0 +1,109 @@
+import { seededRandom, type NodeId } from '../../../../src/entries/core.js';
+import { choose, flexible } from '../../../../src/entries/quorum.js';
+import {
+  nemesis,
+  simulate,
+  type Conditions,
+  type NemesisWeights,
+  type TimedFault,
+} from '../../../../src/entries/testing.js';
+import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+import { MultiPaxosCluster, Seen, type PaxosModule, type Setup } from './cluster.js';
+import * as paxos from '../../../../src/entries/paxos/core.js';
+
+type Random = () => number;
+const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+
+/** Runs a cluster of Multi-Paxos with a seed, which draws its size, its options, and the faults. */
+export function simulateMultiPaxos(run: SeededRun, module: PaxosModule = paxos, seen = new Seen()): RunResult {
+  const { seed, faultyMs = 4000, entriesPerSecond = 100, moderate = false } = run;
+  const random = seededRandom(seed, 2);
+  const setup = drawSetup(random, run);
+  const nodes = [...setup.founders, ...setup.spares];
+  const settleMs = 8000;
+  const weights = moderate ? { wipeEveryMs: 30_000 } : drawWeights(random, setup);
+  const faults = nemesis({ seed, nodes, durationMs: faultyMs, weights }).map((timed) => sparing(setup.spares, timed));
+  const result = simulate(
+    {
+      nodes,
+      seed,
+      seeds: 1,
+      durationMs: faultyMs,
+      settleMs,
+      commandEveryMs: 1000 / entriesPerSecond,
+      conditions: moderate ? {} : drawConditions(random, setup),
+      faults,
+    },
+    () => new MultiPaxosCluster(module, setup, seen),
+  );
+  return { ...result, simulatedMs: faultyMs + settleMs };
+}
+
+function drawSetup(random: Random, { seed, nodes: count, moderate }: SeededRun): Setup {
+  const size = count ?? one(random, 3, 3, 4, 5);
+  const other = seededRandom(seed, 3);
+  const spareCount = moderate === true ? 0 : one(random, 0, 1, 2);
+  const nodes = Array.from({ length: size + spareCount }, (_, i) => `n${i + 1}`);
+  const electionTimeoutMs = one(random, 100, 300);
+  const trailingEntries = one(random, 0, 3, 50);
+  const isFlexible = random() < 0.25;
+  const options: Setup['options'] = {
+    seed,
+    electionTimeoutMs,
+    heartbeatIntervalMs: electionTimeoutMs / 5,
+    logMemoryBytes: one(random, 0, 1000, 1_000_000),
+    maxAcceptBytes: one(random, 1, 300, 100_000),
+    maxApplyBytes: one(random, 1, 400),
+    maxOpenBytes: one(random, 500, 100_000),
+    trailingEntries,
+    maxTrailingEntries: trailingEntries + one(random, 0, 20, 200),
+    leaseReads: random() < 0.3,
+    maxClockDrift: one(random, 0, 0.02, 0.2),
+    // One member less than half is enough to choose a value, and more than half must promise.
+    ...(isFlexible
+      ? { quorums: (voters) => flexible({ phase2: choose(Math.max(1, Math.floor(voters.length / 2)), ...voters) }) }
+      : {}),
+  };
+  const isSmall = moderate !== true && other() < 0.2;
+  const small = isSmall ? { node: one(other, ...nodes), maxBytes: one(other, 10, 100), untilMs: 5000 } : null;
+  return { founders: nodes.slice(0, size), spares: nodes.slice(size), founded: random() < 0.8, options, small };
+}
+
+/** Ids are never used again, so those who are added later keep their disks. */
+function sparing(spares: readonly NodeId[], timed: TimedFault): TimedFault {
+  const { fault } = timed;
+  if (fault.type !== 'wipe' || !spares.includes(fault.node)) return timed;
+  return { ...timed, fault: { type: 'crash', node: fault.node, downMs: fault.downMs } };
+}
+
+/** With lease reads, clocks differ by what `maxClockDrift` promises, and not by more. */
+function drawConditions(random: Random, { options }: Setup): Partial<Conditions> {
+  const { leaseReads, maxClockDrift } = options;
+  return {
+    latencyMs: one(random, [1, 10], [1, 3], [1, 40]),
+    delayed: one(random, 0, 0.1, 0.2), // what arrives in another order leaves gaps
+    loss: one(random, 0, 0.03, 0.2),
+    duplication: one(random, 0, 0.02, 0.1),
+    diskMs: one(random, [0.1, 2], [0.1, 10], [5, 40]),
+    clockDrift: leaseReads === true ? maxClockDrift! / (2 + maxClockDrift!) : 0.05,
+  };
+}
+
+/** Clocks that jump are what lease reads do not stand. A disk that is lost before all have met would never be replaced. */
+function drawWeights(random: Random, { options, founded }: Setup): Partial<NemesisWeights> {
+  const clockJumpEveryMs = one(random, 500, 5000, Infinity);
+  return {
+    cutEveryMs: one(random, 500, 2000, Infinity),
+    cutMs: one(random, [50, 400], [100, 1500]),
+    clogEveryMs: one(random, 1000, 3000, Infinity),
+    crashEveryMs: one(random, 300, 2000, Infinity),
+    crashEverySteps: one(random, 200, 1000, Infinity),
+    downMs: one(random, [1, 30], [5, 1000]),
+    pauseEveryMs: one(random, 1000, 4000, Infinity),
+    stallEveryMs: one(random, 1000, 3000, Infinity),
+    diskFailureEveryMs: one(random, 2000, Infinity),
+    lostDiskEveryMs: founded ? one(random, 4000, Infinity) : Infinity,
+    wipeEveryMs: founded ? one(random, 2000, Infinity) : Infinity,
+    clockJumpEveryMs: options.leaseReads === true ? Infinity : clockJumpEveryMs,
+  };
+}

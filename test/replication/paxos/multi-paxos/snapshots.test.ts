@@ -1,0 +1,101 @@
+import { describe, expect, it } from 'vitest';
+import {
+  createMultiPaxos,
+  initialMultiPaxosState,
+  replayMultiPaxosSnapshot,
+  type Ballot,
+  type LogEntry,
+  type MultiPaxosMessage,
+} from '../../../../src/entries/paxos/core.js';
+import { Member, told } from './script.js';
+
+const ballot: Ballot = { round: 1, proposer: 'b' };
+const entry = (index: number): LogEntry => ({ type: 'command', index, ballot, data: new Uint8Array(1) });
+const accept = (chosenIndex: number, ...indexes: number[]): MultiPaxosMessage => {
+  return { type: 'accept', ballot, entries: indexes.map(entry), chosenIndex, round: 1 };
+};
+const truncated = (snapshotIndex: number): MultiPaxosMessage => ({ type: 'truncated', ballot, snapshotIndex });
+const membership = { voters: ['a', 'b'].map((id) => ({ id, address: null })), learners: [] };
+/** A follower to which two entries are known to be chosen. */
+const follower = (): Member => new Member().hears('b', accept(2, 1, 2)).stores();
+
+describe('a member of Multi-Paxos that is far behind', () => {
+  it('gets one checkpoint at a time', () => {
+    const member = follower().hears('b', truncated(9));
+    expect(told(member, 'fetchCheckpoint')).toMatchObject([{ from: 'b', index: 9 }]);
+    expect(told(member.hears('b', truncated(10)), 'fetchCheckpoint')).toEqual([]);
+  });
+
+  it('gets another one when the first did not come', () => {
+    const member = follower().hears('b', truncated(9)).does({ type: 'installFailed' });
+    expect(told(member.hears('b', truncated(9)), 'fetchCheckpoint')).toHaveLength(1);
+  });
+
+  it('gets none that tells it nothing new', () => {
+    expect(told(follower().hears('b', truncated(2)), 'fetchCheckpoint')).toEqual([]);
+  });
+
+  it('does not go on wanting to lead when it hears of a checkpoint', () => {
+    const member = new Member().campaign().stores();
+    member.hears('b', { type: 'truncated', ballot: { round: 1, proposer: 'a' }, snapshotIndex: 9 });
+    expect(member.state.role).toBe('follower');
+  });
+
+  it('goes on behind the checkpoint, with the members that it names', () => {
+    const member = follower().hears('b', accept(2, 10)).stores().hears('b', truncated(9));
+    member.does({ type: 'installed', index: 9, membership });
+    expect(told(member, 'membership')).toEqual([{ type: 'membership', membership }]);
+    expect(member.state).toMatchObject({ lastApplied: 9, acceptedIndex: 10 });
+  });
+
+  it('stores no snapshot of its own meanwhile, nor afterwards', () => {
+    const member = follower().hears('b', truncated(9)).does({ type: 'snapshot', index: 2 });
+    expect(told(member, 'checkpoint')).toEqual([]);
+    expect(told(member.does({ type: 'installed', index: 9, membership }), 'checkpoint')).toEqual([]);
+  });
+});
+
+describe('a snapshot of Multi-Paxos', () => {
+  it('is stored once', () => {
+    const member = follower().does({ type: 'snapshot', index: 2 });
+    expect(told(member, 'checkpoint')).toHaveLength(1);
+    expect(told(member.hears('b', accept(2)), 'checkpoint')).toEqual([]);
+  });
+
+  it('takes the place of all members that were before', () => {
+    const change: LogEntry = { type: 'membership', index: 3, ballot, data: membership };
+    const member = follower().hears('b', { type: 'accept', ballot, entries: [change], chosenIndex: 3, round: 1 });
+    member.stores().does({ type: 'compacted', index: 3, firstIndex: 4 });
+    expect(member.state.memberships).toEqual([{ index: 3, data: membership }]);
+  });
+});
+
+describe('a checkpoint that a member of Multi-Paxos finds at its start', () => {
+  const state = initialMultiPaxosState({ id: 'a' });
+  replayMultiPaxosSnapshot(state, { index: 9, firstIndex: 10, voteCount: 12, membership });
+
+  it('is of a log that has begun', () => {
+    expect(state.hasCommands).toBe(true);
+  });
+
+  it('says how the next vote is numbered', () => {
+    const member = createMultiPaxos({ id: 'a' }, structuredClone(state));
+    member.step({ type: 'message', from: 'b', message: accept(9, 10) }, 0);
+    expect(member.take().writes).toContainEqual(expect.objectContaining({ type: 'vote', number: 13 }));
+  });
+});
+
+describe('the log of Multi-Paxos', () => {
+  it('holds no more in memory than logMemoryBytes of what is chosen and applied', () => {
+    const member = new Member(undefined, { logMemoryBytes: 200 });
+    for (let index = 1; index <= 20; index++) member.hears('b', accept(index, index)).stores();
+    member.hears('b', accept(20));
+    expect(member.state.log.bytes).toBeLessThanOrEqual(200);
+  });
+
+  it('is acknowledged once', () => {
+    const member = new Member().hears('b', { ...accept(0, 1), round: 0 } as MultiPaxosMessage);
+    expect(member.messages).toHaveLength(1);
+    expect(member.stores().messages).toEqual([]);
+  });
+});

@@ -1,0 +1,131 @@
+import { describe, expect, it } from 'vitest';
+import type { Ballot, LogEntry, MultiPaxosMessage } from '../../../../src/entries/paxos/core.js';
+import { founding, Member } from './script.js';
+
+const ballot = (round: number, proposer: string): Ballot => ({ round, proposer });
+const entry = (index: number, proposedIn: Ballot, value = index): LogEntry => {
+  return { type: 'command', index, ballot: proposedIn, data: Uint8Array.of(value) };
+};
+const accept = (round: number, proposer: string, ...entries: LogEntry[]): MultiPaxosMessage => {
+  return { type: 'accept', ballot: ballot(round, proposer), entries, chosenIndex: 0, round: 0 };
+};
+const promised = (to: Ballot): MultiPaxosMessage => ({ type: 'promised', ballot: to, from: 1, votes: [], next: null });
+const accepted = (to: Ballot, acceptedIndex: number, round = 0): MultiPaxosMessage => {
+  return { type: 'accepted', ballot: to, acceptedIndex, round };
+};
+const first = ballot(1, 'a');
+
+/** A member that leads in the first ballot of all. */
+function leader(options: ConstructorParameters<typeof Member>[1] = {}): Member {
+  return new Member(founding(), options).campaign().stores().hears('b', promised(first)).stores();
+}
+
+describe('a proposer of Multi-Paxos', () => {
+  it('begins no ballot again after a restart, though nobody had promised it', () => {
+    const before = new Member().campaign();
+    expect(before.messages[0]!.message).toMatchObject({ type: 'prepare', ballot: first });
+    const after = new Member(before.records).campaign();
+    expect(after.messages[0]!.message).toMatchObject({ type: 'prepare', ballot: ballot(2, 'a') });
+  });
+
+  it('does not count a promise that was made to an earlier ballot', () => {
+    const member = new Member().campaign().stores().campaign().stores();
+    member.hears('b', promised(first));
+    expect(member.state.role).toBe('candidate');
+    member.hears('b', promised(ballot(2, 'a')));
+    expect(member.state.role).toBe('leader');
+  });
+
+  it('takes nothing for chosen that was accepted in an earlier ballot', () => {
+    const member = leader().does({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
+    member.stores().hears('b', { type: 'refused', ballot: first, promised: ballot(1, 'b') });
+    const second = ballot(2, 'a');
+    member.stores().hears('b', promised(second)).stores();
+    expect(member.state).toMatchObject({ role: 'leader', ballot: second });
+    expect(member.hears('c', accepted(first, 1)).state.chosenIndex).toBe(0);
+    expect(member.hears('c', accepted(second, 1)).state.chosenIndex).toBe(1);
+  });
+
+  it('counts its lease from when it sent the heartbeat, not from the answer', () => {
+    const member = leader({ leaseReads: true, electionTimeoutMs: 1000, maxClockDrift: 0, heartbeatIntervalMs: 500 });
+    const sentAt = member.state.timers.heartbeat;
+    member
+      .at(sentAt)
+      .at(sentAt + 400)
+      .hears('b', accepted(first, 0, member.state.round));
+    const read = (at: number): unknown => member.at(at).does({ type: 'read', id: at }).outputs[0]?.output.type;
+    expect(read(sentAt + 499)).toBe('readable');
+    expect(read(sentAt + 1001)).toBeUndefined();
+  });
+});
+
+describe('the first command of a log of Multi-Paxos', () => {
+  const begin = Uint8Array.of(100);
+  const payloads = ({ state }: Member): unknown[] => {
+    return state.log.entries.map((one) => (one?.type === 'command' ? one.data[0] : one));
+  };
+  /** What a new leader proposes, after `b` reported its votes. */
+  const proposedAfter = (...found: LogEntry[]): unknown[] => {
+    const votes = found.map((vote) => ({ ballot: vote.ballot, entry: vote }));
+    const member = new Member().does({ type: 'firstCommand', data: begin }).campaign().stores();
+    member.hears('b', { type: 'promised', ballot: first, from: 1, votes, next: null });
+    return payloads(member);
+  };
+
+  it('comes before what is proposed in the turn in which the leader is elected', () => {
+    const member = new Member().does({ type: 'firstCommand', data: begin }).campaign().stores();
+    member.hears('b', promised(first)).does({ type: 'propose', id: 1, payloads: [Uint8Array.of(1)] });
+    expect(payloads(member)).toEqual([100, 1]);
+  });
+
+  it('takes the place that a former leader gave it, where that got lost and what was behind it did not', () => {
+    expect(proposedAfter(entry(2, ballot(1, 'b'), 7))).toEqual([100, 7]);
+  });
+
+  it('does not come again behind a command that a former leader proposed', () => {
+    expect(proposedAfter(entry(1, ballot(1, 'b'), 7))).toEqual([7]);
+  });
+});
+
+describe('an acceptor of Multi-Paxos', () => {
+  it('accepts in a ballot that is higher than the one that it promised', () => {
+    const member = new Member().hears('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 }).stores();
+    member.hears('c', accept(2, 'c', entry(1, ballot(2, 'c'))));
+    expect(member.messages.map(({ message }) => message)).toEqual([accepted(ballot(2, 'c'), 1)]);
+  });
+
+  it('promises the ballot in which it accepts', () => {
+    const member = new Member().hears('c', accept(2, 'c', entry(1, ballot(2, 'c')))).stores();
+    member.hears('b', accept(1, 'b', entry(1, ballot(1, 'b'))));
+    expect(member.messages[0]!.message).toEqual({ type: 'refused', ballot: ballot(1, 'b'), promised: ballot(2, 'c') });
+  });
+
+  it('answers once what it says is durable', () => {
+    const member = new Member().hears('b', { type: 'prepare', ballot: ballot(1, 'b'), from: 1 });
+    expect(member.messages.map(({ after }) => after)).toEqual([1]);
+    member.stores().hears('b', accept(1, 'b', entry(1, ballot(1, 'b')), entry(2, ballot(1, 'b'))));
+    expect(member.messages.map(({ after }) => after)).toEqual([3]);
+  });
+
+  it.each(['while it runs', 'after a restart'])(
+    'tells %s in which ballot it accepted, not in which it was proposed',
+    (when) => {
+      const member = new Member().hears('b', accept(2, 'b', entry(1, ballot(1, 'c')))).stores();
+      const told = when === 'while it runs' ? member.at(5000) : new Member(member.records);
+      told.hears('c', { type: 'prepare', ballot: ballot(3, 'c'), from: 1 });
+      const votes = [{ ballot: ballot(2, 'b'), entry: entry(1, ballot(1, 'c')) }];
+      expect(told.messages.at(-1)!.message).toMatchObject({ type: 'promised', votes });
+    },
+  );
+
+  it('takes no part with a new journal before all others have said that they know no other one', () => {
+    const member = new Member(founding(false));
+    const prepare: MultiPaxosMessage = { type: 'prepare', ballot: ballot(1, 'b'), from: 1 };
+    expect(member.hears('b', prepare).messages).toEqual([]);
+    member.hears('b', { type: 'introductionReply', identity: 'mine', known: 'mine' });
+    expect(member.hears('b', prepare).messages).toEqual([]);
+    member.hears('c', { type: 'introductionReply', identity: 'mine', known: 'lost' });
+    expect(member.outputs.map(({ output }) => output)).toContainEqual({ type: 'denied', by: 'c' });
+    expect(member.hears('b', prepare).messages).toEqual([]);
+  });
+});

@@ -1,0 +1,70 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import type { LogEntry } from '../../../../src/replication/paxos/multi-paxos/entry.js';
+import {
+  ballotAt,
+  compact,
+  emptyVotes,
+  entryAt,
+  firstNumberFrom,
+  lastIndex,
+  releaseMemory,
+  vote,
+  votesFrom,
+} from '../../../../src/replication/paxos/multi-paxos/vote-log.js';
+
+const ballot = { round: 1, proposer: 'a' };
+const entry = (index: number): LogEntry => ({ type: 'command', index, ballot, data: new Uint8Array(1) });
+
+describe('the votes of an acceptor', () => {
+  it('know the ballot of the last vote for each place, and where in the journal it is, in whatever order they came', () => {
+    const cast = fc.record({ index: fc.integer({ min: 1, max: 12 }), round: fc.integer({ min: 1, max: 3 }) });
+    fc.assert(
+      fc.property(fc.array(cast, { maxLength: 60 }), (votes) => {
+        const log = emptyVotes(50 * 65);
+        const naive = new Map<number, number>();
+        const rounds = new Map<number, number>();
+        for (const { index, round } of votes) {
+          naive.set(index, vote(log, { round, proposer: 'a' }, entry(index)));
+          rounds.set(index, round);
+        }
+        for (const [index, number] of naive) expect(votesFrom(log, index).number).toBe(number);
+        for (let index = 1; index <= 12; index++) expect(ballotAt(log, index)?.round).toBe(rounds.get(index));
+        const voted = [...naive].filter(([index]) => index >= 5).map(([, number]) => number);
+        if (voted.length > 0) expect(firstNumberFrom(log, 5)).toBeLessThanOrEqual(Math.min(...voted));
+      }),
+    );
+  });
+
+  it('need one run for a log that grows, and one more for what a new leader proposes again', () => {
+    const log = emptyVotes(50 * 65);
+    for (let index = 1; index <= 100; index++) vote(log, ballot, entry(index));
+    expect(log.runs).toEqual([{ index: 1, number: 1, ballot }]);
+    const higher = { round: 2, proposer: 'b' };
+    for (let index = 96; index <= 110; index++) vote(log, higher, entry(index));
+    expect(log.runs).toEqual([
+      { index: 1, number: 1, ballot },
+      { index: 96, number: 101, ballot: higher },
+    ]);
+    expect([ballotAt(log, 95), ballotAt(log, 96)]).toEqual([ballot, higher]);
+    expect(votesFrom(log, 90)).toEqual({ number: 90, count: 6 });
+  });
+
+  it('leave gaps open that nobody has filled', () => {
+    const log = emptyVotes(50 * 65);
+    vote(log, ballot, entry(3));
+    expect(lastIndex(log)).toBe(3);
+    expect([entryAt(log, 1), ballotAt(log, 2), entryAt(log, 4)]).toEqual([null, null, null]);
+  });
+
+  it('leave memory from the oldest on, and what a snapshot covers goes from the journal', () => {
+    const log = emptyVotes(50 * 65);
+    for (let index = 1; index <= 100; index++) vote(log, ballot, entry(index));
+    releaseMemory(log, 90);
+    expect([log.memoryFrom, log.bytes]).toEqual([76, 25 * 65]);
+    compact(log, 80, 61);
+    expect([log.snapshotIndex, log.firstIndex, log.memoryFrom, firstNumberFrom(log, 61)]).toEqual([80, 61, 76, 61]);
+    compact(log, 100, 101);
+    expect([log.entries.length, log.bytes, firstNumberFrom(log, 101)]).toEqual([0, 0, 101]);
+  });
+});

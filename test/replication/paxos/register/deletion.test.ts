@@ -1,0 +1,141 @@
+import { describe, expect, it } from 'vitest';
+import type { RegisterItems } from '../../../../src/entries/paxos/core.js';
+import { ballot, ScriptedNode } from './script.js';
+
+/** Deletes a register with the help of `b`; `c` has not answered yet. */
+function deleted(undecided = false): { node: ScriptedNode; proposal: RegisterItems['accept'] } {
+  const node = new ScriptedNode();
+  node.changed('k', 'add', 1);
+  node.told();
+  const id = node.delete('k');
+  const proposal = node.items('accept')[0]!;
+  node.stored();
+  node.receive('b', 'accepted', { key: 'k', ballot: proposal.ballot, undecided });
+  expect(node.told()).toEqual([{ type: 'done', id, value: null }]);
+  return { node, proposal };
+}
+
+const forget = (node: ScriptedNode, { ballot }: RegisterItems['accept']): void =>
+  node.receive('c', 'accepted', { key: 'k', ballot, undecided: false });
+
+describe('a deleted register', () => {
+  it('is forgotten by all once all have accepted that, and no earlier', () => {
+    const { node, proposal } = deleted();
+    expect(node.items('collect')).toEqual([]);
+    expect(node.register('k')).toMatchObject({ value: null });
+    forget(node, proposal);
+    expect(node.items('collect')).toEqual([{ key: 'k', ballot: proposal.ballot }]);
+    expect(node.register('k')).toBeUndefined();
+    expect(node.machine.state().fastPaths).toEqual({});
+    expect(new ScriptedNode({ records: node.records }).register('k')).toBeUndefined();
+  });
+
+  it('does not come back by a message that was long under way', () => {
+    const { node, proposal } = deleted();
+    forget(node, proposal);
+    const late = { key: 'k', ballot: ballot(proposal.ballot.round - 1, 'b') };
+    node.receive('b', 'accept', { ...late, value: 1, applied: {}, next: null });
+    node.receive('b', 'prepare', late);
+    expect(node.items('refused')).toHaveLength(2);
+    expect(node.register('k')).toBeUndefined();
+  });
+
+  it('leaves nothing behind on a node that had changed it before another deleted it', () => {
+    const node = new ScriptedNode();
+    node.changed('k', 'add', 1);
+    node.receive('b', 'accept', { key: 'k', ballot: ballot(9, 'b'), value: null, applied: {}, next: null });
+    expect(Object.keys(node.machine.state().fastPaths)).toEqual(['k']);
+    node.receive('b', 'collect', { key: 'k', ballot: ballot(9, 'b') });
+    const { fastPaths, rounds, registers } = node.machine.state();
+    expect({ fastPaths, rounds, registers }).toEqual({ fastPaths: {}, rounds: {}, registers: {} });
+  });
+
+  it('can be made anew', () => {
+    const { node, proposal } = deleted();
+    forget(node, proposal);
+    node.changed('k', 'add', 5);
+    expect(node.told()).toMatchObject([{ type: 'done', value: 5 }]);
+  });
+
+  it('is remembered while a member does not know whether a change of its own came before', () => {
+    const { node, proposal } = deleted(true);
+    forget(node, proposal);
+    expect(node.items('collect')).toEqual([]);
+  });
+
+  it('is remembered also when that member is the last one that accepts the deletion', () => {
+    const { node, proposal } = deleted();
+    node.receive('c', 'accepted', { key: 'k', ballot: proposal.ballot, undecided: true });
+    expect(node.items('collect')).toEqual([]);
+  });
+
+  it('is forgotten though somebody did not know of a change before the deletion', () => {
+    const node = new ScriptedNode();
+    node.change('k', 'add', 1);
+    const { ballot: changed } = node.promised();
+    node.delete('k');
+    node.stored();
+    node.receive('b', 'accepted', { key: 'k', ballot: changed, undecided: true });
+    const [proposal] = node.items('accept');
+    for (const from of ['b', 'c']) node.accepted(proposal!, from);
+    expect(node.items('collect')).toHaveLength(1);
+  });
+
+  it('leaves behind what it had promised, which may be more than what it accepted', () => {
+    const node = new ScriptedNode();
+    node.receive('b', 'accept', { key: 'k', ballot: ballot(3, 'b'), value: null, applied: {}, next: null });
+    node.receive('c', 'prepare', { key: 'k', ballot: ballot(9, 'c') });
+    node.receive('b', 'collect', { key: 'k', ballot: ballot(3, 'b') });
+    node.receive('b', 'prepare', { key: 'k', ballot: ballot(8, 'b') });
+    expect(node.items('refused')).toMatchObject([{ promised: ballot(9, 'c') }]);
+  });
+
+  it('is remembered where the deletion was not accepted', () => {
+    const node = new ScriptedNode();
+    node.receive('c', 'accept', { key: 'k', ballot: ballot(2, 'c'), value: 1, applied: {}, next: null });
+    node.receive('b', 'collect', { key: 'k', ballot: ballot(3, 'b') });
+    expect(node.register('k')).toMatchObject({ value: 1 });
+  });
+
+  it('is remembered where something newer has been accepted', () => {
+    const node = new ScriptedNode();
+    node.receive('c', 'accept', { key: 'k', ballot: ballot(2, 'c'), value: null, applied: {}, next: null });
+    node.receive('b', 'accept', { key: 'k', ballot: ballot(3, 'b'), value: null, applied: {}, next: null });
+    node.receive('c', 'collect', { key: 'k', ballot: ballot(2, 'c') });
+    expect(node.register('k')).toMatchObject({ accepted: ballot(3, 'b') });
+    node.receive('b', 'collect', { key: 'k', ballot: ballot(3, 'b') });
+    expect(node.register('k')).toBeUndefined();
+  });
+
+  it('is accepted anew after a while, so that whoever missed it hears of it', () => {
+    const { node } = deleted();
+    node.wake(20_000);
+    expect(node.promised({ value: null }).value).toBeNull();
+  });
+
+  it('is accepted anew also when it was deleted long after the start, however many others are meanwhile', () => {
+    const node = new ScriptedNode({ collectEveryMs: 1000 });
+    node.wake(2000);
+    for (const key of ['k', 'l', 'm', 'n']) {
+      node.receive('b', 'accept', { key, ballot: ballot(1, 'b'), value: null, applied: {}, next: null });
+      node.wake(500);
+    }
+    expect(node.items('prepare').map(({ key }) => key)).toContain('k');
+  });
+
+  it('is accepted anew after a restart', () => {
+    const { node } = deleted();
+    const after = new ScriptedNode({ records: node.records });
+    after.wake(20_000);
+    expect(after.items('prepare')).toHaveLength(1);
+  });
+
+  it('that never was leaves nothing behind', () => {
+    const node = new ScriptedNode();
+    const id = node.delete('k');
+    node.promised();
+    expect(node.told()).toEqual([{ type: 'done', id, value: null }]);
+    node.wake(20_000);
+    expect(node.machine.state().registerCount).toBe(0);
+  });
+});

@@ -1,0 +1,16 @@
+import { describe, expect, it } from 'vitest';
+import { exploreMachines } from '../../../../src/entries/testing.js';
+import { budget, isThorough } from '../../../budget.js';
+import { registers } from '../../../models/registers.js';
+
+describe('two proposers of one register', () => {
+  it.each([
+    { name: 'a crash', options: { crashes: 1 } },
+    { name: 'a loss', options: { changes: 3, retries: 0, network: { maxInFlight: 4, lossy: 1 } } },
+    { name: 'two refusals', options: { retries: 2 } },
+  ])('lose no change and make none twice, in any order of events with $name', ({ options }) => {
+    const result = exploreMachines(registers(options), budget({ maxStates: 5000 }, {}));
+    expect(result.violation).toBeNull();
+    if (isThorough) expect(result.complete).toBe(true);
+  });
+});

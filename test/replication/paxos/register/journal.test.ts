@@ -1,0 +1,132 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { Journal } from '../../../../src/entries/core.js';
+import { RegisterNode } from '../../../../src/entries/paxos.js';
+import { initialRegisterState, replayRegister, type RegisterRecord } from '../../../../src/entries/paxos/core.js';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { checkpointOf, recoverRegisters } from '../../../../src/replication/paxos/register/journal.js';
+import { openForTest, temporaryDirectory } from '../../../io/storage/temporary-place.js';
+import { changes, newCluster } from './node-cluster.js';
+import { ballot } from './script.js';
+
+const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
+
+/** How much a journal holds. */
+async function sizeOf(journal: Journal): Promise<number> {
+  let bytes = 0;
+  for await (const item of journal.replay()) {
+    if (item.type === 'record') bytes += item.record.data.length;
+    else for await (const chunk of item.chunks) bytes += chunk.length;
+  }
+  return bytes;
+}
+
+describe('a checkpoint', () => {
+  const accepted = { key: 'k', accepted: ballot(3, 'b'), value: 1, applied: { b: 3 } };
+  const kept: readonly { readonly what: string; readonly record: RegisterRecord }[] = [
+    { what: 'what was promised for registers that are not there', record: { type: 'fence', ballot: ballot(7, 'b') } },
+    { what: 'what was promised for one register', record: { type: 'promised', key: 'k', ballot: ballot(7, 'b') } },
+    {
+      what: 'what was accepted, and promised above it',
+      record: { type: 'accepted', ...accepted, next: ballot(7, 'b') },
+    },
+    { what: 'which ballots this node may have used', record: { type: 'reserved', ballot: ballot(7, 'a') } },
+    { what: 'that this node takes part', record: { type: 'admitted' } },
+  ];
+
+  it.each(kept)('keeps $what', async ({ record }) => {
+    const options = { id: 'a', members: ['a', 'b', 'c'], changes };
+    const state = initialRegisterState(options);
+    replayRegister(state, record);
+    const journal = new MemoryJournal();
+    await journal.checkpoint('registers', checkpointOf(state), { keepFrom: Infinity, carry: [] });
+    expect(await recoverRegisters(journal, 'registers', options)).toEqual(state);
+  });
+});
+
+describe('what a journal holds', () => {
+  const options = { id: 'a', members: ['a', 'b', 'c'], changes };
+  const records: readonly RegisterRecord[] = [{ type: 'admitted' }, { type: 'reserved', ballot: ballot(7, 'a') }];
+
+  /** A journal with a checkpoint that it gives away in pieces of three bytes. */
+  async function inPieces(cut: number): Promise<Journal> {
+    const state = initialRegisterState(options);
+    for (const record of records) replayRegister(state, record);
+    const bytes: number[] = [];
+    for await (const chunk of checkpointOf(state)) bytes.push(...chunk);
+    const chunks = async function* (): AsyncGenerator<Uint8Array> {
+      for (let at = 0; at < bytes.length - cut; at += 3) yield Uint8Array.from(bytes.slice(at, at + 3));
+    };
+    const journal = new MemoryJournal();
+    journal.replay = async function* () {
+      yield { type: 'checkpoint', group: 'registers', chunks: chunks() };
+    };
+    return journal;
+  }
+
+  it('is read in whatever pieces it comes', async () => {
+    const state = await recoverRegisters(await inPieces(0), 'registers', options);
+    expect(state).toMatchObject({ admitted: true, reserved: ballot(7, 'a') });
+  });
+
+  it('is refused when its end is missing', async () => {
+    const journal = await inPieces(3);
+    await expect(recoverRegisters(journal, 'registers', options)).rejects.toMatchObject({ code: 'malformed' });
+  });
+
+  it('may have records behind the checkpoint that are older than that', () => {
+    const about = { key: 'k', value: null, applied: {}, next: null };
+    const state = initialRegisterState(options);
+    replayRegister(state, { type: 'accepted', ...about, accepted: ballot(5, 'b') });
+    replayRegister(state, { type: 'collected', key: 'k', accepted: ballot(3, 'b'), floor: ballot(3, 'b') });
+    expect(state.registers.k).toMatchObject({ accepted: ballot(5, 'b') });
+  });
+});
+
+describe('the journal of a node', () => {
+  it('brings a node back from its files, by checkpoints and what follows them', async () => {
+    const directory = await temporaryDirectory();
+    const start = async (): Promise<{ node: RegisterNode<typeof changes>; journal: Journal }> => {
+      const journal = await openForTest(directory);
+      const transport = new MemoryNetwork().transport('a');
+      const options = { transport, journal, members: { a: null }, changes, checkpointEveryBytes: 10_000 };
+      return { node: await RegisterNode.open(options), journal };
+    };
+    const first = await start();
+    const checkpoint = vi.spyOn(first.journal, 'checkpoint');
+    for (let i = 0; i < 50; i++) {
+      await Promise.all(KEYS.map((key) => first.node.change(key, 'add', 1)));
+      await checkpoint.mock.results.at(-1)?.value; // what comes while one is written stays, however slow the disk is
+    }
+    await first.node.delete('k0');
+    await first.node.stop();
+    const size = await sizeOf(first.journal);
+    expect(size).toBeGreaterThan(0);
+    expect(size).toBeLessThan(20_000); // of 150,000 that were written
+    await first.journal.close();
+
+    const second = await start();
+    expect(await Promise.all(KEYS.map((key) => second.node.read(key)))).toEqual([null, ...Array<number>(19).fill(50)]);
+    await second.node.close();
+  });
+
+  it('can be replaced by a checkpoint while registers change', async () => {
+    const cluster = newCluster({ checkpointEveryBytes: 1 });
+    const [a, b] = await cluster.startAll();
+    for (let i = 0; i < 5; i++) {
+      await cluster.settled(Promise.all(KEYS.map((key) => (i % 2 ? a : b).change(key, 'add', 1))));
+      await cluster.settled(a.delete(KEYS[i]!));
+    }
+    await cluster.stopAll();
+    const [, , c] = await cluster.startAll();
+    const values = await cluster.settled(Promise.all(KEYS.map((key) => c.read(key))));
+    expect(values).toEqual([4, 3, 2, 1, null, ...Array<number>(15).fill(5)]);
+  });
+
+  it('with something else in it is refused', async () => {
+    const cluster = newCluster();
+    const journal = cluster.journal('a');
+    await journal.append([{ group: 'registers', index: 0, data: Uint8Array.of(0x81, 0xa1, 0x78, 1) }]);
+    await expect(cluster.start('a', journal)).rejects.toMatchObject({ code: 'malformed' });
+  });
+});

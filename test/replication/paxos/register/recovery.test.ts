@@ -1,0 +1,231 @@
+import { describe, expect, it, vi } from 'vitest';
+import type { NodeId, Outgoing } from '../../../../src/entries/core.js';
+import type { RegisterMessage, RegisterRecord } from '../../../../src/entries/paxos/core.js';
+import { KeyOrder } from '../../../../src/replication/paxos/register/key-order.js';
+import { ballot, ScriptedNode } from './script.js';
+
+type Recover = RegisterMessage & { type: 'recover' };
+type Registers = RegisterMessage & { type: 'registers' };
+
+/** A node without a journal, whatever became of that. */
+const blank = (): ScriptedNode => new ScriptedNode({ records: [] });
+
+/** What a node asks another before it takes part. */
+function question(node: ScriptedNode, to: NodeId): Recover {
+  const asked = node.sent().filter((one): one is Outgoing<Recover> => one.to === to && one.message.type === 'recover');
+  return asked.at(-1)!.message;
+}
+
+/** Answers it. */
+function answer(node: ScriptedNode, from: NodeId, { ballot, after }: Recover, fields: Partial<Registers> = {}): void {
+  const nothing = { refusedBy: null, admitted: true, registers: [], next: null };
+  node.input({ type: 'message', from, message: { type: 'registers', ballot, after, ...nothing, ...fields } });
+}
+
+describe('a node without its journal', () => {
+  it('neither promises nor accepts before all others have told it everything', () => {
+    const node = blank();
+    const asked = question(node, 'b');
+    const prepare = { key: 'k', ballot: ballot(9_000_000, 'b') };
+    node.receive('b', 'prepare', prepare);
+    answer(node, 'b', asked);
+    node.receive('b', 'prepare', prepare);
+    expect(node.items('report')).toEqual([]);
+    answer(node, 'c', asked);
+    node.receive('b', 'prepare', prepare);
+    expect(node.items('report')).toHaveLength(1);
+    expect(node.told()).toEqual([{ type: 'admitted' }]);
+  });
+
+  it('takes over what they have accepted, of each register the newest', () => {
+    const node = blank();
+    const asked = question(node, 'b');
+    const register = { key: 'k', accepted: ballot(3, 'b'), value: 3, applied: { b: 3 } };
+    answer(node, 'b', asked, { registers: [register] });
+    answer(node, 'c', asked, { registers: [{ ...register, accepted: ballot(2, 'c'), value: 2 }] });
+    expect(node.register('k')).toEqual({
+      promised: asked.ballot,
+      accepted: ballot(3, 'b'),
+      value: 3,
+      applied: { b: 3 },
+    });
+    expect(new ScriptedNode({ records: node.records }).register('k')).toEqual(node.register('k'));
+  });
+
+  it('keeps changes that it is asked for meanwhile, and makes them then', () => {
+    const node = blank();
+    const asked = question(node, 'b');
+    node.change('k', 'add', 1);
+    expect(node.items('prepare')).toEqual([]);
+    for (const other of ['b', 'c']) answer(node, other, asked);
+    expect(node.items('prepare')).toHaveLength(1);
+  });
+
+  it('leaves out ballots that it may have used, unseen by others', () => {
+    const node = blank();
+    answer(node, 'b', question(node, 'b'), { refusedBy: ballot(5_000_000, 'c') });
+    expect(question(node, 'b').ballot.round).toBeGreaterThan(6_000_000);
+  });
+
+  it('asks for the rest where all does not fit into one answer', () => {
+    const node = blank();
+    const asked = question(node, 'b');
+    answer(node, 'b', asked, { next: 'k' });
+    expect(question(node, 'b')).toEqual({ ...asked, after: 'k' });
+    answer(node, 'c', asked);
+    expect(node.told()).toEqual([]);
+    answer(node, 'b', { ...asked, after: 'k' });
+    expect(node.told()).toEqual([{ type: 'admitted' }]);
+  });
+
+  it('takes no more over than its disk keeps up with, and asks for the rest again', () => {
+    const node = new ScriptedNode({ records: [], maxUnstoredBytes: 1000 });
+    const asked = question(node, 'b');
+    const register = (key: string) => ({ key, accepted: ballot(3, 'b'), value: 'x'.repeat(1000), applied: {} });
+    answer(node, 'b', asked, { registers: [register('k')], next: 'k' });
+    const rest = question(node, 'b');
+    answer(node, 'b', rest, { registers: [register('l')] });
+    expect(node.register('l')).toBeUndefined();
+    node.stored();
+    node.wake();
+    expect(question(node, 'b')).toEqual(rest);
+    answer(node, 'b', rest, { registers: [register('l')] });
+    expect(node.register('l')).toMatchObject({ value: 'x'.repeat(1000) });
+  });
+
+  it('asks all again when one of them has lost its own: what both had is known to somebody else by then', () => {
+    const node = blank();
+    const first = question(node, 'b');
+    answer(node, 'c', first);
+    answer(node, 'b', first, { admitted: false });
+    const second = question(node, 'c');
+    expect(second.ballot.round).toBeGreaterThan(first.ballot.round);
+    answer(node, 'b', second, { admitted: false });
+    expect(node.told()).toEqual([]);
+    answer(node, 'c', second);
+    expect(node.told()).toEqual([{ type: 'admitted' }]);
+  });
+
+  it('takes as many registers as the others may have together, and no more', () => {
+    const node = new ScriptedNode({ records: [], maxRegisters: 2 });
+    const asked = question(node, 'b');
+    const registers = Array.from({ length: 7 }, (_, i) => {
+      return { key: `k${i}`, accepted: ballot(3, 'b'), value: 3, applied: {} };
+    });
+    answer(node, 'b', asked, { registers });
+    expect(node.machine.state().registerCount).toBe(0);
+    answer(node, 'b', asked, { registers: registers.slice(0, 6) });
+    expect(node.machine.state().registerCount).toBe(6);
+  });
+
+  it('asks again where there is no answer', () => {
+    const node = blank();
+    answer(node, 'b', question(node, 'b'));
+    node.wake(200);
+    expect(node.sent().map(({ to }) => to)).toEqual(['c']);
+  });
+});
+
+describe('a member that is asked by one without its journal', () => {
+  const recover = (node: ScriptedNode, round: number, after = ''): Registers => {
+    node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(round, 'b'), after } });
+    return node.sent().at(-1)!.message as Registers;
+  };
+
+  it('closes all older ballots first, also of registers that are not there', () => {
+    const node = new ScriptedNode();
+    node.changed('k', 'set', 7);
+    node.sent();
+    const { registers, next } = recover(node, 50);
+    expect([registers, next]).toMatchObject([[{ key: 'k', value: 7 }], null]);
+    for (const key of ['k', 'l']) node.receive('c', 'prepare', { key, ballot: ballot(49, 'c') });
+    expect(node.items('refused', 'c')).toHaveLength(2);
+  });
+
+  it('hears nobody who names the ballot of another one', () => {
+    const node = new ScriptedNode();
+    const message = { type: 'recover', ballot: ballot(50, 'c'), after: '' } as const;
+    node.input({ type: 'message', from: 'b', message });
+    expect([node.sent(), node.machine.state().floor]).toEqual([[], null]);
+  });
+
+  it('says that they are closed once that is durable', () => {
+    const node = new ScriptedNode();
+    const message = { type: 'recover', ballot: ballot(50, 'b'), after: '' } as const;
+    node.input({ type: 'message', from: 'b', message });
+    expect(node.sent()).toMatchObject([{ message: { type: 'registers' }, after: 1 }]);
+  });
+
+  it('opens none again that it had closed, though it has forgotten since which ballots it saw', () => {
+    const node = new ScriptedNode({ records: [{ type: 'admitted' }, { type: 'fence', ballot: ballot(60, 'c') }] });
+    recover(node, 50);
+    node.receive('c', 'prepare', { key: 'k', ballot: ballot(55, 'c') });
+    expect(node.items('refused', 'c')).toMatchObject([{ promised: ballot(60, 'c') }]);
+  });
+
+  it('refuses a ballot that is not above all that it has seen', () => {
+    const node = new ScriptedNode();
+    node.receive('c', 'prepare', { key: 'k', ballot: ballot(50, 'c') });
+    expect(recover(node, 50)).toMatchObject({ refusedBy: ballot(50, 'c'), registers: [] });
+    expect(recover(node, 51)).toMatchObject({ refusedBy: null });
+  });
+
+  it('tells its registers in parts, in the order of their keys', () => {
+    const node = new ScriptedNode({ maxMessageBytes: 1200 });
+    for (const key of ['m', 'k', 'l']) node.changed(key, 'set', 7);
+    const first = recover(node, 50);
+    expect([first.registers.map(({ key }) => key), first.next]).toEqual([['k', 'l'], 'l']);
+    const second = recover(node, 50, 'l');
+    expect([second.registers.map(({ key }) => key), second.next]).toEqual([['m'], null]);
+  });
+
+  it('looks through all registers once, however many parts it tells them in', () => {
+    const { node, count } = watched(100);
+    const { listed } = count;
+    let parts = 0;
+    for (let next: string | null = ''; next !== null; parts++) next = recover(node, 50, next).next;
+    expect([parts, count.listed - listed]).toEqual([50, 2]); // and once to close older ballots
+  });
+
+  it('tells what comes and goes while it tells them in parts', () => {
+    const { node } = watched(6);
+    expect(recover(node, 50).next).toBe('k01');
+    for (const key of ['k00', 'k015', 'k02']) node.changed(key, 'set', 7);
+    node.delete('k03');
+    const proposal = node.promised();
+    for (const from of ['b', 'c']) node.accepted(proposal, from); // so that it is forgotten
+    const second = recover(node, 50, 'k01');
+    expect(second.registers.map(({ key }) => key)).toEqual(['k015', 'k02']);
+    expect(recover(node, 50, 'k02').registers.map(({ key }) => key)).toEqual(['k04', 'k05']);
+  });
+});
+
+describe('the order of the keys', () => {
+  it('is kept up to date no longer when nobody has asked for the rest for long', () => {
+    const { node } = watched(6);
+    node.input({ type: 'message', from: 'b', message: { type: 'recover', ballot: ballot(50, 'b'), after: '' } });
+    const added = vi.spyOn(KeyOrder.prototype, 'add');
+    node.wake(10_001);
+    for (const key of ['l', 'm', 'n']) node.receive('c', 'prepare', { key, ballot: ballot(60, 'c') });
+    expect(added).not.toHaveBeenCalled();
+    added.mockRestore();
+  });
+});
+
+/** A node with registers that fit into an answer by twos, and how often all of them were listed. */
+function watched(size: number): { node: ScriptedNode; count: { listed: number } } {
+  const records = Array.from({ length: size }, (_, i): RegisterRecord => {
+    const key = `k${String(i).padStart(2, '0')}`;
+    return { type: 'accepted', key, accepted: ballot(1, 'c'), value: 7, applied: {}, next: null };
+  });
+  const node = new ScriptedNode({ records: [{ type: 'admitted' }, ...records], maxMessageBytes: 1200 });
+  const count = { listed: 0 };
+  const state = node.machine.state();
+  state.registers = new Proxy(state.registers, {
+    ownKeys: (registers) => {
+      count.listed++;
+      return Reflect.ownKeys(registers);
+    },
+  });
+  return { node, count };
+}

@@ -1,0 +1,287 @@
+import { nextRandom, seedRandom, type NodeId } from '../../../../src/entries/core.js';
+import {
+  initialRegisterState,
+  recordsOf,
+  RegisterMachine,
+  replayRegister,
+  type RegisterCommand,
+  type RegisterMessage,
+  type RegisterOptions,
+  type RegisterOutput,
+  type RegisterRecord,
+  type RegisterState,
+} from '../../../../src/entries/paxos/core.js';
+import { choose, flexible, type FlexibleSystem } from '../../../../src/entries/quorum.js';
+import {
+  checkLinearizability,
+  HistoryRecorder,
+  InvariantViolation,
+  nemesis,
+  Simulation,
+  type History,
+  type SimulatedHost,
+  type SimulatedProtocol,
+} from '../../../../src/entries/testing.js';
+import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+import { textChanges, textModel, withHindsight, type TextInput, type TextOutput } from './text-model.js';
+
+/** Told apart from those of earlier incarnations, whose answers nobody gets. */
+type Incarnation = Record<never, never>;
+/** What stands for older records. */
+type Checkpoint = readonly RegisterRecord[];
+type Host = SimulatedHost<RegisterCommand, RegisterRecord, RegisterState, Incarnation, Checkpoint>;
+
+/** Something that a client wants, under way at one incarnation of a node. */
+interface Call {
+  readonly client: number;
+  readonly input: TextInput;
+  readonly recorded: number;
+  /** How often it was asked for. */
+  readonly asked: number;
+  readonly sequence: number;
+  readonly at: Incarnation;
+}
+
+/** What happened in a run; look at it, for a cluster that does nothing violates nothing. */
+export interface RegisterRun extends RunResult {
+  readonly history: History<TextInput, TextOutput>;
+  /** How often a node took part, after its first time, whose journal was blank. */
+  readonly recoveries: number;
+}
+
+const FAULTY_MS = 3000;
+const CLIENTS = 5;
+const PATIENCE_MS = 700;
+/** Its changes are made once, however often clients ask; so it is not deleted, for then it is forgotten what was made. */
+const ONCE_KEY = 'a';
+const MAX_ASKED = 3;
+
+/**
+ * Runs a set of registers through faults of all kinds, lost journals included, and throws if anything is wrong: histories of
+ * clients that are not linearizable, two values under one ballot, changes that are not done or deleted registers that are not
+ * forgotten when all is well again.
+ */
+export function simulateRegisters(run: SeededRun): RegisterRun {
+  return new RegisterCluster(run).run();
+}
+
+class RegisterCluster implements SimulatedProtocol<
+  RegisterMessage,
+  RegisterCommand,
+  RegisterOutput,
+  RegisterRecord,
+  RegisterState,
+  Incarnation,
+  Checkpoint
+> {
+  readonly #seed: number;
+  readonly #faultyMs: number;
+  readonly #ids: readonly NodeId[];
+  readonly #keys: readonly string[];
+  readonly #quorums: FlexibleSystem;
+  readonly #simulation;
+  readonly #recorder;
+  readonly #calls = new Map<number, Call>();
+  /** What was accepted under each ballot, by key and ballot. */
+  readonly #proposed = new Map<string, unknown>();
+  #lastCall = 0;
+  #admissions = 0;
+
+  constructor({ seed, nodes = 0, faultyMs = FAULTY_MS }: SeededRun) {
+    this.#seed = seed;
+    this.#faultyMs = faultyMs;
+    const random = seedRandom(seed, 0xca5);
+    const draw = (below: number): number => Math.floor(nextRandom(random) * below);
+    const size = nodes > 0 ? nodes : draw(4) === 0 ? 5 : 3;
+    this.#ids = Array.from({ length: size }, (_, i) => `n${i + 1}`);
+    this.#keys = ['a', 'b', 'c'].slice(0, 1 + draw(3));
+    const majority = (size >> 1) + 1;
+    const accepting = [majority, majority, Math.min(2, size), size][draw(4)]!; // fewer or all for phase 2 in some runs
+    this.#quorums = flexible({
+      phase1: choose(size + 1 - accepting, ...this.#ids),
+      phase2: choose(accepting, ...this.#ids),
+    });
+    const wipeEveryMs = accepting >= majority ? 1500 : Infinity;
+    const weights = { lostDiskEveryMs: Infinity, wipeEveryMs };
+    const faults = nemesis({ seed, nodes: this.#ids, durationMs: faultyMs, weights });
+    this.#simulation = new Simulation({ seed, nodes: this.#ids, faults }, this);
+    this.#recorder = new HistoryRecorder<TextInput, TextOutput>({ clock: { now: () => this.#simulation.now } });
+  }
+
+  run(): RegisterRun {
+    const simulation = this.#simulation;
+    for (let client = 0; client < CLIENTS; client++) this.#think(client);
+    this.#checkpointNowAndThen();
+    simulation.run(this.#faultyMs);
+    simulation.heal();
+    simulation.run(2 * PATIENCE_MS);
+    this.#requireProgress();
+    this.#requireNoTombstones();
+    const history = this.#recorder.history();
+    const { verdict } = checkLinearizability(withHindsight(history), textModel);
+    if (verdict !== 'ok') throw new InvariantViolation(`seed ${this.#seed}: what clients saw: ${verdict}`);
+    const recoveries = this.#admissions - this.#ids.length;
+    return { steps: simulation.steps, simulatedMs: simulation.now, trace: simulation.trace, history, recoveries };
+  }
+
+  start(id: NodeId, disk: Host['disk']): { machine: RegisterMachine; application: Incarnation } {
+    const options: RegisterOptions = {
+      id,
+      members: this.#ids,
+      changes: textChanges,
+      quorums: this.#quorums,
+      seed: this.#seed,
+      repeatMs: 40,
+      backOffMs: 30,
+      changeTimeoutMs: PATIENCE_MS / 2,
+      collectEveryMs: 200,
+      maxMessageBytes: 1500,
+    };
+    const state = initialRegisterState(options);
+    for (const record of [...(disk.checkpoint ?? []), ...disk.records]) replayRegister(state, record);
+    return { machine: new RegisterMachine(options, state), application: {} };
+  }
+
+  /** Under one ballot there is one value. */
+  written(_host: Host, writes: readonly RegisterRecord[]): void {
+    for (const record of writes) {
+      if (record.type !== 'accepted') continue;
+      const { round, proposer } = record.accepted!;
+      const name = `${record.key} ${round} ${proposer}`;
+      if (!this.#proposed.has(name)) this.#proposed.set(name, record.value);
+      if (this.#proposed.get(name) !== record.value) throw new InvariantViolation(`two values under ballot ${name}`);
+    }
+  }
+
+  check(): void {
+    // What is written is checked, and what clients see.
+  }
+
+  deliver(host: Host, output: RegisterOutput): void {
+    if (output.type === 'admitted') {
+      this.#admissions++;
+      return;
+    }
+    const call = this.#calls.get(output.id);
+    if (call?.at !== host.application) return;
+    this.#calls.delete(output.id);
+    const rejected = output.type === 'failed' && output.reason === 'rejected';
+    if (output.type !== 'done' && !rejected) return this.#fail(call, output.type === 'unknown');
+    const text = rejected ? output.cause : (output as { value: unknown }).value;
+    this.#recorder.ok(call.recorded, { text: call.asked > 1 ? undefined : (text as string | null), rejected });
+    this.#think(call.client);
+  }
+
+  /** The client asks again where that does no harm, or goes on with something else. */
+  #fail(call: Call, isUnknown: boolean): void {
+    const hosts = this.#running();
+    const { client, input, recorded, asked } = call;
+    if (isOnce(input) && asked < MAX_ASKED && hosts.length > 0) {
+      return this.#ask(this.#one(hosts), { ...call, asked: asked + 1 });
+    }
+    if (isUnknown || asked > 1) this.#recorder.unknown(recorded);
+    else this.#recorder.failed(recorded);
+    this.#think(client);
+  }
+
+  /** A client makes a call, waits for its answer or until its patience is over, and makes the next one. */
+  #think(client: number): void {
+    const { now } = this.#simulation;
+    if (now > this.#faultyMs) return;
+    this.#simulation.after(60 * this.#simulation.random(), () => {
+      const hosts = this.#running();
+      if (hosts.length === 0) return this.#think(client);
+      this.#call(client, this.#one(hosts), this.#input());
+    });
+  }
+
+  #running(): Host[] {
+    return [...this.#simulation.nodes.values()].filter(({ up }) => up);
+  }
+
+  #input(): TextInput {
+    const key = this.#one(this.#keys);
+    const dice = this.#simulation.random();
+    const piece = `${this.#lastCall + 1}.`;
+    if (dice < 0.3) return { op: 'read', key };
+    if (dice < 0.4 && key !== ONCE_KEY) return { op: 'delete', key };
+    if (dice < 0.5) return { op: 'swap', key, from: null, piece };
+    return { op: 'append', key, piece };
+  }
+
+  #call(client: number, host: Host, input: TextInput): void {
+    const recorded = this.#recorder.call(client, input);
+    this.#ask(host, { client, input, recorded, asked: 1, sequence: this.#lastCall + 1 });
+  }
+
+  #ask(host: Host, question: Omit<Call, 'at'>): void {
+    const id = ++this.#lastCall;
+    const call = { ...question, at: host.application };
+    this.#calls.set(id, call);
+    host.command(commandOf(id, call));
+    this.#simulation.after(PATIENCE_MS, () => {
+      if (this.#calls.delete(id)) this.#fail(call, true);
+    });
+  }
+
+  #one<T>(choices: readonly T[]): T {
+    return choices[Math.floor(choices.length * this.#simulation.random())]!;
+  }
+
+  #checkpointNowAndThen(): void {
+    this.#simulation.after(400 * this.#simulation.random(), () => {
+      const host = this.#one([...this.#simulation.nodes.values()]);
+      if (host.up) {
+        const checkpoint = [...recordsOf(host.state())];
+        host.disk.replace({ checkpoint, keep: () => false, carry: [] }, () => {});
+      }
+      this.#checkpointNowAndThen();
+    });
+  }
+
+  /** Each node in its turn changes all registers, now that all is well. */
+  #requireProgress(): void {
+    if (this.#calls.size > 0) throw new InvariantViolation(`${this.#calls.size} calls have no end`);
+    const first = this.#recorder.history().length;
+    for (const host of this.#simulation.nodes.values()) {
+      for (const key of this.#keys) this.#call(CLIENTS, host, { op: 'append', key, piece: `${this.#lastCall + 1}.` });
+      this.#simulation.run(PATIENCE_MS / 2);
+    }
+    const stuck = this.#recorder.history().slice(first);
+    const count = stuck.filter(({ outcome }) => outcome !== 'ok').length;
+    if (count > 0) throw new InvariantViolation(`${count} changes were not done though all is well`);
+  }
+
+  /** Registers that are deleted are soon forgotten by all. */
+  #requireNoTombstones(): void {
+    const [first] = this.#simulation.nodes.values();
+    for (const key of this.#keys) this.#call(CLIENTS, first!, { op: 'delete', key });
+    this.#simulation.run(1000);
+    for (const host of this.#simulation.nodes.values()) {
+      const { id } = host;
+      const { registerCount, registers, fastPaths } = host.state();
+      const left = Object.keys({ ...registers, ...fastPaths });
+      if (left.length !== registerCount)
+        throw new InvariantViolation(`${id} counts ${registerCount} of ${left.length}`);
+      if (left.length > 0) throw new InvariantViolation(`${id} still knows ${left.join()}, which were deleted`);
+    }
+  }
+}
+
+function isOnce({ op, key }: TextInput): boolean {
+  return key === ONCE_KEY && (op === 'append' || op === 'swap');
+}
+
+function commandOf(id: number, { client, input, sequence }: Call): RegisterCommand {
+  const { op, key } = input;
+  const once = isOnce(input) ? { client: `c${client}`, sequence } : null;
+  switch (op) {
+    case 'read':
+    case 'delete':
+      return { type: op, id, key };
+    case 'append':
+      return { type: 'change', id, key, name: op, argument: input.piece, once };
+    case 'swap':
+      return { type: 'change', id, key, name: op, argument: { from: input.from, piece: input.piece }, once };
+  }
+}

@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest';
+import { majority } from '../../../../src/entries/quorum.js';
+import { accept, promise, type Acceptor } from '../../../../src/replication/paxos/single-decree/acceptor.js';
+import { isChosen, noteAccepted, type Acceptances } from '../../../../src/replication/paxos/single-decree/learner.js';
+import { valueToKeep } from '../../../../src/replication/paxos/single-decree/proposer.js';
+import { ballot, value } from './script.js';
+
+const [first, second, third] = [ballot(1, 'a'), ballot(1, 'b'), ballot(2, 'a')];
+const fresh: Acceptor = { promised: null, accepted: null };
+
+describe('an acceptor', () => {
+  it('promises a ballot above the one that it has promised, and the same one again', () => {
+    expect(promise(fresh, second)).toEqual({ promised: second, accepted: null });
+    expect(promise({ promised: second, accepted: null }, second)).toEqual({ promised: second, accepted: null });
+  });
+
+  it('refuses to promise a lower one, also of the same round', () => {
+    expect(promise({ promised: second, accepted: null }, first)).toBeNull();
+    expect(promise({ promised: third, accepted: null }, second)).toBeNull();
+  });
+
+  it('keeps what it has accepted with the ballot in which it did, whatever it promises later', () => {
+    const accepted = { ballot: first, value: value(1) };
+    expect(promise({ promised: first, accepted }, third)).toEqual({ promised: third, accepted });
+  });
+
+  it('accepts in a ballot above the one that it has promised, and promises it by that', () => {
+    const accepted = { ballot: second, value: value(1) };
+    expect(accept({ promised: first, accepted: null }, accepted)).toEqual({ promised: second, accepted });
+  });
+
+  it('refuses to accept below its promise', () => {
+    expect(accept({ promised: second, accepted: null }, { ballot: first, value: value(1) })).toBeNull();
+  });
+});
+
+describe('a proposer', () => {
+  it('may propose any value when no promise reports one', () => {
+    expect(valueToKeep({ a: null, b: null })).toBeNull();
+  });
+
+  it('keeps the value of the highest ballot that promises report', () => {
+    const promises = {
+      a: { ballot: first, value: value(1) },
+      b: { ballot: third, value: value(3) },
+      c: { ballot: second, value: value(2) },
+      d: null,
+    };
+    expect(valueToKeep(promises)).toEqual(value(3));
+  });
+});
+
+describe('a learner', () => {
+  const phase2 = majority(['a', 'b', 'c']);
+
+  it('learns what a quorum has accepted in one ballot', () => {
+    const acceptances: Acceptances = {};
+    noteAccepted(acceptances, 'a', first);
+    expect(isChosen(acceptances, first, phase2)).toBe(false);
+    noteAccepted(acceptances, 'b', first);
+    expect(isChosen(acceptances, first, phase2)).toBe(true);
+  });
+
+  it('does not add up what was accepted in several ballots', () => {
+    const acceptances: Acceptances = {};
+    noteAccepted(acceptances, 'a', first);
+    noteAccepted(acceptances, 'b', third);
+    expect([first, second, third].some((one) => isChosen(acceptances, one, phase2))).toBe(false);
+  });
+
+  it('lets late word of a lower ballot change nothing', () => {
+    const acceptances: Acceptances = { a: third };
+    noteAccepted(acceptances, 'a', first);
+    expect(acceptances).toEqual({ a: third });
+  });
+});

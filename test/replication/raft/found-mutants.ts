@@ -1,0 +1,69 @@
+import type { Mutant } from '../../mutants.js';
+
+/** What simulations and the explorer found in this machine, planted again. */
+export const foundMutants: readonly Mutant[] = [
+  {
+    name: 'a server that an open configuration removes does not campaign',
+    suite: 'test/replication/raft/found.test.ts',
+    file: 'replication/raft/roles.ts',
+    find: ' || voterIdsIn(configurationBefore(raft.state)).includes(raft.options.id)',
+    replace: '',
+  },
+  {
+    name: 'a server that knows of its removal campaigns',
+    suite: 'test/replication/raft/found.test.ts',
+    file: 'replication/raft/state.ts',
+    find: 'const open = configurationIndex(state) > state.commitIndex;',
+    replace: 'const open = configurationIndex(state) >= state.commitIndex;',
+  },
+  {
+    name: 'a checkpoint brings back what an earlier one has not kept',
+    suite: 'test/replication/raft/found.test.ts',
+    file: 'replication/raft/applying.ts',
+    find: 'Math.max(firstIndex, state.log.firstIndex)',
+    replace: 'firstIndex',
+  },
+  {
+    name: 'a second checkpoint at the same index is not heard of',
+    suite: 'test/replication/raft/found.test.ts',
+    file: 'replication/raft/applying.ts',
+    find: 'if (index < state.log.snapshotIndex || termAt(state.log, index) === undefined) return;\n  const configuration',
+    replace:
+      'if (index <= state.log.snapshotIndex || termAt(state.log, index) === undefined) return;\n  const configuration',
+  },
+  {
+    name: 'a founding member that is a learner is not introduced',
+    suite: 'test/replication/raft/found.test.ts',
+    file: 'replication/raft/admission.ts',
+    find: 'if (!memberIds(raft).includes(from)) return;',
+    replace: 'if (!voterIds(raft).includes(from)) return;',
+  },
+  {
+    name: 'anybody is introduced',
+    suite: 'test/replication/raft/found.test.ts',
+    file: 'replication/raft/admission.ts',
+    find: 'if (!memberIds(raft).includes(from)) return;',
+    replace: '',
+  },
+  {
+    name: 'a log that lost its commands is not new',
+    suite: 'test/replication/raft/first-command.test.ts',
+    file: 'replication/raft/log.ts',
+    find: '  if (log.commandsFrom! >= index) log.commandsFrom = 0;\n',
+    replace: '',
+  },
+  {
+    name: 'a log begins again with each leader',
+    suite: 'test/replication/raft/first-command.test.ts',
+    file: 'replication/raft/election.ts',
+    find: 'state.firstCommand && isNew(state.log)',
+    replace: 'state.firstCommand',
+  },
+  {
+    name: 'a piece of a snapshot that was lost once delays all that are lost later',
+    suite: 'test/replication/raft/snapshots.test.ts',
+    file: 'replication/raft/snapshot-sending.ts',
+    find: 'if (isQuick) snapshot.patienceMs = Math.max(raft.options.electionTimeoutMs, snapshot.patienceMs / 2);',
+    replace: '',
+  },
+];

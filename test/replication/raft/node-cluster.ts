@@ -1,0 +1,48 @@
+import type { NodeId } from '../../../src/entries/core.js';
+import { RaftNode, type RaftNodeEvents, type RaftNodeOptions } from '../../../src/entries/raft.js';
+import { startLogCluster, type LogCluster, type MemberOptions } from '../log/log-cluster.js';
+
+export { line, many, Notebook, WatchedJournal, write } from '../log/log-cluster.js';
+
+type Options = RaftNodeOptions<string>;
+
+/** A cluster of Raft: see {@link startLogCluster}. */
+export function startCluster(
+  options: MemberOptions<Options> & { readonly ids?: readonly NodeId[] } = {},
+): Promise<LogCluster<RaftNode<string>, Options>> {
+  return startLogCluster<RaftNode<string>, Options>((all) => RaftNode.open(all), options);
+}
+
+/** Every event of a node, in order. */
+export function listen(node: RaftNode<string>): unknown[][] {
+  const heard: unknown[][] = [];
+  const names: (keyof RaftNodeEvents)[] = [
+    'role',
+    'leader',
+    'members',
+    'removed',
+    'drained',
+    'snapshot',
+    'snapshotFailed',
+    'installed',
+    'failed',
+  ];
+  for (const name of names) node.on(name, (...values: unknown[]) => heard.push([name, ...values]));
+  return heard;
+}
+
+/** What surfaces as uncaught while something runs. */
+export async function uncaughtDuring(run: () => Promise<void>): Promise<unknown[]> {
+  const errors: unknown[] = [];
+  const others = process.listeners('uncaughtException');
+  process.removeAllListeners('uncaughtException');
+  process.on('uncaughtException', (error) => errors.push(error));
+  try {
+    await run();
+    await new Promise((resolve) => setImmediate(resolve));
+  } finally {
+    process.removeAllListeners('uncaughtException');
+    for (const listener of others) process.on('uncaughtException', listener);
+  }
+  return errors;
+}

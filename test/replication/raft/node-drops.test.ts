@@ -1,0 +1,76 @@
+import { describe, expect, it } from 'vitest';
+import type { Channel, NodeId, Transport } from '../../../src/entries/core.js';
+import type { RaftCommand } from '../../../src/entries/raft.js';
+import type { RaftMessage } from '../../../src/replication/raft/messages.js';
+import { DroppedMessages } from '../../../src/replication/raft/node-drops.js';
+import { intercept } from '../../io/requests/intercept.js';
+import { line, many, startCluster, write } from './node-cluster.js';
+
+/** Lets the channel of Raft drop the next message of a type to each member, as a full queue does. */
+function dropNext(transport: Transport, type: RaftMessage['type']): Set<NodeId> {
+  const dropped = new Set<NodeId>();
+  intercept(transport, 'raft', (to, message, send) => {
+    const { type: sent, entries } = message as { readonly type: string; readonly entries?: readonly unknown[] };
+    if (sent !== type || entries?.length === 0 || dropped.has(to)) return send();
+    dropped.add(to);
+    return 'queue-full';
+  });
+  return dropped;
+}
+
+describe('a message that the transport drops at once', () => {
+  it('is sent again without waiting for a heartbeat when it held entries', async () => {
+    const cluster = await startCluster({ electionTimeoutMs: 1000, heartbeatIntervalMs: 400 });
+    const leader = await cluster.leader();
+    await write(cluster, leader, 'so that entries flow');
+    await cluster.run(405); // a heartbeat has just been sent
+    const dropped = dropNext(leader.transport, 'appendEntries');
+    const before = cluster.clock.now();
+    await cluster.settled(leader.node.propose(line('x')));
+    expect(dropped.size).toBe(2);
+    expect(cluster.clock.now() - before).toBeLessThan(10);
+  });
+
+  it('is sent again after a heartbeat when it held a piece of a snapshot', async () => {
+    const cluster = await startCluster({
+      electionTimeoutMs: 1000,
+      snapshotEveryEntries: 10,
+      trailingEntries: 0,
+      maxTrailingEntries: 0,
+    });
+    const leader = await cluster.leader();
+    const [away] = cluster.others(leader.id);
+    await cluster.stop(away!);
+    await write(cluster, leader, ...many(50));
+    const dropped = dropNext(leader.transport, 'installSnapshot');
+    const { notebook } = await cluster.start(away!);
+    await cluster.until('the loss', () => dropped.size === 1);
+    const before = cluster.clock.now();
+    await cluster.until('the snapshot', () => notebook.restored > 0);
+    expect(cluster.clock.now() - before).toBeLessThan(50);
+  });
+
+  it('costs one report for each member and turn, and none when it was a heartbeat or an answer', async () => {
+    const told: RaftCommand[] = [];
+    const sizes: Readonly<Record<NodeId, number>> = { b: 10_000 };
+    const channel = { supports: { maxBytes: 20_000 }, maxBytesTo: (id: NodeId) => sizes[id] } as unknown as Channel;
+    const drops = new DroppedMessages(channel, (command) => told.push(command));
+    const append = { type: 'appendEntries', entries: [{}] } as unknown as RaftMessage;
+    const piece = { type: 'installSnapshot' } as RaftMessage;
+    for (let i = 0; i < 100; i++) drops.note('b', append);
+    drops.note('c', piece);
+    drops.note('d', { ...append, entries: [] } as unknown as RaftMessage);
+    drops.note('d', { type: 'requestVoteReply' } as RaftMessage);
+    expect(told).toEqual([]); // never while effects are carried out
+    await Promise.resolve();
+    expect(told).toEqual([
+      { type: 'limit', peer: 'b', maxBytes: 5904 },
+      { type: 'unreachable', peer: 'b' },
+      { type: 'limit', peer: 'c', maxBytes: 15_904 },
+      { type: 'snapshotFailed', peer: 'c' },
+    ]);
+    drops.note('b', append);
+    await Promise.resolve();
+    expect(told).toHaveLength(6);
+  });
+});

@@ -1,0 +1,92 @@
+import type { Mutant } from '../../mutants.js';
+
+const members = 'test/replication/raft/node-members.test.ts';
+const queues = 'test/replication/raft/node-queues.test.ts';
+
+/** Mistakes of the node that runs the machine. */
+export const nodeMutants: readonly Mutant[] = [
+  {
+    name: 'a proposal that the network brings twice counts as failed',
+    suite: queues,
+    file: 'replication/raft/forwarding.ts',
+    find: "'the network repeated this proposal', { outcome: 'unknown' }",
+    replace: "'the network repeated this proposal'",
+  },
+  {
+    name: 'a change that is applied late takes the addresses of members that were added since',
+    suite: members,
+    file: 'replication/raft/node.ts',
+    find: 'filter((known) => known.index > index)',
+    replace: 'filter((known) => known.index > this.#state.commitIndex)',
+  },
+  {
+    name: 'a member that is started with its removal in the log does not hear of it',
+    suite: members,
+    file: 'replication/raft/node.ts',
+    find: 'configurationAt(state, state.lastApplied)',
+    replace: 'currentConfiguration(state)',
+  },
+  {
+    name: 'a leader that stops takes the proposals of others',
+    suite: 'test/replication/raft/node-handover.test.ts',
+    file: 'replication/raft/node.ts',
+    find: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n    this.#requireTaking();\n',
+    replace: '  async #proposeHere(command: Uint8Array, options?: CallOptions): Promise<Result> {\n',
+  },
+  {
+    name: 'a member that is removed again does not hear of it',
+    suite: members,
+    file: 'replication/raft/node.ts',
+    find: '    if (isMember) this.#isRemoved = false;\n',
+    replace: '',
+  },
+  {
+    name: 'a closed node keeps the journal busy with a snapshot that it was receiving',
+    suite: 'test/replication/raft/node-snapshots.test.ts',
+    file: 'replication/raft/node.ts',
+    find: '  #ended(reason: Error): void {\n    this.#transfers.abandon();\n',
+    replace: '  #ended(reason: Error): void {\n',
+  },
+  {
+    name: 'nobody hears that reads are taken again',
+    suite: queues,
+    file: 'replication/raft/node.ts',
+    find: '        this.#host.deliver(output);\n        return this.#held.drained();\n',
+    replace: '        return this.#host.deliver(output);\n',
+  },
+  {
+    name: 'a proposal that comes again is forgotten when many came since',
+    suite: 'test/replication/raft/forwarding.test.ts',
+    file: 'replication/raft/forwarding.ts',
+    find: ' || this.#older.has(key)',
+    replace: '',
+  },
+  {
+    name: 'remembers every proposal of others',
+    suite: 'test/replication/raft/forwarding.test.ts',
+    file: 'replication/raft/forwarding.ts',
+    find: 'this.#recent.size === REMEMBERED',
+    replace: 'this.#recent.size === Infinity',
+  },
+  {
+    name: 'who gave up takes the place of who waits',
+    suite: 'test/replication/raft/node-held-callers.test.ts',
+    file: 'replication/raft/node-held-callers.ts',
+    find: '      this.#held.delete(held!); // given up by its signal\n',
+    replace: '',
+  },
+  {
+    name: 'the vote is gone with the records that a snapshot of the leader replaces',
+    suite: 'test/replication/raft/recovery.test.ts',
+    file: 'replication/raft/checkpoints.ts',
+    find: 'carry: encodeRecords(group, carry)',
+    replace: 'carry: []',
+  },
+  {
+    name: 'the log stays behind a snapshot that it conflicts with',
+    suite: 'test/replication/raft/recovery.test.ts',
+    file: 'replication/raft/checkpoints.ts',
+    find: 'keepFrom: Infinity',
+    replace: 'keepFrom: index + 1',
+  },
+];

@@ -1,0 +1,118 @@
+import { describe, expect, it } from 'vitest';
+import { InvalidOptionError } from '../../../src/entries/core.js';
+import { create, initialState, type RaftNodeOptions, type RaftOptions } from '../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { resolveNodeOptions, type ResolvedNodeOptions } from '../../../src/replication/raft/node-options.js';
+import { resolveOptions } from '../../../src/replication/raft/options.js';
+import { Notebook } from './node-cluster.js';
+
+describe('the options of a machine', () => {
+  it('have defaults that depend on each other', () => {
+    expect(resolveOptions({ id: 'a', electionTimeoutMs: 300, trailingEntries: 20_000 })).toMatchObject({
+      heartbeatIntervalMs: 30,
+      stalledWriteMs: 300,
+      maxTrailingEntries: 200_000,
+    });
+  });
+
+  it('leave a follower time to get a snapshot, however often snapshots are taken', () => {
+    expect(resolveOptions({ id: 'a', trailingEntries: 1 })).toMatchObject({ maxTrailingEntries: 100_000 });
+  });
+
+  it('are on the safe side by default', () => {
+    expect(resolveOptions({ id: 'a' })).toMatchObject({
+      preVote: true,
+      checkQuorum: true,
+      leaseReads: false,
+      electionPriority: 1,
+      maxClockDrift: 0.1,
+      electionTimeoutMs: 1000,
+      trailingEntries: 10_000,
+      maxTrailingEntries: 100_000,
+      maxInflightBytes: 8 * 1024 * 1024,
+    });
+  });
+
+  it.each<[keyof RaftOptions, unknown]>([
+    ['electionPriority', -0.1],
+    ['electionPriority', 1.1],
+    ['electionPriority', Number.NaN],
+    ['leaseReads', 1],
+    ['maxClockDrift', -0.1],
+    ['maxClockDrift', 1.5],
+    ['maxInflightBytes', 0],
+    ['maxInflightBytes', 1.5],
+    ['maxTrailingEntries', -1],
+    ['trailingEntries', -1],
+    ['incarnation', -1],
+    ['incarnation', 0.5],
+    ['preVote', 'yes'],
+    ['checkQuorum', 0],
+    ['maxPendingReads', 0],
+    ['heartbeatIntervalMs', 501],
+    ['electionTimeoutMs', 0],
+    ['electionTimeoutMs', '300'],
+    ['trailingEntries', '300'],
+    ['id', ''],
+  ])('are checked: %s is not %s', (option, value) => {
+    const options = { id: 'a', [option]: value };
+    const check = (): unknown => initialState(options);
+    expect(check).toThrow(InvalidOptionError);
+    expect(check).toThrow(new RegExp(`\\b${option}\\b`));
+  });
+
+  it.each<Partial<RaftOptions>>([
+    { electionPriority: 0 },
+    { electionPriority: 0.5 },
+    { maxClockDrift: 0 },
+    { maxClockDrift: 1 },
+    { maxInflightBytes: 1 },
+    { trailingEntries: 0 },
+    { trailingEntries: 3, maxTrailingEntries: 3 },
+    { leaseReads: true },
+    { checkQuorum: false },
+    { incarnation: Number.MAX_SAFE_INTEGER },
+    { heartbeatIntervalMs: 500 },
+  ])('may be %j', (options) => {
+    expect(resolveOptions({ id: 'a', ...options })).toMatchObject(options);
+  });
+
+  it('keep no fewer entries for the slow than for all', () => {
+    expect(() => resolveOptions({ id: 'a', trailingEntries: 10, maxTrailingEntries: 9 })).toThrow(/maxTrailingEntries/);
+  });
+
+  it('have no leases without check-quorum: nobody would keep to them', () => {
+    expect(() => resolveOptions({ id: 'a', leaseReads: true, checkQuorum: false })).toThrow(/leaseReads.*checkQuorum/s);
+  });
+
+  it('are checked where a machine is made, too', () => {
+    expect(() => create({ id: 'a', electionPriority: 2 }, initialState({ id: 'a' }))).toThrow(InvalidOptionError);
+  });
+});
+
+describe('the options of a node', () => {
+  function resolved(options: Partial<RaftNodeOptions<string>> = {}): ResolvedNodeOptions<string> {
+    const transport = new MemoryNetwork().transport('a');
+    return resolveNodeOptions({ transport, journal: new MemoryJournal(), stateMachine: new Notebook(), ...options });
+  }
+
+  it('have the defaults that are documented', () => {
+    expect(resolved({ electionTimeoutMs: 300 })).toMatchObject({
+      group: 'raft',
+      callTimeoutMs: 3000,
+      snapshotEveryEntries: 100_000,
+      snapshotEveryBytes: 256 * 1024 * 1024,
+      forwardProposals: false,
+      raft: { trailingEntries: 10_000, maxUncommittedBytes: 16 * 1024 * 1024 },
+    });
+  });
+
+  it('keep a tenth of the entries between two snapshots', () => {
+    expect(resolved({ snapshotEveryEntries: 50 }).raft.trailingEntries).toBe(5);
+  });
+
+  it('tell each run from the others', () => {
+    expect(resolved().raft.incarnation).not.toBe(resolved().raft.incarnation);
+  });
+});

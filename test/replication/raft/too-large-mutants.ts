@@ -1,0 +1,71 @@
+import type { Mutant } from '../../mutants.js';
+
+const suite = 'test/replication/raft/too-large.test.ts';
+const file = 'replication/raft/too-large.ts';
+
+/** Mistakes with followers that take smaller messages than the leader sends. */
+export const tooLargeMutants: readonly Mutant[] = [
+  {
+    name: 'sends a follower as much as the leader may send, whatever it takes',
+    suite,
+    file: 'replication/consensus/entry-size.ts',
+    find: '  if (maxBytes === Infinity) return entries;\n',
+    replace: '  if (maxBytes > 0) return entries;\n',
+  },
+  {
+    name: 'sends an entry that does not fit for ever',
+    suite,
+    file: 'replication/raft/replication.ts',
+    find: '  else if (index <= (peer.skipped ?? 0)) awaitSnapshot(raft, peer);\n',
+    replace: '',
+  },
+  {
+    name: 'asks for ever for what is behind two entries that do not fit',
+    suite,
+    file: 'replication/raft/replication.ts',
+    find: 'index <= (peer.skipped ?? 0)',
+    replace: 'index === peer.skipped',
+  },
+  {
+    name: 'takes no snapshot for a follower that lacks an entry that does not fit',
+    suite,
+    file,
+    find: "  output(raft, { type: 'snapshotNeeded' });\n",
+    replace: '',
+  },
+  {
+    name: 'asks for one snapshot, though that does not cover what is needed',
+    suite,
+    file: 'replication/raft/applying.ts',
+    find: '  state.snapshotAsked = false;\n',
+    replace: '',
+  },
+  {
+    name: 'a leader whose entry fits nobody leads on for ever',
+    suite,
+    file: 'replication/raft/rules.ts',
+    find: "  if (turn.heldUp && state.role === 'leader') giveWay(raft);\n",
+    replace: '',
+  },
+  {
+    name: 'a leader gives way to those who could elect nobody',
+    suite,
+    file,
+    find: '  if (!isQuorum(quorum, new Set(next.map(({ id }) => id)))) return;\n',
+    replace: '  if (next.length === 0) return;\n',
+  },
+  {
+    name: 'a follower that came back gets as little as before',
+    suite,
+    file: 'replication/raft/rules.ts',
+    find: '  limitMessages(peer, Infinity);',
+    replace: '',
+  },
+  {
+    name: 'sends a snapshot in pieces that do not fit',
+    suite,
+    file: 'replication/raft/snapshot-sending.ts',
+    find: 'Math.min(raft.options.snapshotChunkBytes, Math.max(peer.maxBytes ?? Infinity, 1))',
+    replace: 'raft.options.snapshotChunkBytes',
+  },
+];

@@ -1,0 +1,243 @@
+import { describe, expect, it } from 'vitest';
+import type { NodeId } from '../../../src/entries/core.js';
+import { Group, Server, type ServerOptions, type Taken } from './script.js';
+
+/** What the host says after a message of the leader did not fit. */
+function limit(server: Server, peer: NodeId, maxBytes: number): Taken {
+  return server.step(
+    { type: 'command', command: { type: 'limit', peer, maxBytes } },
+    { type: 'command', command: { type: 'unreachable', peer } },
+  );
+}
+
+function propose(server: Server, ...sizes: readonly number[]): Taken {
+  return server.command({ type: 'propose', id: 1, payloads: sizes.map((size) => new Uint8Array(size)) });
+}
+
+/** The indexes of the entries in each append to a follower. */
+function sent(taken: Taken, to: NodeId): number[][] {
+  return taken.sent('appendEntries', to).map(({ entries }) => entries.map(({ index }) => index));
+}
+
+/** A leader with entry 1; entry 2 does not fit into a message to `b`, which has entry 1. */
+function heldUp(options: ServerOptions = {}): Server {
+  const server = new Server('a', options).lead();
+  server.command({ type: 'applied', index: 1 });
+  propose(server, 1000);
+  server.stored();
+  limit(server, 'b', 500);
+  return server;
+}
+
+/** What a follower says that lacks the entries from `first` on, when it is asked for what is behind another one. */
+function refuse(server: Server, from: NodeId, prevLogIndex: number, first: number): Taken {
+  const refusal = { success: false, prevLogIndex, conflictTerm: 0, conflictIndex: first, round: 0 } as const;
+  return server.receive(from, { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
+}
+
+/** What a follower says that lacks entry 2. */
+function lacks(server: Server, from: NodeId): Taken {
+  return refuse(server, from, 2, 2);
+}
+
+describe('a follower that takes smaller messages than the leader sends', () => {
+  it('gets as much at a time as it takes, and the others what they take', () => {
+    const server = new Server('a').lead();
+    expect(sent(propose(server, 100, 100, 100, 100), 'c')).toEqual([[2, 3, 4, 5]]);
+    expect(sent(limit(server, 'b', 400), 'b')).toEqual([[2, 3]]);
+    expect(sent(server.accept('b', 3), 'b')).toEqual([[4, 5]]);
+    expect(sent(propose(server, 100, 100, 100), 'c')).toEqual([[6, 7, 8]]);
+  });
+
+  it('gets what it takes at once, also while it is probed', () => {
+    const server = new Server('a').lead();
+    server.step({ type: 'peer', id: 'b', up: true });
+    propose(server, 100, 100, 100, 100);
+    expect(sent(limit(server, 'b', 400), 'b')).toEqual([[2, 3]]);
+  });
+
+  it('gets a command of its limit, whatever else goes with one', () => {
+    const server = new Server('a').lead();
+    propose(server, 400);
+    expect(sent(limit(server, 'b', 400), 'b')).toEqual([[2]]);
+  });
+
+  it('gets as much again once it is back: it may take more now', () => {
+    const server = new Server('a').lead();
+    propose(server, 100, 100, 100, 100);
+    limit(server, 'b', 400);
+    expect(sent(server.step({ type: 'peer', id: 'b', up: true }), 'b')).toEqual([[2, 3, 4, 5]]);
+  });
+
+  it('is sent the same again with a heartbeat only, when there is no news of its limit', () => {
+    const server = heldUp();
+    propose(server, 1);
+    expect(limit(server, 'b', 500).messages).toEqual([]);
+  });
+
+  it('gets entries that have left memory as it takes them', () => {
+    const server = new Server('a', { log: [1, 1, 1, 1], logMemoryBytes: 0 });
+    server.elect();
+    server.stored();
+    server.accept('c');
+    const refusal = { success: false, prevLogIndex: 4, conflictTerm: 0, conflictIndex: 1, round: 0 } as const;
+    server.receive('b', { type: 'appendEntriesReply', term: server.state.currentTerm, ...refusal });
+    expect(limit(server, 'b', 140).said('readLog')).toEqual([]); // it is read already
+    const entries = [1, 2, 3, 4].map((index) => server.journal.get(index)!);
+    const taken = server.command({ type: 'logRead', reader: 'b', entries });
+    expect(sent(taken, 'b')).toEqual([[1, 2]]);
+  });
+
+  it('gets snapshots in pieces that it takes', () => {
+    const server = new Server('a', { snapshotChunkBytes: 1000 }).lead();
+    propose(server, 100, 100);
+    server.stored();
+    server.accept('c');
+    server.command({ type: 'applied', index: 3 });
+    server.command({ type: 'snapshot', index: 3 });
+    server.command({ type: 'compacted', index: 3, firstIndex: 4 });
+    const refusal = { success: false, prevLogIndex: 3, conflictTerm: 0, conflictIndex: 2, round: 1 } as const;
+    const asked = server.receive('b', { type: 'appendEntriesReply', term: 1, ...refusal });
+    expect(asked.said('readSnapshot')).toMatchObject([{ maxBytes: 1000 }]);
+    server.command({ type: 'snapshotRead', to: 'b', index: 3, offset: 0, data: new Uint8Array(1000), done: false });
+    server.command({ type: 'limit', peer: 'b', maxBytes: 300 });
+    server.command({ type: 'snapshotFailed', peer: 'b' });
+    expect(server.passToWake().said('readSnapshot')).toMatchObject([{ offset: 0, maxBytes: 300 }]);
+  });
+});
+
+describe('an entry that fits into no message to a follower', () => {
+  it('is left out in case that the follower has it', () => {
+    const server = heldUp();
+    const { prevLogIndex, entries } = propose(server, 1).sent('appendEntries', 'b')[0]!;
+    expect([prevLogIndex, entries.length]).toEqual([2, 1]);
+    expect(server.accept('b', 3).said('tooLarge')).toEqual([]);
+    expect(sent(propose(server, 1), 'b')).toEqual([[4]]);
+  });
+
+  it('is told to the host once the follower said that it lacks it', () => {
+    const server = heldUp();
+    expect(lacks(server, 'b').said('tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: 2 }]);
+    expect(propose(server, 1).said('tooLarge')).toEqual([]);
+  });
+
+  it.each([
+    ['both', 2],
+    ['the second', 3],
+  ])('is told also when the next one does not fit either, and the follower lacks %s', (_, first) => {
+    const server = heldUp();
+    propose(server, 1000);
+    expect(refuse(server, 'b', 3, first).said('tooLarge')).toEqual([{ type: 'tooLarge', peer: 'b', index: first }]);
+  });
+
+  it('holds up no other follower, and nothing that is committed without this one', () => {
+    const server = heldUp();
+    lacks(server, 'b');
+    expect(sent(propose(server, 1), 'c')).toEqual([[3]]);
+    server.stored();
+    server.accept('c');
+    expect(server.state).toMatchObject({ role: 'leader', commitIndex: 3 });
+  });
+
+  it('has a snapshot taken as soon as one can cover it, and sent', () => {
+    const server = heldUp();
+    server.accept('c');
+    expect(lacks(server, 'b').said('snapshotNeeded')).toEqual([]);
+    expect(server.command({ type: 'applied', index: 2 }).said('snapshotNeeded')).toHaveLength(1);
+    server.command({ type: 'snapshot', index: 2 });
+    const taken = server.command({ type: 'compacted', index: 2, firstIndex: 1 });
+    expect(taken.said('readSnapshot')).toMatchObject([{ to: 'b', index: 2 }]);
+    expect(taken.said('snapshotNeeded')).toEqual([]);
+  });
+
+  it('has another snapshot taken when the next one does not cover it', () => {
+    const server = heldUp();
+    server.accept('c');
+    server.command({ type: 'applied', index: 2 });
+    lacks(server, 'b');
+    const taken = server.command({ type: 'compacted', index: 1, firstIndex: 1 });
+    expect(taken.said('snapshotNeeded')).toHaveLength(1);
+  });
+
+  it('has another snapshot taken when the first one failed', () => {
+    const server = heldUp();
+    server.accept('c');
+    server.command({ type: 'applied', index: 2 });
+    expect(lacks(server, 'b').said('snapshotNeeded')).toHaveLength(1);
+    expect(lacks(server, 'b').said('snapshotNeeded')).toEqual([]);
+    expect(server.command({ type: 'snapshotNotTaken' }).said('snapshotNeeded')).toHaveLength(1);
+  });
+
+  it('has another snapshot taken when its leader leads anew: the one before may have failed', () => {
+    const server = heldUp();
+    server.accept('c');
+    server.command({ type: 'applied', index: 2 });
+    expect(lacks(server, 'b').said('snapshotNeeded')).toHaveLength(1);
+    server.append('c', { term: 2 });
+    server.elect();
+    limit(server, 'b', 500);
+    lacks(server, 'b'); // left out at first, in case that it has it
+    expect(lacks(server, 'b').said('snapshotNeeded')).toHaveLength(1);
+  });
+
+  it('is sent to a follower that is back and takes more', () => {
+    const server = heldUp();
+    lacks(server, 'b');
+    expect(sent(server.step({ type: 'peer', id: 'b', up: true }), 'b')).toEqual([[2]]);
+  });
+});
+
+describe('a leader with an entry that is too large for a majority', () => {
+  it('has one of them lead, which lets the entry go', () => {
+    const group = new Group(...['a', 'b', 'c'].map((id) => new Server(id)));
+    group.campaign('a');
+    const a = group.servers.get('a')!;
+    group.lose = ({ message }) => message.type === 'appendEntries' && message.entries.some(({ index }) => index === 2);
+    group.settle('a', propose(a, 1000));
+    for (const id of ['b', 'c']) group.settle('a', limit(a, id, 500));
+    group.lose = () => false;
+    group.heartbeat('a');
+    expect(a.state).toMatchObject({ role: 'follower', commitIndex: 2 });
+    expect(a.state.log.entries.at(-1)).toMatchObject({ index: 2, type: 'noop', term: 2 });
+  });
+
+  it('waits when those who lack it could elect nobody: it may be committed', () => {
+    const server = heldUp({ members: ['a', 'b', 'c', 'd'] });
+    limit(server, 'c', 500);
+    lacks(server, 'b');
+    lacks(server, 'c');
+    expect(server.state.role).toBe('leader');
+  });
+
+  it('waits when they could elect somebody only with one that is silent', () => {
+    const server = heldUp({ members: ['a', 'b', 'c', 'd', 'e'] });
+    for (const id of ['c', 'd']) limit(server, id, 500);
+    lacks(server, 'd');
+    for (let beat = 0; beat < 10; beat++) {
+      server.pass(10);
+      for (const id of ['b', 'c', 'e']) server.accept(id, 1);
+    }
+    for (const id of ['b', 'c']) lacks(server, id);
+    expect(server.state.role).toBe('leader');
+  });
+
+  it('has the one lead whose log is the longest', () => {
+    const server = new Server('a').lead();
+    propose(server, 600);
+    server.accept('c', 2);
+    propose(server, 1000);
+    limit(server, 'b', 500);
+    limit(server, 'c', 700);
+    refuse(server, 'b', 3, 2);
+    const taken = refuse(server, 'c', 3, 3);
+    expect(taken.messages.filter(({ message }) => message.type === 'timeoutNow').map(({ to }) => to)).toEqual(['c']);
+  });
+
+  it('goes on when it is committed: they get a snapshot', () => {
+    const server = heldUp();
+    server.accept('c', 2);
+    limit(server, 'c', 500);
+    lacks(server, 'b');
+    expect(server.state).toMatchObject({ role: 'leader', commitIndex: 2 });
+  });
+});

@@ -1,0 +1,220 @@
+import { describe, expect, it } from 'vitest';
+import {
+  parseToken,
+  positionsOf,
+  Session,
+  SessionReplica,
+  type Position,
+  type SessionReplicaOptions,
+} from '../../../src/entries/session-token.js';
+import { defineState, map, type Replica } from '../../../src/entries/state.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { StateCluster } from '../state/cluster.js';
+
+/** A replica whose position the test sets. */
+class Shard {
+  readonly clock = new VirtualClock();
+  readonly sessions: SessionReplica;
+  #position: Position;
+  #listener = (): void => {};
+
+  constructor(position: Position, options: Partial<SessionReplicaOptions> = {}) {
+    this.#position = position;
+    this.sessions = new SessionReplica({
+      positions: () => ({ s: this.#position }),
+      onChange: (listener) => {
+        this.#listener = listener;
+        return () => (this.#listener = () => {});
+      },
+      clock: this.clock,
+      ...options,
+    });
+  }
+
+  move(epoch: number, index: number): void {
+    this.#listener(); // a log tells before it has moved its index
+    this.#position = { epoch, index };
+  }
+}
+
+const seen = (epoch: number, index: number): string => `1:s=${epoch}.${index}`;
+
+describe('a replica of sessions', () => {
+  it('answers at once what the session has seen already, and tells how far it is', async () => {
+    const { sessions } = new Shard({ epoch: 1, index: 5 });
+    await expect(sessions.run('', () => 'new')).resolves.toEqual({ value: 'new', token: seen(1, 5) });
+    await expect(sessions.run(seen(1, 5), () => 'same')).resolves.toMatchObject({ value: 'same' });
+  });
+
+  it('takes a call without a token, such as one that lacks the header, for the first one', async () => {
+    const { sessions } = new Shard({ epoch: 1, index: 5 });
+    await expect(sessions.run(undefined, () => 1)).resolves.toMatchObject({ value: 1 });
+  });
+
+  it('waits for what the session has seen', async () => {
+    const shard = new Shard({ epoch: 1, index: 5 });
+    const answer = shard.sessions.run(seen(1, 6), () => 'here');
+    expect(shard.sessions.waiting).toBe(1);
+    shard.move(1, 6);
+    await expect(answer).resolves.toEqual({ value: 'here', token: seen(1, 6) });
+    expect(shard.sessions.waiting).toBe(0);
+  });
+
+  it('says how far it is when the time is up: a token newer than every replica ends in an error, not in a hang', async () => {
+    const shard = new Shard({ epoch: 1, index: 5 });
+    let called = false;
+    const answer = shard.sessions.run(seen(1, 900), () => (called = true));
+    const failure = expect(answer).rejects.toMatchObject({
+      code: 'replica-behind',
+      outcome: 'failed',
+      shard: 's',
+      position: { epoch: 1, index: 5 },
+      needed: { epoch: 1, index: 900 },
+    });
+    shard.clock.advance(1000);
+    await failure;
+    expect(called).toBe(false);
+  });
+
+  it('is ahead of all tokens of an earlier epoch, whatever their index', async () => {
+    const { sessions } = new Shard({ epoch: 2, index: 50 });
+    await expect(sessions.run(seen(1, 900), () => 1)).resolves.toMatchObject({ value: 1 });
+  });
+
+  it('answers when a crash can no longer take away what the token names, and names nothing newer', async () => {
+    let flushed = (): void => {};
+    const flush = (): Promise<void> => new Promise((resolve) => (flushed = resolve));
+    const shard = new Shard({ epoch: 1, index: 5 }, { flush });
+    let isAnswered = false;
+    const answer = shard.sessions.run('', () => shard.move(1, 6)).finally(() => (isAnswered = true));
+    await shard.clock.run(10);
+    expect(isAnswered).toBe(false);
+    shard.move(1, 7);
+    flushed();
+    await expect(answer).resolves.toMatchObject({ token: seen(1, 6) });
+  });
+
+  it('waits for the epoch of a token, whatever its index', async () => {
+    const shard = new Shard({ epoch: 1, index: 900 });
+    const answer = shard.sessions.run(seen(2, 50), () => 1);
+    expect(shard.sessions.waiting).toBe(1);
+    shard.move(2, 50);
+    await answer;
+  });
+
+  it('ends a session that saw what was lost, and none that did not', async () => {
+    const { sessions } = new Shard(
+      { epoch: 2, index: 900 },
+      { endOf: (_shard, epoch) => (epoch === 1 ? 700 : undefined) },
+    );
+    await expect(sessions.run(seen(1, 701), () => 1)).rejects.toMatchObject({ code: 'session-lost' });
+    await expect(sessions.run(seen(1, 700), () => 1)).resolves.toMatchObject({ value: 1 });
+  });
+
+  it('does not wait for shards of others', async () => {
+    const { sessions } = new Shard({ epoch: 1, index: 5 });
+    await expect(sessions.run('1:constructor=9.9;other=9.9', () => 1)).resolves.toMatchObject({ value: 1 });
+  });
+
+  it('lets a limited number of calls wait', async () => {
+    const shard = new Shard({ epoch: 1, index: 5 }, { maxWaiting: 1 });
+    const first = shard.sessions.run(seen(1, 6), () => 1);
+    await expect(shard.sessions.run(seen(1, 6), () => 1)).rejects.toMatchObject({ code: 'overloaded' });
+    shard.move(1, 6);
+    await first;
+  });
+
+  it('ends a wait by its signal, and all when it is closed', async () => {
+    const { sessions } = new Shard({ epoch: 1, index: 5 });
+    const controller = new AbortController();
+    const given = expect(sessions.run(seen(1, 6), () => 1, controller)).rejects.toThrow('enough');
+    const open = expect(sessions.run(seen(1, 6), () => 1)).rejects.toMatchObject({ code: 'closed' });
+    controller.abort(new Error('enough'));
+    await given;
+    sessions.close();
+    await open;
+    await expect(sessions.run('', () => 1)).rejects.toMatchObject({ code: 'closed' });
+  });
+});
+
+const store = defineState(
+  { values: map<string, number>() },
+  { put: ({ values }, key: string, value: number) => void values.set(key, value) },
+  { get: ({ values }, key: string) => values.get(key) },
+);
+
+describe('the token of an answer', () => {
+  const many = (count: number): Record<string, Position> =>
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [`s${i}`, { epoch: 0, index: 1 }]));
+  const tokenOf = async (sent: string, options: Partial<SessionReplicaOptions>): Promise<string> =>
+    (await new Shard({ epoch: 1, index: 5 }, options).sessions.run(sent, () => {})).token;
+  const isRetired = (shard: string): boolean => shard.startsWith('old');
+
+  it('names the retired shards that the session has, and no shards of others', async () => {
+    expect(await tokenOf('1:old=0.3;other=0.3', { isRetired })).toBe('1:s=1.5;old=00.0');
+  });
+
+  it('does not name a retired shard again to a client that only sends it back', async () => {
+    expect(await tokenOf('1:s=1.5;old=00.0', { isRetired })).toBe('1:s=1.5');
+  });
+
+  it('keeps the position of a shard that the replica still has', async () => {
+    expect(await tokenOf('1:s=1.5', { isRetired: () => true })).toBe('1:s=1.5');
+  });
+
+  it('names as many retired shards as fit into maxTokenBytes', async () => {
+    expect(await tokenOf('1:old1=0.3;old2=0.3', { isRetired, maxTokenBytes: 17 })).toBe('1:s=1.5;old1=00.0');
+  });
+
+  it('names as many retired shards as fit into 1000 shards', async () => {
+    const token = await tokenOf('1:old1=0.3;old2=0.3', { isRetired, positions: () => many(999) });
+    expect(Object.keys(parseToken(token))).toHaveLength(1000);
+  });
+
+  it.each<[string, Partial<SessionReplicaOptions>]>([
+    ['maxTokenBytes is 6', { maxTokenBytes: 6 }],
+    ['1001 shards', { positions: () => many(1001) }],
+  ])('is never cut short: the call is not made (%s)', async (problem, options) => {
+    let calls = 0;
+    await expect(new Shard({ epoch: 1, index: 5 }, options).sessions.run('', () => calls++)).rejects.toMatchObject({
+      code: 'token-too-large',
+      outcome: 'failed',
+      message: expect.stringContaining(problem),
+    });
+    expect(calls).toBe(0);
+  });
+
+  it('ends a call with an unknown outcome when it becomes too long meanwhile', async () => {
+    const shard = new Shard({ epoch: 1, index: 9 }, { maxTokenBytes: 7 });
+    const run = shard.sessions.run('', () => shard.move(1, 10));
+    await expect(run).rejects.toMatchObject({ code: 'token-too-large', outcome: 'unknown' });
+  });
+});
+
+describe('a session on members of a Raft cluster', () => {
+  it('reads what it wrote from a follower, and never older data from another one', async () => {
+    const cluster = await StateCluster.start(store);
+    const sessionsOf = (replica: Replica<typeof store>): SessionReplica =>
+      new SessionReplica({ ...positionsOf(replica), clock: cluster.clock });
+    const leader = cluster.leader!;
+    const followers = [...cluster.replicas.values()].filter((replica) => replica !== leader);
+    const session = new Session();
+    for (let value = 1; value <= 5; value++) {
+      const written = await cluster.settled(sessionsOf(leader).run(session.token, () => leader.state.put('a', value)));
+      session.receive(written.token);
+      for (const follower of followers) {
+        const read = await cluster.settled(sessionsOf(follower).run(session.token, () => follower.local.get('a')));
+        expect(read.value).toBe(value);
+        session.receive(read.token);
+      }
+    }
+  });
+
+  it('reads what it wrote through a follower that has the answer before the change', async () => {
+    const { cluster, late } = await StateCluster.startWithLateFollower(store);
+    const sessions = new SessionReplica({ ...positionsOf(late), clock: cluster.clock });
+    const written = sessions.run('', () => late.state.put('a', 1));
+    const read = written.then(({ token }) => sessions.run(token, () => late.local.get('a')));
+    expect((await cluster.settled(read)).value).toBe(1);
+  });
+});

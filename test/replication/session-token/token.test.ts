@@ -1,0 +1,116 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import {
+  comparePositions,
+  formatToken,
+  joinTokens,
+  parseToken,
+  Session,
+  splitToken,
+  type SessionToken,
+} from '../../../src/entries/session-token.js';
+
+const at = (epoch: number, index: number): { epoch: number; index: number } => ({ epoch, index });
+const position = fc.record({ epoch: fc.nat(3), index: fc.nat(9) });
+const tokens = fc.dictionary(fc.constantFrom('a', 'b c', 'ü=;', '__proto__', 'constructor'), position);
+
+describe('session tokens', () => {
+  it('compare the epoch first: (1, 900) joined with (2, 50) is (2, 50)', () => {
+    expect(joinTokens({ s: at(1, 900) }, { s: at(2, 50) })).toEqual({ s: at(2, 50) });
+    expect(joinTokens({ s: at(2, 50) }, { s: at(1, 900) })).toEqual({ s: at(2, 50) });
+    expect(comparePositions(at(2, 50), at(1, 900))).toBeGreaterThan(0);
+  });
+
+  it('join in any order, any grouping and repeatedly to the same', () => {
+    fc.assert(
+      fc.property(tokens, tokens, tokens, (a, b, c) => {
+        const joined = joinTokens(joinTokens(a, b), c);
+        expect(joinTokens(joinTokens(c, a), joinTokens(b, a))).toEqual(joined);
+        expect(joinTokens(joined, b)).toEqual(joined);
+      }),
+    );
+  });
+
+  it('are printable texts that come back, equal for equal tokens', () => {
+    expect(formatToken({ users: at(1, 900), orders: at(2, 50) })).toBe('1:orders=2.50;users=1.900');
+    fc.assert(
+      fc.property(tokens, (token) => {
+        const text = formatToken(token);
+        expect(text).toMatch(/^[\x21-\x7e]+$/);
+        expect(parseToken(text)).toEqual({ ...token });
+        expect(formatToken(parseToken(text))).toBe(text);
+      }),
+    );
+  });
+
+  it('refuse texts that are none, without growing', () => {
+    const wrong = ['2:a=1.1', '1:a', '1:a=1', '1:a=1.x', '1:%=1.1', '1:a=1.99999999999999999', '1:a=1.1;', 'a=1.1'];
+    for (const text of wrong) expect(() => parseToken(text), text).toThrow('session token');
+    const many = `1:${Array.from({ length: 1001 }, (_, i) => `s${i}=1.1`).join(';')}`;
+    expect(() => parseToken(many)).toThrow('session token');
+  });
+
+  it('of a shard that was split are inherited by both parts', () => {
+    const token: SessionToken = { all: at(1, 7), other: at(1, 1) };
+    expect(splitToken(token, 'all', ['left', 'right'])).toEqual({ left: at(1, 7), right: at(1, 7), other: at(1, 1) });
+    expect(splitToken({ ...token, all: at(1, 7) }, 'all', ['all', 'new'])).toMatchObject({
+      all: at(1, 7),
+      new: at(1, 7),
+    });
+    expect(splitToken(token, 'constructor', ['x'])).toBe(token);
+  });
+
+  it('of a session only rise, in whichever order answers come', () => {
+    const session = new Session();
+    expect(session.token).toBe('');
+    for (const text of ['1:s=1.5', '1:s=1.3', '1:t=1.1', '']) session.receive(text);
+    expect(session.token).toBe('1:s=1.5;t=1.1');
+  });
+
+  it('of a session lose the shards that an answer calls retired', () => {
+    const session = new Session();
+    for (const text of ['1:s=1.5;t=1.1', '1:t=1.2;s=00.0']) session.receive(text);
+    expect(session.token).toBe('1:t=1.2');
+  });
+
+  it('of a session keep a shard of which a late answer had nothing yet', () => {
+    const session = new Session();
+    for (const text of ['1:s=1.5', '1:s=0.0']) session.receive(text);
+    expect(session.token).toBe('1:s=1.5');
+  });
+
+  it('ask nothing of retired shards, when a client of an earlier version or a cookie keeps them', () => {
+    expect(parseToken('1:s=00.0')).toEqual({ s: at(0, 0) });
+  });
+
+  it('of a session end at 1000 shards', () => {
+    const session = new Session();
+    session.receive(`1:${Array.from({ length: 1000 }, (_, i) => `s${i}=1.1`).join(';')}`);
+    expect(() => session.receive('1:more=1.1')).toThrow(expect.objectContaining({ code: 'overloaded' }));
+    session.receive('1:s0=1.2');
+    expect(parseToken(session.token)['s0']).toEqual(at(1, 2));
+  });
+});
+
+describe('a token as text', () => {
+  it('is split and joined as a text', () => {
+    expect(splitToken('1:a=1.5;b=0.2', 'a', ['a1', 'b'])).toBe('1:a1=1.5;b=1.5');
+    expect([splitToken('1:b=0.2', 'constructor', ['c']), splitToken(undefined, 'a', ['c'])]).toEqual(['1:b=0.2', '']);
+    expect(joinTokens('1:a=0.9;b=0.2', '1:a=0.10')).toBe('1:a=0.10;b=0.2');
+    expect(formatToken(joinTokens({ a: { epoch: 0, index: 1 } }, ''))).toBe(formatToken('1:a=0.1'));
+  });
+
+  it('must be a token', () => {
+    expect(() => splitToken('a=1.5', 'a', ['b'])).toThrow('a session token is a text');
+    expect(() => joinTokens('', new Map() as never)).toThrow('it must be a session token');
+    expect(() => formatToken({ '\ud800': { epoch: 0, index: 1 } })).toThrow('a well-formed Unicode text');
+  });
+});
+
+it('formatToken refuses what parseToken would', () => {
+  const shards = (count: number) =>
+    Object.fromEntries(Array.from({ length: count }, (_, i) => [i, { epoch: 0, index: 1 }]));
+  expect(parseToken(formatToken(shards(1000)))).toEqual(shards(1000));
+  expect(() => formatToken(shards(1001))).toThrow('at most 1000 shards');
+  for (const index of [-1, 0.5, 2 ** 53]) expect(() => formatToken({ a: { epoch: 0, index } })).toThrow('token.a');
+});

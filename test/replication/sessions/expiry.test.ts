@@ -1,0 +1,194 @@
+import { describe, expect, it } from 'vitest';
+import { resultOf, sessionLimits } from '../../../src/entries/host/sessions.js';
+import type { SessionCommand } from '../../../src/replication/sessions/session-command.js';
+import { Log, refused } from './ledger.js';
+
+const MINUTE = 60_000;
+const HOUR = 60 * MINUTE;
+const DAY = 24 * HOUR;
+
+/** A client that is heard of at intervals; its clock is off by so many milliseconds at a time. */
+class Client {
+  readonly #log: Log;
+  readonly #off: (nowMs: number) => number;
+  session = 0;
+
+  constructor(log: Log, off: (nowMs: number) => number = () => 0) {
+    this.#log = log;
+    this.#off = off;
+  }
+
+  async open(id: string): Promise<this> {
+    this.session = await this.#log.open(id, this.stampMs);
+    return this;
+  }
+
+  get stampMs(): number {
+    return this.#log.nowMs + this.#off(this.#log.nowMs);
+  }
+
+  /** Whether its session is still open. */
+  async isHeard(): Promise<boolean> {
+    const command: SessionCommand = { type: 'keepAlive', stampMs: this.stampMs, session: this.session, lowest: 1 };
+    return (await this.#log.one(command)).type === 'done';
+  }
+}
+
+/** Lets time pass, with commands of some clients at intervals. Whether all of them still have their sessions. */
+async function pass(log: Log, ms: number, everyMs: number, clients: readonly Client[]): Promise<boolean> {
+  let isWell = true;
+  for (const end = log.nowMs + ms; log.nowMs < end;) {
+    log.nowMs = Math.min(log.nowMs + everyMs, end);
+    for (const client of clients) isWell = (await client.isHeard()) && isWell;
+  }
+  return isWell;
+}
+
+describe('a session whose client is silent', () => {
+  it('is open until the whole timeout is over, and not after it', async () => {
+    const log = new Log();
+    const [idle, busy] = [await new Client(log).open('idle'), await new Client(log).open('busy')];
+    await pass(log, HOUR, MINUTE, [busy]);
+    expect(log.machine.status().sessions).toBe(2);
+    await pass(log, 1, 1, [busy]);
+    expect(log.machine.status().sessions).toBe(1);
+    expect(await idle.isHeard()).toBe(false);
+  });
+
+  it('ends by the commands of many clients that are rarely heard of, too', async () => {
+    const log = new Log();
+    await log.open('idle');
+    const clients = await Promise.all(Array.from({ length: 20 }, (_, i) => new Client(log).open(`c${i}`)));
+    for (let i = 0; i < 130; i++) await pass(log, MINUTE, MINUTE, [clients[i % 20]!]);
+    expect(log.machine.status().sessions).toBe(20);
+  });
+});
+
+describe('a session whose client is heard of within the timeout does not end', () => {
+  it('after a quiet night, when another client sends many commands in a row', async () => {
+    const log = new Log();
+    const [one, other] = [await new Client(log).open('one'), await new Client(log).open('other')];
+    await pass(log, 8 * HOUR, 10 * MINUTE, [one, other]);
+    for (let i = 0; i < 100; i++) await one.isHeard();
+    expect(await other.isHeard()).toBe(true);
+  });
+
+  it('after an outage of any length, when all others are back before it', async () => {
+    const log = new Log();
+    const clients = await Promise.all(Array.from({ length: 50 }, (_, i) => new Client(log).open(`c${i}`)));
+    await pass(log, HOUR, 10 * MINUTE, clients);
+    log.nowMs += 3 * DAY;
+    expect(await pass(log, 1000, 1, clients.slice(1))).toBe(true);
+    expect(await clients[0]!.isHeard()).toBe(true);
+  });
+
+  const hours = (nowMs: number): number => Math.floor(nowMs / HOUR);
+  it.each<[string, (nowMs: number) => number]>([
+    ['is a day ahead', () => DAY],
+    ['is a day behind', () => -DAY],
+    ['is set forward by a day each hour', (nowMs) => (hours(nowMs) % 1000) * DAY],
+    ['is set back by a day each hour', (nowMs) => -(hours(nowMs) % 1000) * DAY],
+    ['jumps between two days with each command', (nowMs) => (Math.floor(nowMs / MINUTE) % 2) * DAY],
+    ['says anything', (nowMs) => Math.floor((Math.sin(nowMs) + 1) * 10 * DAY)],
+    ['is at the end of time', () => Number.MAX_SAFE_INTEGER - 3 * 10 ** 12],
+  ])('when the clock of another client %s', async (_, off) => {
+    const log = new Log();
+    const [quiet, others] = [await new Client(log).open('quiet'), await new Client(log).open('other')];
+    const wrong = await new Client(log, off).open('wrong');
+    for (let i = 0; i < 48; i++) {
+      expect(await pass(log, 30 * MINUTE, MINUTE, [others, wrong])).toBe(true);
+      expect(await quiet.isHeard()).toBe(true);
+    }
+  });
+
+  it('when the clocks of all clients are wrong, each by something else', async () => {
+    const log = new Log();
+    const clients = await Promise.all(
+      Array.from({ length: 50 }, (_, i) => new Client(log, () => i * DAY).open(`c${i}`)),
+    );
+    expect(await pass(log, 5 * HOUR, 20 * MINUTE, clients)).toBe(true);
+  });
+});
+
+it('a session ends also when all clocks are set back by a day', async () => {
+  const log = new Log();
+  const noon = log.nowMs + HOUR / 2;
+  const busy = await new Client(log, (nowMs) => (nowMs > noon ? -DAY : 0)).open('busy');
+  await log.open('idle');
+  await pass(log, 2 * HOUR, MINUTE, [busy]);
+  expect(log.machine.status().sessions).toBe(1);
+});
+
+it('the log time begins anew, by any clock, when no session is open', async () => {
+  const log = new Log();
+  const wrong = await new Client(log, () => 1000 * DAY).open('wrong');
+  await pass(log, 10 * HOUR, HOUR, [wrong]);
+  await log.append(log.close(wrong.session));
+  const rare = await new Client(log).open('rare');
+  expect(log.machine.status().logTimeMs).toBe(log.nowMs);
+  await log.open('idle');
+  await pass(log, 5 * HOUR, HOUR / 4, [rare]);
+  expect(log.machine.status().sessions).toBe(1);
+});
+
+describe('one session more than there may be', () => {
+  const three = sessionLimits({ maxSessions: 3 });
+  const opening = (log: Log, stampMs = log.nowMs): SessionCommand => ({ type: 'open', stampMs, id: 'one-more' });
+
+  it('is refused while all others are in use, with a code that clients of all versions know', async () => {
+    const log = new Log();
+    await log.append(three);
+    const clients = await Promise.all(['a', 'b', 'c'].map((id) => new Client(log).open(id)));
+    const answer = await log.one(opening(log));
+    expect(answer).toEqual({ type: 'refused', code: 'overloaded', reason: 'too-many-sessions' });
+    expect(() => resultOf(answer)).toThrow(expect.objectContaining({ code: 'too-many-sessions', outcome: 'failed' }));
+    for (const client of clients) expect(await client.isHeard()).toBe(true);
+  });
+
+  it('takes the place of one that was idle for the whole timeout', async () => {
+    const log = new Log();
+    await log.append(three);
+    const clients = await Promise.all(['gone', 'b', 'c'].map((id) => new Client(log).open(id)));
+    await pass(log, HOUR + MINUTE, MINUTE, clients.slice(1));
+    expect(await log.one(opening(log))).toMatchObject({ type: 'opened' });
+    expect(log.machine.status().sessions).toBe(3);
+  });
+
+  it('gets a place in the end when all others are gone, and nobody but those that find none tells the time', async () => {
+    const log = new Log();
+    await log.append(three);
+    for (const id of ['a', 'b', 'c']) await log.open(id);
+    expect(await log.one(opening(log))).toEqual(refused('overloaded', 'too-many-sessions'));
+    for (let i = 0; i < 20; i++) {
+      log.nowMs += 10 * MINUTE;
+      await log.one(opening(log));
+    }
+    expect(await log.one(opening(log))).toMatchObject({ type: 'opened' });
+  });
+
+  it('does not displace others by a clock that is far ahead, however often it is tried', async () => {
+    const log = new Log();
+    await log.append(three);
+    const clients = await Promise.all(['a', 'b', 'c'].map((id) => new Client(log).open(id)));
+    for (let i = 0; i < 1000; i++) {
+      log.nowMs += 1000;
+      await log.append(opening(log), opening(log, log.nowMs + DAY), opening(log, log.nowMs + 2 * DAY));
+    }
+    for (const client of clients) expect(await client.isHeard()).toBe(true);
+  });
+
+  it('is no new one when its opening is repeated', async () => {
+    const log = new Log();
+    await log.append(three);
+    for (const id of ['a', 'b', 'c']) await log.open(id);
+    expect(await log.open('a')).toBe(2);
+  });
+});
+
+it('the log time begins anew with the first session after all were closed, whatever that is called', async () => {
+  const log = new Log();
+  await log.one(log.close(await log.open('a')));
+  log.nowMs += 10 * DAY;
+  await log.open('a');
+  expect(log.machine.status().logTimeMs).toBe(log.nowMs);
+});

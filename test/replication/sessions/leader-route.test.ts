@@ -1,0 +1,105 @@
+import { describe, expect, it } from 'vitest';
+import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
+import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
+import { NotLeaderError } from '../../../src/entries/raft.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+
+/** Members of a log that is none: each says who leads, and the leader answers with its name. */
+function start(leaderOf: (id: string) => string | null, addresses: Readonly<Record<string, string | null>>) {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork({ clock });
+  const asked: string[] = [];
+  for (const id of Object.keys(addresses).slice(0, 3)) {
+    const propose = async (): Promise<string> => {
+      asked.push(id);
+      if (leaderOf(id) !== id) throw new NotLeaderError(leaderOf(id));
+      return id;
+    };
+    const log = { propose, status: () => ({ addresses }) } as unknown as ReplicatedLog;
+    serveClients(openRequests(network.transport(id).channel('clients'), { clock }), log);
+  }
+  const transport = network.transport('client');
+  const requests = openRequests(transport.channel('clients'), { clock });
+  return { clock, asked, route: new LeaderRoute({ transport, requests, members: ['a'] }) };
+}
+
+async function settled<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
+  promise.catch(() => {});
+  await clock.run(5000);
+  return promise;
+}
+
+describe('LeaderRoute', () => {
+  it('asks the leader that the refusal names at once, also one that it did not know', async () => {
+    const { clock, route } = start(() => 'c', { a: null, b: null, c: null });
+    expect(await settled(clock, route.propose(new Uint8Array(1)))).toBe('c');
+    expect([route.leader, route.members]).toEqual(['c', ['a', 'b', 'c']]);
+  });
+
+  it('knows the members that were added, each once', () => {
+    const { route } = start(() => 'a', { a: null });
+    route.addMembers(['b', 'a', 'b']);
+    expect(route.members).toEqual(['a', 'b']);
+  });
+
+  it('forgets the oldest members beyond 256, but none of those that are added', () => {
+    const { route } = start(() => 'a', { a: null });
+    for (let i = 0; i < 300; i++) route.addMembers(['a', `m${i}`]);
+    expect(route.members).toEqual(['a', ...Array.from({ length: 255 }, (_, i) => `m${45 + i}`)]);
+  });
+
+  it('follows one refusal for each call, where members name each other', async () => {
+    const { clock, asked, route } = start((id) => (id === 'a' ? 'b' : 'a'), { a: null, b: null });
+    await expect(settled(clock, route.propose(new Uint8Array(1)))).rejects.toMatchObject({ code: 'not-leader' });
+    expect(asked).toEqual(['a', 'b']);
+  });
+
+  it('turns within a second from a member that takes messages in and answers none, and has not sent it the call', async () => {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    network.transport('a'); // it is being opened: nothing listens yet
+    const transport = network.transport('client');
+    const requests = openRequests(transport.channel('clients'), { clock });
+    const route = new LeaderRoute({ transport, requests, members: ['a', 'b'] });
+    const call = route.ask('wait for a change', undefined, 40_000);
+    const refusal = expect(call).rejects.toMatchObject({ code: 'unreachable', outcome: 'failed' });
+    await clock.run(1000);
+    await refusal;
+    expect(route.leader).toBe('b');
+  });
+
+  it('goes on with another member when nobody leads', async () => {
+    const { clock, route } = start(() => null, { a: null, b: null });
+    await expect(settled(clock, route.propose(new Uint8Array(1)))).rejects.toThrow();
+    expect(route.leader).toBe('b');
+  });
+
+  it('remembers 256 members at most, whatever it is told', async () => {
+    const many = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [i === 0 ? 'a' : `m${i}`, null]));
+    const { clock, route } = start(() => 'a', many);
+    await settled(clock, route.learnMembers());
+    expect(route.members).toHaveLength(256);
+  });
+
+  it('refuses to begin without a member', () => {
+    const transport = new MemoryNetwork().transport('client');
+    const requests = openRequests(transport.channel('clients'));
+    expect(() => new LeaderRoute({ transport, requests, members: [] })).toThrow(
+      'members is "empty"; it must be a list with',
+    );
+  });
+});
+
+it('a call that waits for a silent member to say who the members are ends with its signal', async () => {
+  const [network, giveUp] = [new MemoryNetwork(), new AbortController()];
+  network
+    .transport('a')
+    .channel('c')
+    .listen({ message: () => giveUp.abort(new Error('enough')) });
+  const transport = network.transport('client');
+  const requests = openRequests(transport.channel('c'), { clock: new VirtualClock() });
+  await expect(new LeaderRoute({ transport, requests, members: ['a'] }).ask(1, giveUp.signal)).rejects.toThrow(
+    'enough',
+  );
+});

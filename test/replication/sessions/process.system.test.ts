@@ -1,0 +1,59 @@
+import { it } from 'vitest';
+import { endsByItself } from '../../io/transport/ends-by-itself.js';
+
+/** What a client does on a log of its own; it ends with an error unless it comes to its last line. */
+const client = (body: string): string => `
+  import { openSession, withSessions } from './src/entries/host/sessions.ts';
+  import { QuorateError, systemClock } from './src/entries/core.ts';
+
+  const apply = (commands) => commands.map(() => 'applied');
+  const machine = withSessions({ apply, snapshot: () => [], restore() {} });
+  let index = 0;
+  let refusals = 0;
+  const log = {
+    async propose(data) {
+      if (refusals-- > 0) throw new QuorateError('not-leader', 'another one leads');
+      return (await machine.apply([{ index: ++index, data }]))[0];
+    },
+  };
+  process.exitCode = 1;
+  async function main() {
+    ${body}
+    process.exitCode = 0;
+  }
+  void main();
+`;
+
+it('an open call keeps the process alive, and an idle session does not', async () => {
+  const program = client(`
+    refusals = 2;
+    const session = await openSession(log, { keepAlive: true });
+    refusals = 2;
+    await session.propose(Uint8Array.of(1));
+  `);
+  await endsByItself(program);
+});
+
+it('a call whose attempt waits for nothing but a timer keeps the process alive', async () => {
+  const program = client(`
+    const session = await openSession(log);
+    const { propose } = log;
+    log.propose = async (data) => {
+      await new Promise((resolve) => systemClock.after(50, resolve));
+      return propose(data);
+    };
+    await session.propose(Uint8Array.of(1));
+    await session.close();
+  `);
+  await endsByItself(program);
+});
+
+it('a call that was given up no longer keeps the process alive', async () => {
+  const program = client(`
+    const session = await openSession(log);
+    refusals = Infinity;
+    const signal = AbortSignal.timeout(50);
+    await session.propose(Uint8Array.of(1), { signal }).catch(() => {});
+  `);
+  await endsByItself(program);
+});

@@ -1,0 +1,865 @@
+import fc from 'fast-check';
+import { onTestFinished, describe, expect, it } from 'vitest';
+import { ClosedError, QuorateError, TimeoutError } from '../../../src/entries/core.js';
+import { RequestError, type CallOptions } from '../../../src/entries/host.js';
+import {
+  isWorthRepeating,
+  openSession,
+  sessionLimits,
+  type Proposer,
+  type SessionAnswer,
+  type SessionOptions,
+} from '../../../src/entries/host/sessions.js';
+import { NotLeaderError } from '../../../src/entries/raft.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import {
+  parseSessionCommand,
+  type OrderedCommand,
+  type SessionCommand,
+} from '../../../src/replication/sessions/session-command.js';
+import { CountingClock } from '../../io/driver/counting-clock.js';
+import { bytes, Log } from './ledger.js';
+
+/** What becomes of an attempt: applied and answered; applied, but no answer; lost; refused by a follower; neither yet. */
+type Fate = 'answered' | 'unanswered' | 'lost' | 'not the leader' | 'pending';
+
+/** A client's way to a log, with a fate for each attempt; when there are none left, they are answered. */
+class Way implements Proposer {
+  readonly clock = new VirtualClock(0, 1_700_000_000_000);
+  readonly timers = new CountingClock(this.clock);
+  log: Log;
+  fates: Fate[] = [];
+  /** The attempts, and when they were made. */
+  readonly attempts: (SessionCommand & { readonly at: number })[] = [];
+  /** Lets the attempts go that are pending. */
+  readonly pending: (() => void)[] = [];
+
+  /** @param begins - when the log began */
+  constructor(begins?: 'now' | 'long ago') {
+    this.log = new Log(begins);
+  }
+
+  async propose(command: Uint8Array, _?: CallOptions): Promise<SessionAnswer> {
+    this.attempts.push({ ...parseSessionCommand(command)!, at: this.clock.now() });
+    const fate = this.fates.shift() ?? 'answered';
+    if (fate === 'lost') throw new TimeoutError('the proposal', 10);
+    if (fate === 'not the leader') throw new NotLeaderError('b');
+    if (fate === 'pending') await new Promise<void>((resolve) => this.pending.push(resolve));
+    const answer = await this.log.one(command);
+    if (fate === 'unanswered') throw new TimeoutError('the proposal', 10);
+    return answer;
+  }
+
+  /** The sequence number of the first attempt, which is a command. */
+  get first(): number {
+    return (this.attempts[0] as OrderedCommand).sequence;
+  }
+
+  /** The lines that were applied. */
+  get lines(): readonly string[] {
+    return this.log.ledger.lines;
+  }
+
+  /** A session that is open. When the test ends no timer may be left. */
+  async open(options: SessionOptions = {}): ReturnType<typeof openSession> {
+    const session = await openSession(this, { clock: this.timers, random: () => 0, ...options });
+    onTestFinished(async () => {
+      await session.close();
+      if (this.timers.armed > 0) throw new Error(`${this.timers.armed} timers are left armed`);
+    });
+    this.attempts.length = 0;
+    return session;
+  }
+}
+
+/** What a promise was rejected with. */
+const failure = (promise: Promise<unknown>): Promise<unknown> =>
+  promise.then(
+    (value) => `no error but ${String(value)}`,
+    (error: unknown) => error,
+  );
+
+const refusals = (count: number): Fate[] => new Array<Fate>(count).fill('not the leader');
+
+describe('a command', () => {
+  it.each<Fate>(['lost', 'unanswered', 'not the leader'])(
+    'whose first attempt was %s is applied once',
+    async (fate) => {
+      const way = new Way();
+      const session = await way.open();
+      way.fates = [fate, fate];
+      const proposal = session.propose(bytes('x'));
+      await way.clock.run(1000);
+      expect(await proposal).toBe('1: x');
+      expect(way.lines).toEqual(['x']);
+      expect(way.attempts).toMatchObject(new Array(3).fill({ sequence: way.first }));
+    },
+  );
+
+  it('is repeated as it was at the call, whatever becomes of its bytes', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.fates = ['lost'];
+    const payload = bytes('x');
+    const proposal = session.propose(payload);
+    payload.set(bytes('y'));
+    await way.clock.run(1000);
+    expect(await proposal).toBe('1: x');
+    expect(way.lines).toEqual(['x']);
+  });
+
+  it('is stamped anew and says anew what is answered, each time', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.fates = ['answered', 'lost'];
+    const proposals = [session.propose(bytes('x')), session.propose(bytes('y'))];
+    await way.clock.run(1000);
+    await Promise.all(proposals);
+    const start = 1_700_000_000_000;
+    const [x, y] = [way.first, way.first + 1];
+    expect(way.attempts).toMatchObject([
+      { sequence: x, lowest: x, stampMs: start },
+      { sequence: y, lowest: x, stampMs: start },
+      { sequence: y, lowest: y, stampMs: start + 10 },
+    ]);
+  });
+
+  it('is repeated after pauses that double, up to the longest', async () => {
+    const way = new Way();
+    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0.999_999 });
+    way.fates = new Array<Fate>(5).fill('lost');
+    const proposal = session.propose(bytes('x'));
+    await way.clock.run(1000);
+    await proposal;
+    expect(way.attempts.map(({ at }) => Math.round(at))).toEqual([0, 10, 30, 70, 120, 170]);
+  });
+
+  it('is repeated after pauses that chance shortens by a half at most', async () => {
+    const way = new Way();
+    const session = await way.open({ minPauseMs: 10, maxPauseMs: 50, random: () => 0 });
+    way.fates = ['lost', 'lost'];
+    const proposal = session.propose(bytes('x'));
+    await way.clock.run(1000);
+    await proposal;
+    expect(way.attempts.map(({ at }) => Math.round(at))).toEqual([0, 5, 15]);
+  });
+
+  it('that is refused for being ahead of a window that was shortened is applied later', async () => {
+    const way = new Way();
+    const session = await way.open();
+    await way.log.append(sessionLimits({ maxOutstanding: 1 }));
+    way.fates = ['pending'];
+    const proposals = [session.propose(bytes('x')), session.propose(bytes('y'))];
+    await way.clock.run(100);
+    expect(way.lines).toEqual([]);
+    way.pending[0]!();
+    await way.clock.run(1000);
+    expect(await Promise.all(proposals)).toEqual(['1: x', '2: y']);
+  });
+
+  it.each([
+    ['the log says that it never will', new QuorateError('too-large', 'too large'), 'failed'],
+    ['an error comes from elsewhere', new TypeError('no such function'), undefined],
+  ])('is not repeated when %s', async (_, error, outcome) => {
+    const way = new Way();
+    const session = await way.open();
+    way.propose = () => Promise.reject(error);
+    const caught = (await failure(session.propose(bytes('x')))) as QuorateError;
+    expect(caught).toBe(error);
+    expect(caught.outcome).toBe(outcome);
+  });
+
+  it('is repeated after what the options say, and after nothing else', async () => {
+    const way = new Way();
+    const session = await way.open({ repeat: (error) => error instanceof TypeError });
+    const errors = [new TypeError('fetch failed'), new QuorateError('too-large', 'too large')];
+    way.propose = () => Promise.reject(errors.shift()!);
+    const caught = failure(session.propose(bytes('x')));
+    await way.clock.run(1000);
+    expect(await caught).toMatchObject({ code: 'too-large', outcome: 'unknown' });
+  });
+
+  it('that failed after an attempt with an unknown outcome has an unknown outcome', async () => {
+    const way = new Way();
+    const session = await way.open();
+    const errors = [new TimeoutError('the proposal', 10), new QuorateError('closed', 'the node is closed')];
+    way.propose = () => Promise.reject(errors.shift()!);
+    const caught = failure(session.propose(bytes('x')));
+    await way.clock.run(1000);
+    expect(await caught).toMatchObject({ code: 'closed', outcome: 'unknown', cause: { outcome: 'failed' } });
+  });
+
+  it('goes to a state machine without sessions once only', async () => {
+    const way = new Way();
+    const session = await way.open();
+    let applied = 0;
+    way.propose = async () => `applied ${++applied}` as never;
+    expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'malformed', outcome: 'unknown' });
+    expect(applied).toBe(1);
+  });
+
+  it('that is answered with something else than a result is rejected', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.propose = async () => ({ type: 'done' });
+    expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'malformed', outcome: 'unknown' });
+  });
+
+  it('of another type than bytes is refused', async () => {
+    const session = await new Way().open();
+    await expect(session.propose('x' as never)).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('whose result is not kept is rejected, though it was applied', async () => {
+    const way = new Way();
+    way.log.ledger.answer = () => Number.NaN;
+    const session = await way.open();
+    expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'result-not-kept', outcome: 'unknown' });
+    expect(way.lines).toEqual(['x']);
+  });
+});
+
+describe('any way to the log', () => {
+  const fate = fc.constantFrom<Fate>('answered', 'unanswered', 'lost', 'not the leader');
+
+  it('leads to each command being applied once, and answered with its own result, though all copies come again', async () => {
+    const window = fc.integer({ min: 1, max: 5 });
+    await fc.assert(
+      fc.asyncProperty(fc.array(fate, { maxLength: 60 }), window, fc.nat(20), async (fates, maxOutstanding, count) => {
+        const way = new Way();
+        const opening = openSession<unknown>(way, { clock: way.clock, random: () => 0, maxOutstanding });
+        way.fates = [...fates];
+        await way.clock.run(60_000);
+        const session = await opening;
+        const texts = Array.from({ length: count }, (_, i) => `line ${i}`);
+        const proposals = texts.map((text) => session.propose(bytes(text)));
+        await way.clock.run(120_000);
+        const results = await Promise.all(proposals);
+        for (const attempt of way.attempts) await way.log.one(attempt);
+        expect([...way.lines].sort()).toEqual([...texts].sort());
+        expect(results).toEqual(texts.map((text) => `${way.lines.indexOf(text) + 1}: ${text}`));
+      }),
+    );
+  });
+});
+
+describe('commands under way', () => {
+  it('are as many as the window allows; others wait for their turn, in order', async () => {
+    const way = new Way();
+    const session = await way.open({ maxOutstanding: 2 });
+    way.fates = ['pending', 'pending', 'pending'];
+    const proposals = ['a', 'b', 'c', 'd'].map((text) => session.propose(bytes(text)));
+    await way.clock.run(0);
+    expect(session.status()).toMatchObject({ outstanding: 2, waiting: 2 });
+    way.pending[1]!();
+    await way.clock.run(0);
+    expect(session.status(), 'the oldest one holds up the window').toMatchObject({ outstanding: 1, waiting: 2 });
+    way.pending[0]!();
+    await way.clock.run(0);
+    way.pending[2]!();
+    await way.clock.run(0);
+    expect(await Promise.all(proposals)).toEqual(['2: a', '1: b', '4: c', '3: d']);
+  });
+
+  it('keep to the limit of the log when it is lower', async () => {
+    const way = new Way();
+    await way.log.append(sessionLimits({ maxOutstanding: 2 }));
+    const session = await way.open({ maxOutstanding: 5 });
+    way.fates = ['pending', 'pending'];
+    const proposals = ['a', 'b', 'c'].map((text) => session.propose(bytes(text)));
+    await way.clock.run(0);
+    expect(session.status()).toMatchObject({ outstanding: 2, waiting: 1 });
+    way.pending.forEach((go) => go());
+    await Promise.all(proposals);
+  });
+
+  it('are refused when too many wait', async () => {
+    const way = new Way();
+    const session = await way.open({ maxOutstanding: 1, maxWaiting: 2 });
+    way.fates = ['pending'];
+    const proposals = ['a', 'b', 'c'].map((text) => session.propose(bytes(text)));
+    expect(await failure(session.propose(bytes('d')))).toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    way.pending[0]!();
+    await Promise.all(proposals);
+    expect(way.lines).toEqual(['a', 'b', 'c']);
+  });
+});
+
+describe('a signal', () => {
+  it('ends the wait for a turn: the command is not proposed', async () => {
+    const way = new Way();
+    const session = await way.open({ maxOutstanding: 1 });
+    way.fates = ['pending'];
+    const first = session.propose(bytes('a'));
+    const controller = new AbortController();
+    const second = failure(session.propose(bytes('b'), { signal: controller.signal }));
+    controller.abort(new Error('enough'));
+    expect(await second).toMatchObject({ message: 'enough' });
+    way.pending[0]!();
+    await first;
+    expect(way.attempts).toHaveLength(1);
+  });
+
+  it('ends the wait for an answer; the command can be applied no more once the next one was', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.fates = ['pending'];
+    const controller = new AbortController();
+    const first = failure(session.propose(bytes('a'), { signal: controller.signal }));
+    await way.clock.run(0);
+    controller.abort(new Error('enough'));
+    expect(await first).toMatchObject({ message: 'enough' });
+    await session.propose(bytes('b'));
+    way.pending[0]!();
+    await way.clock.run(0);
+    expect(way.lines).toEqual(['b']);
+  });
+
+  it('ends the attempts, though the last one fails later', async () => {
+    const way = new Way();
+    const session = await way.open();
+    const propose = way.propose.bind(way);
+    const attempts: ((reason: Error) => void)[] = [];
+    way.propose = () => new Promise((_, reject) => attempts.push(reject));
+    const controller = new AbortController();
+    const proposal = failure(session.propose(bytes('a'), { signal: controller.signal }));
+    controller.abort();
+    await proposal;
+    attempts[0]!(new TimeoutError('the proposal', 10));
+    await way.clock.run(1000);
+    way.propose = propose;
+    expect(attempts).toHaveLength(1);
+  });
+
+  it('ends a pause, and leaves no timer', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.fates = ['lost'];
+    const controller = new AbortController();
+    const proposal = failure(session.propose(bytes('a'), { signal: controller.signal }));
+    await way.clock.run(1);
+    controller.abort(new Error('enough'));
+    expect(await proposal).toMatchObject({ message: 'enough' });
+    expect(way.timers.armed).toBe(0);
+  });
+
+  it('that has aborted before refuses at once', async () => {
+    const way = new Way();
+    const session = await way.open();
+    const signal = AbortSignal.abort(new Error('enough'));
+    await expect(session.propose(bytes('a'), { signal })).rejects.toThrow('enough');
+    await expect(openSession(way, { signal })).rejects.toThrow('enough');
+    expect(way.attempts).toEqual([]);
+  });
+
+  it('is listened to no longer when the command is answered', async () => {
+    const way = new Way();
+    const session = await way.open();
+    let listeners = 0;
+    const { signal } = new AbortController();
+    signal.addEventListener = () => void listeners++;
+    signal.removeEventListener = () => void listeners--;
+    await session.propose(bytes('a'), { signal });
+    expect(listeners).toBe(0);
+  });
+});
+
+describe('a call that may take so long', () => {
+  const callTimeoutMs = 100;
+
+  it('and was refused each time has failed, and says after what', async () => {
+    const way = new Way();
+    way.propose = () => Promise.reject(new QuorateError('unreachable', 'b cannot be reached'));
+    const opening = failure(openSession(way, { clock: way.timers, callTimeoutMs }));
+    await way.clock.run(callTimeoutMs);
+    expect(await opening).toMatchObject({ code: 'timeout', outcome: 'failed', cause: { code: 'unreachable' } });
+    expect(way.timers.armed).toBe(0);
+  });
+
+  it.each<[string, Fate[], string | undefined]>([
+    ['may have been applied by an attempt before', ['lost', ...refusals(9)], 'not-leader'],
+    ['may be applied by the attempt under way', ['not the leader', 'pending'], 'not-leader'],
+    ['may be applied by its first attempt', ['pending'], undefined],
+  ])('and %s has an unknown outcome', async (_, fates, cause) => {
+    const way = new Way();
+    const session = await way.open({ callTimeoutMs });
+    way.fates = fates;
+    const proposal = failure(session.propose(bytes('x')));
+    await way.clock.run(callTimeoutMs);
+    const error = (await proposal) as QuorateError;
+    expect(error).toMatchObject({ code: 'timeout', outcome: 'unknown' });
+    expect((error.cause as QuorateError | undefined)?.code).toBe(cause);
+    expect(session.status()).toMatchObject({ outstanding: 0, waiting: 0 });
+    expect(way.timers.armed).toBe(0);
+  });
+
+  it('while it waits for its turn has failed, and is not proposed any more', async () => {
+    const way = new Way();
+    const session = await way.open({ callTimeoutMs, maxOutstanding: 1 });
+    way.fates = ['pending'];
+    const proposals = ['a', 'b', 'c'].map((text) => failure(session.propose(bytes(text))));
+    await way.clock.run(callTimeoutMs);
+    const outcomes = (await Promise.all(proposals)).map((error) => (error as QuorateError).outcome);
+    expect(outcomes).toEqual(['unknown', 'failed', 'failed']);
+    expect(way.attempts).toHaveLength(1);
+  });
+
+  it('leaves no timer when its session is closed', async () => {
+    const way = new Way();
+    const session = await way.open({ callTimeoutMs });
+    await session.propose(bytes('x'));
+    await session.close();
+    expect(way.timers.armed).toBe(0);
+  });
+});
+
+describe('opening', () => {
+  it.each<Fate>(['lost', 'unanswered', 'not the leader'])(
+    'whose first attempt was %s opens one session',
+    async (fate) => {
+      const way = new Way();
+      way.fates = [fate];
+      const opening = way.open({ id: 'me' });
+      await way.clock.run(1000);
+      const session = await opening;
+      expect(session.id).toBe('me');
+      expect(session.number).toBe(1);
+      expect(way.log.machine.status().sessions).toBe(1);
+    },
+  );
+
+  it('with an id that another client has used is refused', async () => {
+    const way = new Way();
+    const session = await way.open({ id: 'me' });
+    await session.propose(bytes('x'));
+    await expect(way.open({ id: 'me' })).rejects.toMatchObject({ code: 'session-in-use', outcome: 'failed' });
+  });
+
+  it('draws an id of 128 random bits by default', async () => {
+    const way = new Way();
+    const draws = [0, 0.25, 0.5, 0.999_999_999_9];
+    const session = await way.open({ random: () => draws.shift() ?? 0 });
+    expect(session.id).toBe('000000004000000080000000ffffffff');
+  });
+
+  it('ends when its signal aborts, also in a pause', async () => {
+    const way = new Way();
+    way.fates = ['lost'];
+    const controller = new AbortController();
+    const opening = failure(openSession(way, { clock: way.timers, signal: controller.signal }));
+    await way.clock.run(1);
+    controller.abort(new Error('enough'));
+    expect(await opening).toMatchObject({ message: 'enough' });
+    expect(way.timers.armed).toBe(0);
+  });
+
+  it.each<[string, SessionOptions, Fate[], number]>([
+    ['whose answer comes too late', {}, ['pending'], 0],
+    ['whose answer was lost', {}, ['unanswered'], 0],
+    ['that reached nobody', {}, refusals(9), 0],
+    ['of an id of its own, which may be opened again', { id: 'x' }, ['pending'], 1],
+  ])('that is given up leaves no session behind: %s', async (_, options, fates, left) => {
+    const way = new Way();
+    way.fates = fates;
+    const opening = failure(openSession(way, { clock: way.timers, callTimeoutMs: 10, ...options }));
+    await way.clock.run(10);
+    way.pending[0]?.();
+    expect(await opening).toMatchObject({ code: 'timeout' });
+    await way.clock.run(0);
+    expect(way.log.machine.status().sessions).toBe(left);
+  });
+
+  it.each([
+    ['id', 'with space'],
+    ['id', ''],
+    ['maxOutstanding', 0],
+    ['maxWaiting', -1],
+    ['minPauseMs', 0],
+    ['maxPauseMs', 0],
+    ['callTimeoutMs', 0],
+    ['callTimeoutMs', 2 ** 31],
+  ])('refuses a wrong %s: %j', async (name, value) => {
+    const options = { [name]: value } as SessionOptions;
+    await expect(openSession(new Way(), options)).rejects.toMatchObject({ code: 'invalid-option', option: name });
+  });
+});
+
+describe('a session that the log has forgotten', () => {
+  it('rejects the command: nothing of it happened', async () => {
+    const way = new Way();
+    const session = await way.open();
+    await way.log.append(way.log.close(session.number));
+    const error = await failure(session.propose(bytes('x')));
+    expect(error).toMatchObject({ name: 'SessionExpiredError', code: 'session-expired', outcome: 'failed' });
+    expect(session.status().expired).toBe(true);
+  });
+
+  it('rejects a command with an unknown outcome when an earlier attempt may have been applied', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.fates = ['unanswered'];
+    const proposal = failure(session.propose(bytes('x')));
+    await way.clock.run(1);
+    await way.log.append(way.log.close(session.number));
+    await way.clock.run(1000);
+    expect(await proposal).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
+    expect(way.lines).toEqual(['x']);
+  });
+
+  it('rejects with a certain outcome when all earlier attempts failed', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.fates = ['not the leader'];
+    await way.log.append(way.log.close(session.number));
+    const proposal = failure(session.propose(bytes('x')));
+    await way.clock.run(1000);
+    expect(await proposal).toMatchObject({ code: 'session-expired', outcome: 'failed' });
+  });
+
+  it('rejects what waits, and what comes later, without asking', async () => {
+    const way = new Way();
+    const session = await way.open({ maxOutstanding: 1 });
+    await way.log.append(way.log.close(session.number));
+    const proposals = ['a', 'b', 'c'].map((text) => failure(session.propose(bytes(text))));
+    for (const error of await Promise.all(proposals)) expect(error).toMatchObject({ code: 'session-expired' });
+    await expect(session.propose(bytes('d'))).rejects.toMatchObject({ code: 'session-expired', outcome: 'failed' });
+    expect(way.attempts).toHaveLength(1);
+  });
+});
+
+describe('in a log of the first version a session that the log has forgotten', () => {
+  /** What was sent, without the first opening. */
+  const types = (way: Way): string[] => way.attempts.map(({ type }) => type);
+
+  it('is opened again, and the command applied there', async () => {
+    const way = new Way('long ago');
+    const session = await way.open();
+    await way.log.append(way.log.close(session.number));
+    expect(await session.propose(bytes('x'))).toBe('1: x');
+    expect(types(way)).toEqual(['command', 'open', 'command']);
+    expect(session.number).toBe(4);
+    expect(session.status().expired).toBe(false);
+  });
+
+  it('is opened once for all commands, which keep their order', async () => {
+    const way = new Way('long ago');
+    const session = await way.open({ maxOutstanding: 2 });
+    await way.log.append(way.log.close(session.number));
+    await Promise.all(['a', 'b', 'c', 'd'].map((text) => session.propose(bytes(text))));
+    expect(way.lines).toEqual(['a', 'b', 'c', 'd']);
+    expect(types(way).filter((type) => type === 'open')).toHaveLength(1);
+  });
+
+  it('rejects the command of which an earlier attempt may have been applied, and goes on with the others', async () => {
+    const way = new Way('long ago');
+    const session = await way.open();
+    way.fates = ['unanswered'];
+    const [first, second] = [failure(session.propose(bytes('x'))), session.propose(bytes('y'))];
+    await way.clock.run(0);
+    expect(way.lines).toEqual(['x', 'y']);
+    expect(await second).toBe('2: y');
+    await way.log.append(way.log.close(session.number));
+    const third = session.propose(bytes('z'));
+    await way.clock.run(1000);
+    expect(await first).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
+    expect(await third).toBe('3: z');
+    expect(way.lines).toEqual(['x', 'y', 'z']);
+  });
+
+  it('is not opened again while the outcome of another command is open', async () => {
+    const way = new Way('long ago');
+    const session = await way.open();
+    await way.log.append(way.log.close(session.number));
+    way.fates = ['pending'];
+    const proposals = ['a', 'b'].map((text) => session.propose(bytes(text)));
+    await way.clock.run(1000);
+    expect(types(way)).toEqual(['command', 'command']);
+    way.pending[0]!();
+    expect(await Promise.all(proposals)).toEqual(['1: a', '2: b']);
+  });
+
+  it('is not opened for a command that was given up meanwhile', async () => {
+    const way = new Way('long ago');
+    const session = await way.open();
+    await way.log.append(way.log.close(session.number));
+    way.fates = ['answered', 'lost'];
+    const controller = new AbortController();
+    const proposal = failure(session.propose(bytes('x'), { signal: controller.signal }));
+    await way.clock.run(1);
+    controller.abort(new Error('enough'));
+    expect(await proposal).toMatchObject({ message: 'enough' });
+    await way.clock.run(10_000);
+    expect(types(way)).toEqual(['command', 'open']);
+    expect(await session.propose(bytes('y'))).toBe('1: y');
+  });
+
+  it('rejects what was certainly not applied when it cannot be opened again, and says why', async () => {
+    const way = new Way('long ago');
+    const session = await way.open();
+    await way.log.append(way.log.close(session.number));
+    const propose = way.propose.bind(way);
+    way.propose = (command) => (command[0] === 0xf9 ? Promise.reject(new TypeError('no way')) : propose(command));
+    const error = await failure(session.propose(bytes('x')));
+    expect(error).toMatchObject({ code: 'session-expired', outcome: 'failed', cause: { message: 'no way' } });
+  });
+
+  it('is opened for the next command when it could not be for the one before', async () => {
+    const way = new Way('long ago');
+    const session = await way.open({ repeat: () => false });
+    await way.log.append(way.log.close(session.number));
+    way.fates = ['answered', 'not the leader'];
+    expect(await failure(session.propose(bytes('x')))).toMatchObject({ code: 'session-expired' });
+    const next = session.propose(bytes('y'));
+    await way.clock.run(0);
+    expect(types(way)).toEqual(['command', 'open', 'open', 'command']);
+    await next;
+  });
+
+  it('may be closed while it is opened again', async () => {
+    const way = new Way('long ago');
+    const session = await way.open();
+    await way.log.append(way.log.close(session.number));
+    way.fates = ['answered', 'pending'];
+    const proposal = failure(session.propose(bytes('x')));
+    await way.clock.run(0);
+    await session.close();
+    expect(await proposal).toMatchObject({ code: 'closed', outcome: 'failed' });
+    way.pending[0]!();
+    await way.clock.run(1000);
+    expect(way.lines).toEqual([]);
+  });
+
+  it('has the rest of the time that the call may take', async () => {
+    const way = new Way('long ago');
+    const session = await way.open({ callTimeoutMs: 100 });
+    await way.log.append(way.log.close(session.number));
+    way.fates = ['answered', ...refusals(99)];
+    const proposal = failure(session.propose(bytes('x')));
+    await way.clock.run(100);
+    expect(await proposal).toMatchObject({ code: 'timeout', outcome: 'failed' });
+  });
+});
+
+describe('one session more than there may be', () => {
+  it('is refused with a code of its own, and what helps', async () => {
+    const way = new Way();
+    await way.log.append(sessionLimits({ maxSessions: 1 }));
+    await way.open();
+    const error = await failure(openSession(way, { clock: way.timers }));
+    expect(error).toMatchObject({ code: 'too-many-sessions', outcome: 'failed' });
+    expect(String(error)).toContain('maxSessions');
+  });
+
+  it('is let in by the log that displaces another one, which is in use and opened again', async () => {
+    const way = new Way('long ago');
+    await way.log.append(sessionLimits({ maxSessions: 1 }));
+    const sessions = [await way.open({ id: 'a' }), await way.open({ id: 'b' })];
+    for (let i = 0; i < 6; i++) await sessions[i % 2]!.propose(bytes(`${i}`));
+    expect(way.lines).toEqual(['0', '1', '2', '3', '4', '5']);
+  });
+});
+
+describe('keep-alive', () => {
+  const HOUR = 3_600_000;
+
+  it('sends a command each twentieth of the timeout while the session is idle', async () => {
+    const way = new Way();
+    await way.open({ keepAlive: true });
+    await way.clock.run(HOUR / 10);
+    expect(way.attempts).toMatchObject([1, 2].map((part) => ({ type: 'keepAlive', at: (part * HOUR) / 20 })));
+  });
+
+  it('sends none at once when the session is opened by a process that has run for long', async () => {
+    const way = new Way();
+    await way.clock.run(HOUR);
+    await way.open({ keepAlive: true });
+    await way.clock.run(HOUR / 20 - 1);
+    expect(way.attempts).toEqual([]);
+  });
+
+  it.each(['now', 'long ago'] as const)('lets the log time follow in a log that began %s', async (begins) => {
+    const way = new Way(begins);
+    await way.open({ keepAlive: true });
+    await way.clock.run(8 * HOUR);
+    expect(way.log.machine.status().logTimeMs).toBe(way.clock.wall());
+  });
+
+  it('goes on when the session was opened again', async () => {
+    const way = new Way('long ago');
+    const session = await way.open({ keepAlive: true });
+    await way.log.append(way.log.close(session.number));
+    await session.propose(bytes('x'));
+    way.attempts.length = 0;
+    await way.clock.run(HOUR);
+    expect(way.attempts).toHaveLength(20);
+    expect(session.status().expired).toBe(false);
+  });
+
+  it('sends none while commands are answered', async () => {
+    const way = new Way();
+    const session = await way.open({ keepAlive: true });
+    await way.clock.run(HOUR / 40);
+    await session.propose(bytes('x'));
+    await way.clock.run(HOUR / 20 - 1);
+    expect(way.attempts).toHaveLength(1);
+    await way.clock.run(1);
+    expect(way.attempts).toMatchObject([{ type: 'command' }, { type: 'keepAlive', lowest: way.first + 1 }]);
+  });
+
+  it('does not use up the id of a session without commands', async () => {
+    const way = new Way();
+    const first = await way.open({ id: 'me', keepAlive: true });
+    await way.clock.run(HOUR / 20);
+    expect(way.attempts).toMatchObject([{ type: 'keepAlive' }]);
+    expect(await way.open({ id: 'me' })).toMatchObject({ number: first.number });
+    await first.close();
+  });
+
+  it('that is lost is followed by the next', async () => {
+    const way = new Way();
+    const session = await way.open({ keepAlive: true });
+    way.fates = ['lost', 'not the leader'];
+    await way.clock.run(HOUR / 5);
+    expect(way.attempts).toHaveLength(4);
+    expect(session.status().expired).toBe(false);
+  });
+
+  it('learns that the session is gone, and stops', async () => {
+    const way = new Way();
+    const session = await way.open({ keepAlive: true });
+    await way.log.append(way.log.close(session.number));
+    await way.clock.run(HOUR);
+    expect(session.status().expired).toBe(true);
+    expect(way.attempts).toHaveLength(1);
+  });
+
+  it('is not done unless it is asked for', async () => {
+    const way = new Way();
+    await way.open();
+    expect(way.timers.total).toBe(0);
+  });
+});
+
+describe('closing', () => {
+  it('tells the log, and twice is harmless', async () => {
+    const way = new Way();
+    const session = await way.open();
+    await Promise.all([session.close(), session.close()]);
+    await session[Symbol.asyncDispose]();
+    expect(way.attempts).toMatchObject([{ type: 'close', session: 1 }]);
+    expect(way.log.machine.status().sessions).toBe(0);
+  });
+
+  it('rejects what is under way with an unknown outcome, and what waits as failed', async () => {
+    const way = new Way();
+    const session = await way.open({ maxOutstanding: 1 });
+    way.fates = ['lost'];
+    const proposals = ['a', 'b'].map((text) => failure(session.propose(bytes(text))));
+    await way.clock.run(1);
+    await session.close();
+    const errors = await Promise.all(proposals);
+    expect(errors).toMatchObject([
+      { code: 'closed', outcome: 'unknown' },
+      { code: 'closed', outcome: 'failed' },
+    ]);
+    expect(way.attempts).toMatchObject([{ type: 'command' }, { type: 'close' }]);
+    expect(way.timers.armed).toBe(0);
+  });
+
+  it('does not ask the log when that has forgotten the session', async () => {
+    const way = new Way();
+    const session = await way.open();
+    await way.log.append(way.log.close(session.number));
+    await failure(session.propose(bytes('x')));
+    await session.close();
+    expect(way.attempts).toMatchObject([{ type: 'command' }]);
+  });
+
+  it('refuses what comes later', async () => {
+    const session = await new Way().open();
+    await session.close();
+    await expect(session.propose(bytes('x'))).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+  });
+
+  it('ends well though the log does not answer with success, or throws at once', async () => {
+    const way = new Way();
+    const session = await way.open();
+    way.propose = () => {
+      throw new Error('no log');
+    };
+    await session.close();
+  });
+
+  it('stops the keep-alive', async () => {
+    const way = new Way();
+    const session = await way.open({ keepAlive: true });
+    await session.close();
+    expect(way.timers.armed).toBe(0);
+  });
+});
+
+describe('what is worth repeating', () => {
+  const dropped = (reason: string): RequestError =>
+    new RequestError('reply-dropped', '', { outcome: 'unknown', details: { reason } });
+
+  it.each([
+    [true, 'an unknown outcome', new TimeoutError('it', 1)],
+    [true, 'no leader', new NotLeaderError(null)],
+    [true, 'a leader that hands over', new QuorateError('transferring', '')],
+    [true, 'a limit', new QuorateError('overloaded', '')],
+    [true, 'an entry that was replaced', new QuorateError('replaced', '')],
+    [true, 'a server out of reach', new QuorateError('unreachable', '')],
+    [true, 'a peer whose node is closed', new RequestError('closed', '')],
+    [false, 'a closed node', new ClosedError('the node')],
+    [false, 'a command that is too large', new QuorateError('too-large', '')],
+    [true, 'an answer for which there was no place', dropped('queue-full')],
+    [false, 'an answer that fits into no message', dropped('too-large')],
+    [false, 'an answer that is none', new QuorateError('malformed', '', { outcome: 'unknown' })],
+    [false, 'an error of other origin', new Error()],
+  ])('is %s for %s', (expected, _, error) => {
+    expect(isWorthRepeating(error)).toBe(expected);
+  });
+});
+
+describe('a session that has outlived its log', () => {
+  /** It has had a command applied. Then a new log has given its number to another session, which has had one applied, too. */
+  async function sharingANumber(ids: readonly [old: string, young: string]) {
+    const way = new Way();
+    const old = await way.open({ id: ids[0] });
+    await old.propose(bytes('lost with its log'));
+    way.log = new Log();
+    const young = await way.open({ id: ids[1] });
+    await young.propose(bytes('first'));
+    expect(young.number).toBe(old.number);
+    return { way, old, young };
+  }
+
+  const bothOrders = [[['p', 'q']], [['q', 'p']]] as const;
+
+  it.each(bothOrders)('gets no result of a session with the same number, nor that one of it: %j', async (ids) => {
+    const { way, old, young } = await sharingANumber(ids);
+    const results = await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
+    const answered = results.flatMap((result, i) => (result.status === 'fulfilled' ? [['old', 'young'][i]] : []));
+    expect(answered).toEqual(way.lines.slice(1));
+  });
+
+  it.each(bothOrders)('or the other one expires, so that its client opens one of its own: %j', async (ids) => {
+    const { old, young } = await sharingANumber(ids);
+    await Promise.allSettled([old.propose(bytes('old')), young.propose(bytes('young'))]);
+    expect([old, young].filter((session) => session.status().expired)).toHaveLength(1);
+  });
+});
+
+it('closing a session ends after a second, also on a log that ignores the signal', async () => {
+  const way = new Way();
+  const session = await way.open();
+  way.fates = ['pending'];
+  const closed = session.close();
+  await way.clock.run(1000);
+  await expect(closed).resolves.toBeUndefined();
+});
+
+it('an error is worth repeating by its cause, when a proposer has wrapped it', () => {
+  const causes = [new NotLeaderError(null), new QuorateError('too-large', 'no'), new Error('other')];
+  expect(causes.map((cause) => isWorthRepeating(new Error('wrapped', { cause })))).toEqual([true, false, false]);
+});

@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest';
+import { joinBytes } from '../../../src/entries/core.js';
+import { SnapshotReader } from '../../../src/replication/sessions/snapshot-reader.js';
+import { encodeTable, readTable } from '../../../src/replication/sessions/table-codec.js';
+import { newSession, SessionTable } from '../../../src/replication/sessions/table.js';
+import { cut } from './ledger.js';
+
+it('a table of sessions comes back from a snapshot with all that decides about sessions and time', async () => {
+  const table = new SessionTable();
+  table.follow(2);
+  Object.assign(table.time, { nowMs: 5000, cutAtMs: 4000, refused: { usedAtMs: 3000, aheadMs: -10, furthestMs: 20 } });
+  const spare = { ...newSession(7, 'a', { usedAtMs: 4500, aheadMs: 30, furthestMs: 70 }), isSpare: true };
+  table.add(spare);
+  const read = await readTable(new SnapshotReader(cut(joinBytes([...encodeTable(table)]), 10)));
+  expect([read.rules, read.limits, { ...read.time }, ...read.sessions()]).toEqual([
+    ...[table.rules, table.limits, { ...table.time }],
+    spare,
+  ]);
+});
+
+it('what is read from a snapshot keeps nothing else of it in memory', async () => {
+  const reader = new SnapshotReader(cut(new Uint8Array(10_000), 10_000));
+  expect((await reader.bytes('a result', 2)).buffer.byteLength).toBe(2);
+});

@@ -1,0 +1,162 @@
+import { describe, expect, it } from 'vitest';
+import type { CommittedCommand } from '../../../src/entries/host.js';
+import type { SessionAnswer } from '../../../src/entries/host/sessions.js';
+import { defineState, orderedMap } from '../../../src/entries/state.js';
+import { commandsIn, encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
+import type { CallResult } from '../../../src/replication/state/call-result.js';
+import { BATCHES } from '../../../src/replication/state/programs.js';
+import { stamped } from '../../../src/replication/state/stamp.js';
+import { StateLog } from './state-log.js';
+
+const state = defineState(
+  { notes: orderedMap<number, readonly [text: string, time: number]>() },
+  {
+    note({ notes, context }, text: string) {
+      if (text === '') throw new Error('empty');
+      notes.set(context.index, [text, context.time]);
+      return text;
+    },
+  },
+  { all: ({ notes }) => [...notes] },
+);
+
+/** The members of a log whose programs all read batches. */
+function ready(): StateLog {
+  const log = new StateLog(state);
+  log.announce('a', ['note', BATCHES]);
+  return log;
+}
+
+function begun(): StateLog {
+  const log = ready();
+  log.call(BATCHES);
+  return log;
+}
+
+/** Calls as one entry of the log. */
+function batchOf(log: StateLog, ...texts: readonly string[]): CommittedCommand {
+  const commands = texts.map((text) => {
+    log.wallMs++;
+    return log.callOf('note', text);
+  });
+  log.index += 1 - commands.length;
+  return { index: log.index, data: encodeBatch(commands.map(({ data }) => data)) };
+}
+
+/** The notes, without their numbers. */
+function textsOf(log: StateLog): string[] {
+  return (log.query('all') as [number, [string, number]][]).map(([, [text]]) => text);
+}
+
+describe('a batch of commands', () => {
+  it('is applied in order, and answered with a list of what each returned or threw', () => {
+    const log = begun();
+    const answers = log.machine.apply([batchOf(log, 'x', '', 'y')]) as unknown as SessionAnswer<CallResult>[][];
+    expect(answers).toEqual([
+      [
+        { type: 'result', result: { value: 'x' } },
+        { type: 'result', result: { error: { code: 'rejected', message: 'empty' } } },
+        { type: 'result', result: { value: 'y' } },
+      ],
+    ]);
+    expect(textsOf(log)).toEqual(['x', 'y']);
+  });
+
+  it('gets only its own answers when it is applied together with other entries', () => {
+    const log = begun();
+    const entries = [batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
+    const answer = (value: string): unknown => ({ type: 'result', result: { value } });
+    expect(log.machine.apply(entries)).toEqual([['a', 'b'].map(answer), answer('c'), ['d', 'e'].map(answer)]);
+  });
+
+  it('gives each command a number of its own that grows, and its own time', () => {
+    const log = begun();
+    const [first, second] = [batchOf(log, 'a', 'b', 'c'), batchOf(log, 'd', 'e')];
+    void log.machine.apply([first, second, log.callOf('note', 'f')]);
+    const notes = log.query('all') as [number, [string, number]][];
+    expect(notes.map(([number]) => number - first.index)).toEqual([0, 1, 2, 3, 4, 5]);
+    expect(notes.map(([, [, time]]) => time - notes[0]![1][1])).toEqual([0, 1, 2, 3, 4, 4]);
+    expect(textsOf(log)).toEqual(['a', 'b', 'c', 'd', 'e', 'f']);
+  });
+
+  it('comes to the same state wherever the entries are cut, also behind a snapshot', async () => {
+    const log = ready();
+    const entries = [log.callOf(BATCHES), batchOf(log, 'a', 'b'), log.callOf('note', 'c'), batchOf(log, 'd', 'e')];
+    void log.machine.apply(entries);
+    for (let cut = 0; cut <= entries.length; cut++) {
+      const before = ready();
+      void before.machine.apply(entries.slice(0, cut));
+      const after = await before.restored();
+      void after.machine.apply(entries.slice(cut));
+      expect(after.query('all')).toEqual(log.query('all'));
+    }
+  });
+
+  it('is a command that nobody can read before the log has said that there may be batches', () => {
+    const log = ready();
+    const [early, begin, late] = [batchOf(log, 'early'), log.callOf(BATCHES), batchOf(log, 'late')];
+    const [answer] = log.machine.apply([early, begin, late]) as SessionAnswer[];
+    expect(answer).toEqual({ type: 'refused', code: 'malformed' });
+    expect(textsOf(log)).toEqual(['late']);
+  });
+
+  it('is refused with the command in it that the member lacks', () => {
+    const log = begun();
+    const unknown = log.callOf('unknown');
+    const refusal = expect.objectContaining({ code: 'unknown-function' });
+    expect(() => log.machine.checkCommand!(encodeBatch([log.callOf('note', 'x').data, unknown.data]))).toThrow(refusal);
+  });
+
+  it.each<[string, number[]]>([
+    ['its end is missing', [2, 0, 0, 0, 9, 1]],
+    ['it is a batch in a batch', [2, 0, 0, 0, 5, 2, 0, 0, 0, 0]],
+  ])('changes nothing when %s', (_, bytes) => {
+    const log = begun();
+    void log.machine.apply([{ index: ++log.index, data: Uint8Array.from(bytes) }]);
+    expect(textsOf(log)).toEqual([]);
+  });
+
+  it('is cut into the commands that it was made of', () => {
+    const commands = [Uint8Array.of(1, 2), new Uint8Array(0), Uint8Array.of(3)];
+    expect(commandsIn(encodeBatch(commands))).toEqual(commands);
+  });
+});
+
+describe('a log begins to hold batches', () => {
+  it('once all members can read them, and not before', () => {
+    const log = ready();
+    expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
+    log.announce('b', ['note', BATCHES]);
+    expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(true);
+    log.call(BATCHES);
+    expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
+  });
+
+  it('never by itself when a program was there that cannot read them, to which the members may go back', async () => {
+    const log = ready();
+    log.announce('b', ['note']);
+    log.announce('b', ['note', BATCHES]);
+    expect(log.machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
+    expect((await log.restored()).machine.programs.areReadyForBatches(['a', 'b'])).toBe(false);
+  });
+
+  it('not while a member has announced that it cannot read them', () => {
+    const log = ready();
+    log.announce('b', ['note']);
+    expect(() => log.call(BATCHES)).toThrow(expect.objectContaining({ code: 'command-unavailable' }));
+    expect(log.machine.programs.batches).toBeUndefined();
+  });
+});
+
+describe('the batch of a client as an entry', () => {
+  const clock = { wall: () => 1_798_000_000_123 };
+
+  it.each([[[]], [[0]], [[1, 248, 249, 70_000, 3]]])(
+    'has each command behind a stamp, for lengths of %j',
+    (lengths) => {
+      const commands = lengths.map((length, i) => new Uint8Array(length).fill(i + 1));
+      const expected = encodeBatch(commands.map((command) => stamped(command, clock)));
+      expect(stampedBatch(encodeBatch(commands), clock)).toEqual(expected);
+    },
+  );
+});

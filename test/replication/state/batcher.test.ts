@@ -1,0 +1,90 @@
+import { describe, expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { Batcher } from '../../../src/replication/state/batcher.js';
+
+const [failed, unknown] = (['failed', 'unknown'] as const).map((outcome) => new QuorateError('no', 'no', { outcome }));
+
+/** Answers each command with its first byte, once it is told to. */
+class Log {
+  /** How many commands each entry had. */
+  readonly entries: number[] = [];
+  readonly batcher: Batcher<number>;
+  /** What happens to batches. */
+  error: Error | undefined;
+  answer!: () => void;
+  readonly #answered = new Promise<void>((resolve) => (this.answer = resolve));
+
+  constructor() {
+    this.batcher = new Batcher<number>({
+      propose: async (command) => {
+        this.entries.push(1);
+        await this.#answered;
+        return command[0]!;
+      },
+      proposeBatch: async (commands) => {
+        this.entries.push(commands.length);
+        await this.#answered;
+        if (this.error !== undefined) throw this.error;
+        return commands.map(([first]) => first!);
+      },
+    });
+  }
+
+  /** Proposes commands of so many bytes in one turn. */
+  propose(count: number, bytes = 1): Promise<number>[] {
+    return Array.from({ length: count }, (_, i) => this.batcher.propose(new Uint8Array(bytes).fill(i)));
+  }
+}
+
+describe('commands that come together', () => {
+  it('are one batch', async () => {
+    const log = new Log();
+    const answers = log.propose(4);
+    log.answer();
+    expect(await Promise.all(answers)).toEqual([0, 1, 2, 3]);
+    expect(log.entries).toEqual([4]);
+  });
+
+  it('are none when a caller makes one call after another', async () => {
+    const log = new Log();
+    log.answer();
+    for (let i = 0; i < 3; i++) await Promise.all(log.propose(1));
+    expect(log.entries).toEqual([1, 1, 1]);
+  });
+
+  it('are several batches when they are more than 16 KiB, and large ones have an entry of their own', () => {
+    const log = new Log();
+    void log.propose(8, 4096);
+    void log.propose(1, 4097);
+    expect(log.entries).toEqual([4, 4, 1]);
+  });
+
+  it.each([
+    ['is large', 4097, undefined],
+    ['has a signal', 1, { signal: new AbortController().signal }],
+  ])('stay before a later command that goes alone since it %s', (_, bytes, options) => {
+    const log = new Log();
+    void log.propose(3);
+    void log.batcher.propose(new Uint8Array(bytes), options);
+    expect(log.entries).toEqual([3, 1]);
+  });
+
+  it('are proposed one by one when nothing of their batch has happened: one of them may be the reason', async () => {
+    const log = new Log();
+    log.error = failed;
+    const answers = log.propose(3);
+    log.answer();
+    expect(await Promise.all(answers)).toEqual([0, 1, 2]);
+    expect(log.entries).toEqual([3, 1, 1, 1]);
+  });
+
+  it('all reject when nobody can say whether their batch was applied', async () => {
+    const log = new Log();
+    log.error = unknown;
+    const answers = log.propose(3);
+    log.answer();
+    const settled = await Promise.allSettled(answers);
+    expect(settled.map(({ status }) => status)).toEqual(['rejected', 'rejected', 'rejected']);
+    expect(log.entries).toEqual([3]);
+  });
+});

@@ -1,0 +1,55 @@
+import { describe, expect, it } from 'vitest';
+import { counter, defineState } from '../../../src/entries/state.js';
+import { ids, StateCluster } from './cluster.js';
+
+const adds = defineState({ adds: counter() }, { add: ({ adds }) => adds.add() }, { adds: ({ adds }) => adds.value });
+
+/** A client whose only member takes messages and answers none. */
+function clientOfSilentMember(options: object = {}) {
+  const cluster = new StateCluster<typeof adds>();
+  const channel = cluster.network.transport('a').channel('raft/calls');
+  channel.listen({ message: () => {} });
+  return { cluster, client: cluster.client(adds, { members: ['a'], ...options }) };
+}
+
+describe('a query without an answer', () => {
+  it('ends in time when the member is silent', async () => {
+    const { cluster, client } = clientOfSilentMember({ callTimeoutMs: 300 });
+    expect(await cluster.rejection(client.state.adds())).toMatchObject({
+      code: 'timeout',
+      outcome: 'failed',
+      message: expect.stringContaining('adds had no answer within 300 ms'),
+    });
+    expect(cluster.clock.now()).toBe(300);
+  });
+
+  it.each(['client', 'member'])('of a %s ends in time when the leader has lost its majority', async (who) => {
+    const cluster = new StateCluster<typeof adds>();
+    for (const id of ids) await cluster.open(id, adds, { callTimeoutMs: 300 });
+    await cluster.until(() => cluster.leader !== undefined);
+    const leader = cluster.leader!;
+    const { id } = leader.transport;
+    const { state } = who === 'member' ? leader : cluster.client(adds, { members: [id], callTimeoutMs: 300 });
+    for (const other of ids) if (other !== id) cluster.network.disconnect(id, other);
+    const began = cluster.clock.now();
+    expect(await cluster.rejection(state.adds())).toMatchObject({ code: 'timeout' });
+    expect(cluster.clock.now() - began).toBeLessThanOrEqual(310);
+  });
+
+  it('ends as soon as its signal aborts', async () => {
+    const { cluster, client } = clientOfSilentMember();
+    const given = new AbortController();
+    cluster.clock.after(50, () => given.abort(new Error('enough')));
+    await expect(cluster.settled(client.with({ signal: given.signal }).adds())).rejects.toThrow('enough');
+    expect(cluster.clock.now()).toBe(50);
+  });
+
+  it('ends as soon as its client closes, also with a signal and between two attempts', async () => {
+    const cluster = new StateCluster<typeof adds>();
+    const client = cluster.client(adds);
+    const asked = client.with({ signal: new AbortController().signal }).adds();
+    cluster.clock.after(5000, () => void client.close());
+    expect(await cluster.rejection(asked)).toMatchObject({ code: 'closed' });
+    expect(cluster.clock.now()).toBe(5000);
+  });
+});

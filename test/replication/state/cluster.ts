@@ -1,0 +1,97 @@
+import { seededRandom, type Channel, type Clock, type NodeId, type Transport } from '../../../src/entries/core.js';
+import { openClient, openReplica, type AnyState, type Replica, type StateClient } from '../../../src/entries/state.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { VirtualTime } from '../../virtual-time.js';
+
+export const ids: readonly NodeId[] = ['a', 'b', 'c'];
+
+/** Members of a state on one virtual clock, and their clients. */
+export class StateCluster<State extends AnyState> extends VirtualTime {
+  readonly network = new MemoryNetwork({ clock: this.clock });
+  readonly replicas = new Map<NodeId, Replica<State>>();
+  readonly #journals = new Map<NodeId, MemoryJournal>();
+  readonly #random = seededRandom(1);
+
+  /** Starts three members that know each other. */
+  static async start<State extends AnyState>(state: State): Promise<StateCluster<State>> {
+    const cluster = new StateCluster<State>();
+    for (const id of ids) await cluster.open(id, state);
+    await cluster.until(() => cluster.leader !== undefined);
+    return cluster;
+  }
+
+  /** Starts three members, and returns a follower that gets the log 5 ms after the answers to its calls. */
+  static async startWithLateFollower<State extends AnyState>(
+    state: State,
+  ): Promise<{ readonly cluster: StateCluster<State>; readonly late: Replica<State> }> {
+    const cluster = await StateCluster.start(state);
+    const id = ids.find((member) => member !== cluster.leader!.transport.id)!;
+    await cluster.crash(id);
+    const transport = withLateLog(cluster.network.transport(id), cluster.clock);
+    const late = await cluster.open(id, state, {}, transport);
+    await cluster.settled(late.ready());
+    return { cluster, late };
+  }
+
+  /** Opens a member, on the journal that it had. */
+  async open(
+    id: NodeId,
+    state: State,
+    options: object = {},
+    transport: Transport = this.network.transport(id),
+  ): Promise<Replica<State>> {
+    const journal = this.#journals.get(id) ?? new MemoryJournal();
+    this.#journals.set(id, journal);
+    const { clock } = this;
+    const random = this.#random;
+    const founding = { members: Object.fromEntries(ids.map((member) => [member, null])) };
+    const seed = id.charCodeAt(0);
+    const given = { transport, journal, clock, random, state, seed, ...founding, ...options };
+    const replica = await this.settled(openReplica<State>(given));
+    this.replicas.set(id, replica);
+    return replica;
+  }
+
+  client(state: State, options: object = {}): StateClient<State> {
+    const transport = this.network.transport(`client-${Math.floor(this.#random() * 1e9)}`);
+    return openClient({ transport, members: ids, state, clock: this.clock, random: this.#random, ...options });
+  }
+
+  get leader(): Replica<State> | undefined {
+    return [...this.replicas.values()].find(({ node }) => node.status().role === 'leader');
+  }
+
+  /** Cuts a member off, and forgets it. */
+  async crash(id: NodeId): Promise<void> {
+    const replica = this.replicas.get(id)!;
+    this.replicas.delete(id);
+    await this.settled(replica.close());
+    await replica.transport.close();
+  }
+}
+
+/** Messages of the log, whose channel has the plain name of the group, come 5 ms late; those of calls do not. */
+function withLateLog(transport: Transport, clock: Clock): Transport {
+  const late = (channel: Channel): Channel => ({
+    name: channel.name,
+    supports: channel.supports,
+    send: (to, message) => channel.send(to, message),
+    listen: (listener) =>
+      channel.listen({
+        message: (from, message) => void clock.after(5, () => listener.message(from, message)),
+        peer: (id, up) => listener.peer?.(id, up),
+      }),
+  });
+  return {
+    id: transport.id,
+    channel(name, options) {
+      const channel = transport.channel(name, options);
+      return name.includes('/') ? channel : late(channel);
+    },
+    setAddress: (id, address) => transport.setAddress(id, address),
+    status: () => transport.status(),
+    close: () => transport.close(),
+    [Symbol.asyncDispose]: () => transport.close(),
+  };
+}

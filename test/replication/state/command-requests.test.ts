@@ -1,0 +1,116 @@
+import { describe, expect, it } from 'vitest';
+import { isBytes, type NodeId, type Transport } from '../../../src/entries/core.js';
+import { RequestError } from '../../../src/entries/host.js';
+import { isWorthRepeating } from '../../../src/entries/host/sessions.js';
+import { counter, defineState, openClient } from '../../../src/entries/state.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { noBatches } from '../../../src/replication/sessions/leader-route.js';
+import { commandsIn, encodeBatch, isBatch } from '../../../src/replication/state/batch.js';
+import { CommandRequests } from '../../../src/replication/state/command-requests.js';
+import { openStateRequests } from '../../../src/replication/state/service.js';
+import { ids, StateCluster } from './cluster.js';
+
+const commands = { add: ({ sum }: { sum: { add(n: number): number } }, n: number) => sum.add(n) };
+const state = defineState({ sum: counter() }, commands);
+
+/** A cluster whose log takes batches, and a client of it. `requests` has the number of commands in each of its requests. */
+async function start() {
+  const cluster = await StateCluster.start(state);
+  const requests: number[] = [];
+  const transport = watched(cluster.network.transport('client'), (body) => {
+    if (isBytes(body)) requests.push(commandsIn(body).length);
+  });
+  const newer = defineState({ sum: counter() }, { ...commands, newer: () => {} });
+  const client = openClient({ transport, members: ids, state: newer, clock: cluster.clock });
+  await cluster.settled(client.state.add(0));
+  await cluster.clock.run(1000);
+  requests.length = 0;
+  return { cluster, client, requests };
+}
+
+function watched(transport: Transport, onBody: (body: unknown) => void): Transport {
+  const channel: Transport['channel'] = (name, options) => {
+    const inner = transport.channel(name, options);
+    const send = (to: NodeId, message: unknown): boolean => {
+      onBody((message as { body?: unknown }).body);
+      return inner.send(to, message);
+    };
+    return { name, supports: inner.supports, send, listen: (listener) => inner.listen(listener) };
+  };
+  return new Proxy(transport, {
+    get(target, name) {
+      const value = Reflect.get(target, name) as unknown;
+      return name === 'channel' ? channel : typeof value === 'function' ? (value.bind(target) as unknown) : value;
+    },
+  });
+}
+
+describe('commands that a client makes together', () => {
+  it('are one request, and are applied in their order', async () => {
+    const { cluster, client, requests } = await start();
+    const sums = await cluster.settled(Promise.all([1, 10, 100].map((n) => client.state.add(n))));
+    expect({ sums, requests }).toEqual({ sums: [1, 11, 111], requests: [3] });
+  });
+
+  it('do not fail with one of them that the members lack', async () => {
+    const { cluster, client } = await start();
+    const all = await cluster.settled(Promise.allSettled([client.state.add(1), client.state.newer()]));
+    expect(all).toMatchObject([{ value: 1 }, { reason: { code: 'unknown-function', outcome: 'failed' } }]);
+  });
+
+  it('are applied once when their leader dies before it answers', async () => {
+    const { cluster, client } = await start();
+    const leader = cluster.leader!;
+    const other = [...cluster.replicas.values()].find((replica) => replica !== leader)!;
+    leader.onApplied(() => void leader.transport.close());
+    const sums = await cluster.settled(Promise.all([1, 10, 100].map((n) => client.state.add(n))));
+    expect([sums, await cluster.settled(other.state.add(0))]).toEqual([[1, 11, 111], 111]);
+  });
+
+  it('are refused as a whole beyond 64 KiB, which no client sends', async () => {
+    const { cluster } = await start();
+    const requests = openStateRequests(cluster.network.transport('stranger'), 'raft', { clock: cluster.clock });
+    await cluster.clock.run(100);
+    const ask = (bytes: number) => requests.request(cluster.leader!.transport.id, encodeBatch([new Uint8Array(bytes)]));
+    expect(await cluster.settled(ask(65_531))).toEqual([{ type: 'refused', code: 'malformed' }]);
+    expect(await cluster.rejection(ask(65_532))).toMatchObject({ code: 'no-batches', outcome: 'failed' });
+  });
+});
+
+describe('when a batch does not work', () => {
+  const tooLarge = new RequestError('reply-dropped', '', { outcome: 'unknown', details: { reason: 'too-large' } });
+
+  function open(answerBatch: () => Promise<unknown>) {
+    const clock = new VirtualClock();
+    const requests: number[] = [];
+    const propose = async (bytes: Uint8Array): Promise<never> => {
+      requests.push(commandsIn(bytes).length);
+      return (isBatch(bytes) ? await answerBatch() : { type: 'done' }) as never;
+    };
+    const sender = new CommandRequests({ propose }, clock);
+    const two = () => Promise.all([sender.propose(Uint8Array.of(7)), sender.propose(Uint8Array.of(8))]);
+    return { clock, requests, two };
+  }
+
+  it.each([
+    ['an older member cannot read it', () => Promise.resolve({ type: 'refused', code: 'malformed' })],
+    ['the log takes none', () => Promise.reject(noBatches())],
+  ])('commands go one by one for ten seconds if %s', async (_, answerBatch) => {
+    const { clock, requests, two } = open(answerBatch);
+    expect(await two()).toEqual([{ type: 'done' }, { type: 'done' }]);
+    clock.advance(9999);
+    await two();
+    expect(requests.splice(0)).toEqual([2, 1, 1, 1, 1]);
+    clock.advance(1);
+    await two();
+    expect(requests[0]).toBe(2);
+  });
+
+  it('a session repeats commands one by one whose answers did not fit into one message', async () => {
+    const { requests, two } = open(() => Promise.reject(tooLarge));
+    const error: unknown = await two().catch((reason: unknown) => reason);
+    expect([error, isWorthRepeating(error)]).toMatchObject([{ outcome: 'unknown' }, true]);
+    await two();
+    expect(requests).toEqual([2, 1, 1]);
+  });
+});

@@ -1,0 +1,28 @@
+import { describe, expect, it } from 'vitest';
+import { defineState, map } from '../../../src/entries/state.js';
+import { keptValue } from '../../../src/replication/state/collections/kept-value.js';
+import { StateLog } from './state-log.js';
+
+describe('keptValue', () => {
+  it('gives each of many bytes a place of its own, in little more memory than they take', () => {
+    const lengths = Array.from({ length: 300 }, (_, i) => 4 * i);
+    const kept = lengths.map((length, i) => keptValue(new Uint8Array(length).fill(i)));
+    for (const [i, bytes] of kept.entries()) {
+      expect(Buffer.compare(bytes, new Uint8Array(lengths[i]!).fill(i))).toBe(0);
+      expect(bytes.buffer.byteLength).toBeLessThanOrEqual(Math.max(1024, bytes.length));
+    }
+  });
+
+  it('shares no memory with what callers get, who may transfer it', () => {
+    const state = defineState(
+      { values: map<string, Uint8Array>() },
+      { set: ({ values }, key: string, value: Uint8Array) => values.set(key, value) },
+      { get: ({ values }, key: string) => values.get(key) },
+    );
+    const log = new StateLog(state);
+    log.call('set', 'a', new Uint8Array(100));
+    const got = log.query('get', 'a') as Uint8Array<ArrayBuffer>;
+    structuredClone(got, { transfer: [got.buffer] });
+    expect(log.query('get', 'a')).toEqual(new Uint8Array(100));
+  });
+});

@@ -1,0 +1,398 @@
+import { describe, expect, it } from 'vitest';
+import type { QuorateError } from '../../../src/entries/core.js';
+import { NotLeaderError } from '../../../src/entries/host.js';
+import { counter, defineState, map, openClient } from '../../../src/entries/state.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { ids, StateCluster } from './cluster.js';
+
+const store = defineState(
+  { values: map<string, number>(), adds: counter() },
+  {
+    put: ({ values }, key: string, value: number) => values.set(key, value),
+    add: ({ adds }) => adds.add(),
+    refuse() {
+      throw Object.assign(new Error('never'), { code: 'refused' });
+    },
+  },
+  { get: ({ values }, key: string) => values.get(key), adds: ({ adds }) => adds.value },
+);
+
+describe('the members of a state', () => {
+  it('answer calls, whoever of them is asked and whoever leads', async () => {
+    const cluster = await StateCluster.start(store);
+    for (const [i, id] of ids.entries()) await cluster.settled(cluster.replicas.get(id)!.state.put(id, i));
+    for (const replica of cluster.replicas.values()) {
+      expect(await cluster.settled(Promise.all(ids.map((id) => replica.state.get(id))))).toEqual([0, 1, 2]);
+    }
+  });
+
+  it('reject with what a function throws, with its code and outcome', async () => {
+    const cluster = await StateCluster.start(store);
+    for (const replica of cluster.replicas.values()) {
+      await expect(cluster.settled(replica.state.refuse())).rejects.toMatchObject({
+        code: 'refused',
+        outcome: 'failed',
+      });
+    }
+  });
+
+  describe.each(['command', 'query'] as const)('pass on what a %s throws', (name) => {
+    let runs = 0;
+    const fail = (_: unknown, code: string): never => {
+      runs++;
+      throw Object.assign(new Error('of the function'), { code });
+    };
+    const failing = defineState({}, { command: fail }, { query: fail });
+
+    it.each(['timeout', 'session-expired', 'overloaded'])('once, though the library has code %s too', async (code) => {
+      const cluster = await StateCluster.start(failing);
+      runs = 0;
+      const call = cluster.settled(cluster.client(failing).state[name](code));
+      await expect(call).rejects.toMatchObject({ code, message: 'of the function' });
+      expect(runs).toBeLessThanOrEqual(ids.length);
+    });
+
+    it('with the stack of the call', async () => {
+      const cluster = await StateCluster.start(failing);
+      const programOfUser = async (): Promise<unknown> => await cluster.client(failing).state[name]('refused');
+      const error = await cluster.settled(programOfUser().catch((thrown: unknown) => thrown));
+      expect((error as Error).stack).toContain('programOfUser');
+    });
+  });
+
+  it('are restored from a snapshot and the log behind it', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    await cluster.settled(client.state.put('a', 1));
+    await cluster.settled(cluster.replicas.get('a')!.node.snapshot());
+    await cluster.settled(client.state.put('b', 2));
+    await cluster.crash('a');
+    const again = await cluster.open('a', store);
+    expect(await cluster.settled(Promise.all([again.state.get('a'), again.state.get('b')]))).toEqual([1, 2]);
+  });
+
+  it('can be asked for what one of them has by now, also while there is no majority', async () => {
+    const cluster = await StateCluster.start(store);
+    await cluster.settled(cluster.replicas.get('a')!.state.put('k', 1));
+    await cluster.clock.run(1000);
+    await cluster.crash('b');
+    await cluster.crash('c');
+    expect(await cluster.settled(cluster.replicas.get('a')!.with({ reads: 'local' }).get('k'))).toBe(1);
+  });
+});
+
+describe('the log of a state', () => {
+  it('holds the commands of many callers in few entries, soon after all members are there', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    await cluster.clock.run(3000);
+    const { node } = cluster.leader!;
+    const before = node.status().lastIndex;
+    await cluster.settled(Promise.all(Array.from({ length: 100 }, () => client.state.add())));
+    expect(node.status().lastIndex - before).toBeLessThan(10);
+    expect(await cluster.settled(client.state.adds())).toBe(100);
+  });
+});
+
+describe('members that serve another network too', () => {
+  it('answer its clients, and keep the addresses of their own to themselves', async () => {
+    const cluster = await StateCluster.start(store);
+    const { clock } = cluster;
+    const outside = new MemoryNetwork({ clock });
+    for (const [id, replica] of cluster.replicas) replica.serve(outside.transport(id));
+    const client = openClient({ transport: outside.transport('browser'), members: ['a'], state: store, clock });
+    await cluster.settled(client.state.put('k', 1));
+    await cluster.crash(cluster.leader!.node.status().id);
+    expect(await cluster.settled(client.state.get('k'))).toBe(1);
+    expect(client.status().members).toEqual(ids);
+  });
+});
+
+describe('members in development', () => {
+  it('find a command that goes through a map of its process in another order than elsewhere', async () => {
+    const orders = new Map(ids.map((id, i) => [id, i === 0 ? ['x', 'y'] : ['y', 'x']]));
+    const cluster = new StateCluster();
+    const warnings: string[] = [];
+    for (const id of ids) {
+      const first = ({ values }: { values: { set(key: string, value: string): void } }): void =>
+        values.set('first', orders.get(id)![0]!);
+      const state = defineState({ values: map<string, string>() }, { first });
+      await cluster.open(id, state, {
+        onWarning: ({ code, message }: QuorateError) => warnings.push(`${code} ${message}`),
+      });
+    }
+    await cluster.until(() => cluster.leader !== undefined);
+    await cluster.settled((cluster.leader!.state as unknown as { first(): Promise<void> }).first());
+    await cluster.clock.run(5000);
+    expect(warnings).not.toEqual([]);
+    for (const warning of warnings)
+      expect(warning).toMatch(/^not-deterministic first had a different effect on member [abc]/);
+    expect([...cluster.replicas.values()].map(({ node }) => node.status().failed)).toEqual([null, null, null]);
+    const problems = [...cluster.replicas.values()].flatMap((replica) => replica.status().problems);
+    expect(problems.map(({ reason }) => reason)).toEqual(warnings.map(() => 'state-differs'));
+  });
+
+  /** Runs `fill`, which adds these keys on each member, and two correct commands. Returns whom each member reports, and for what. */
+  async function differencesAfter(keys: Readonly<Record<string, readonly string[]>>): Promise<string[][]> {
+    const stateOf = (id: string) =>
+      defineState(
+        { values: map<string, number>() },
+        {
+          fill: ({ values }) => keys[id]!.forEach((key) => values.set(key, 1)),
+          put: ({ values }, key: string) => values.set(key, 1),
+        },
+      );
+    const cluster = new StateCluster<ReturnType<typeof stateOf>>();
+    const warnings: string[] = [];
+    const onWarning = ({ message }: QuorateError): number => warnings.push(message);
+    for (const id of ids) await cluster.open(id, stateOf(id), { onWarning });
+    const { state } = cluster.client(stateOf('a'));
+    await cluster.settled(Promise.all([state.fill(), state.put('soon')]));
+    await cluster.clock.run(5000);
+    await cluster.settled(state.put('later'));
+    await cluster.clock.run(5000);
+    const problems = ids.map((id) => cluster.replicas.get(id)!.status().problems);
+    expect(warnings).toHaveLength(problems.flat().length);
+    return problems.map((all) => all.map(({ member, message }) => `${member}: ${message.split(' ')[0]}`));
+  }
+
+  it('blame the first command that differs, and not the correct ones after it', async () => {
+    const found = await differencesAfter({ a: ['x'], b: [], c: ['x'] });
+    expect(found).toEqual([['b: fill'], ['a: fill', 'c: fill'], ['b: fill']]);
+  });
+
+  it('name each member that differs', async () => {
+    expect(await differencesAfter({ a: ['x'], b: ['y'], c: ['z'] })).toEqual([
+      ['b: fill', 'c: fill'],
+      ['a: fill', 'c: fill'],
+      ['a: fill', 'b: fill'],
+    ]);
+  });
+});
+
+describe('a client of a state', () => {
+  it.each(ids)('names no leader until a command shows who leads, when it asks %s first', async (first) => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store, { members: [first] });
+    expect(client.status().knownLeader).toBeNull();
+    await cluster.settled(client.state.get('k'));
+    expect(client.status().knownLeader).toBeNull();
+    await cluster.settled(client.state.put('k', 1));
+    await cluster.settled(client.state.get('k'));
+    expect(client.status().knownLeader).toBe(cluster.leader!.transport.id);
+  });
+
+  it('does not take the member that answers queries for the leader, when the leader is gone', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    await cluster.settled(client.state.put('k', 1));
+    await cluster.crash(client.status().leader);
+    await cluster.settled(client.with({ reads: 'local' }).get('k'));
+    expect(client.status().knownLeader).toBeNull();
+    await cluster.settled(client.state.put('k', 2));
+    expect(client.status().knownLeader).toBe(cluster.leader!.transport.id);
+  });
+
+  it('has each command applied once while leaders die', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    let added = 0;
+    for (let round = 0; round < 6; round++) {
+      const calls = Array.from({ length: 20 }, () => client.state.add());
+      added += calls.length;
+      await cluster.clock.run(3);
+      const id = cluster.leader?.node.status().id;
+      if (id !== undefined) await cluster.crash(id);
+      const results = await cluster.settled(Promise.all(calls));
+      expect(Math.max(...results)).toBe(added);
+      if (id !== undefined) await cluster.open(id, store);
+    }
+    expect(await cluster.settled(client.state.adds())).toBe(added);
+  });
+
+  it('finds members that came later, when those that it knew are gone', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    await cluster.settled(client.state.put('k', 1));
+    for (const [old, next] of [
+      ['a', 'd'],
+      ['b', 'e'],
+      ['c', 'f'],
+    ] as const) {
+      await cluster.open(next, store, { members: {} });
+      const change = (member: object): Promise<void> =>
+        cluster.settled(cluster.leader!.node.changeMembers(member as never));
+      await change({ type: 'add', member: { id: next, address: null }, as: 'voter' });
+      await change({ type: 'remove', member: old });
+      await cluster.clock.run(70_000); // in which it asks who the members are
+      await cluster.until(() => cluster.leader !== undefined && cluster.leader.node.status().id !== old);
+      await cluster.crash(old);
+    }
+    expect(await cluster.settled(client.state.get('k'))).toBe(1);
+  });
+
+  it('says in the error what the last attempt met with, when the time is up', async () => {
+    const cluster = new StateCluster<typeof store>();
+    const client = cluster.client(store, { callTimeoutMs: 5000 });
+    const calls: Promise<unknown>[] = [client.state.put('k', 1), client.state.get('k')];
+    for (const call of calls) {
+      await expect(cluster.settled(call)).rejects.toMatchObject({
+        code: 'timeout',
+        outcome: 'failed',
+        message: expect.stringMatching(/had no answer within 5000 ms.*cannot be reached now/),
+      });
+    }
+  });
+
+  it.each(['newCommand', 'newQuery'] as const)('says in the stack of an error where the call is: %s', async (name) => {
+    const newer = defineState({}, { newCommand() {} }, { newQuery() {} });
+    const cluster = await StateCluster.start(store as unknown as typeof newer);
+    const client = cluster.client(newer);
+    async function programOfUser(): Promise<void> {
+      await client.state[name]();
+    }
+    const refused = programOfUser().catch((error: unknown) => error);
+    const { code, stack } = (await cluster.settled(refused)) as QuorateError;
+    expect(code).toBe('unknown-function');
+    expect(stack).toMatch(/^RequestError: this member has no function new[^]+programOfUser/);
+  });
+
+  it('gives up a call when its signal aborts, and rejects what is open when it is closed', async () => {
+    const cluster = new StateCluster<typeof store>();
+    const client = cluster.client(store);
+    const given = new AbortController();
+    const calls: Promise<unknown>[] = [
+      client.with({ signal: given.signal }).put('k', 1),
+      client.with({ signal: given.signal }).get('k'),
+    ];
+    await cluster.clock.run(100);
+    given.abort(new Error('enough'));
+    for (const call of calls) await expect(cluster.settled(call)).rejects.toThrow('enough');
+    const open: Promise<unknown>[] = [client.state.put('k', 1), client.state.get('k')];
+    await cluster.clock.run(100);
+    const closed = client.close();
+    for (const call of open) await expect(cluster.settled(call)).rejects.toMatchObject({ code: 'closed' });
+    await cluster.settled(closed);
+    await expect(client.state.get('k')).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('is forgotten after ten minutes when it died without a word, though nobody calls anything', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    await cluster.settled(client.state.add());
+    await cluster.clock.run(60_000);
+    expect(cluster.leader!.status().sessions).toMatchObject({ sessions: 4, limits: { sessionTimeoutMs: 600_000 } });
+    await cluster.clock.run(700_000);
+    expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
+  });
+
+  it('opens another session when the log has forgotten its own', async () => {
+    const cluster = await StateCluster.start(store);
+    const [client, other] = [cluster.client(store), cluster.client(store)];
+    await cluster.settled(client.state.add());
+    for (let i = 0; i < 20; i++) {
+      await cluster.settled(other.state.add());
+      await cluster.clock.run(220_000); // of an hour, one sixteenth counts for each command
+    }
+    expect(await cluster.settled(client.state.add())).toBe(22);
+  });
+
+  it('opens one session for all commands that find its own forgotten', async () => {
+    const cluster = await StateCluster.start(store);
+    const client = cluster.client(store);
+    await cluster.settled(client.state.add());
+    await cluster.clock.run(760_000);
+    const results = await cluster.settled(Promise.all(Array.from({ length: 200 }, () => client.state.add())));
+    expect(Math.max(...results)).toBe(201);
+    expect(cluster.leader!.status().sessions.sessions).toBe(4);
+    await cluster.settled(client.close());
+    expect(cluster.leader!.status().sessions.sessions).toBe(3); // those of the members
+  });
+});
+
+describe('an upgrade of the program, one member at a time', () => {
+  const newer = defineState(
+    store.collections,
+    { ...store.commands, sum: ({ adds, values }) => adds.value + values.size },
+    store.queries,
+  );
+
+  it('makes a new command available once all members have it', async () => {
+    const cluster = await StateCluster.start(store as unknown as typeof newer);
+    const client = cluster.client(newer);
+    await cluster.settled(client.state.add());
+    for (const id of ids) {
+      await cluster.crash(id);
+      const refused = client.state.sum().catch((error: unknown) => error);
+      expect(await cluster.settled(refused)).toMatchObject({ outcome: 'failed' });
+      await cluster.open(id, newer);
+      await cluster.clock.run(3000);
+    }
+    expect(await cluster.settled(client.state.sum())).toBe(1);
+  });
+
+  it('forgets what a member has that was removed', async () => {
+    const cluster = await StateCluster.start(store as unknown as typeof newer);
+    await cluster.clock.run(3000);
+    const gone = ids.find((id) => id !== cluster.leader!.node.status().id)!;
+    await cluster.settled(cluster.leader!.node.changeMembers({ type: 'remove', member: gone }));
+    await cluster.clock.run(3000);
+    const replica = cluster.leader!;
+    expect(replica.node.status().members).toHaveLength(2);
+    for (const id of ids.filter((one) => one !== gone)) {
+      await cluster.crash(id);
+      await cluster.open(id, newer);
+      await cluster.clock.run(3000);
+    }
+    expect(await cluster.settled(cluster.leader!.state.sum())).toBe(0);
+  });
+});
+
+describe('what a member does besides its state', () => {
+  it('answers other requests on the member that leads, for clients and members', async () => {
+    const cluster = new StateCluster<typeof store>();
+    for (const id of ids) {
+      const onRequest = (body: unknown): string => {
+        const { leader } = cluster.replicas.get(id)!.node.status();
+        if (leader !== id) throw new NotLeaderError(leader);
+        return `${id} got ${String(body)}`;
+      };
+      await cluster.open(id, store, { onRequest });
+    }
+    await cluster.until(() => cluster.leader !== undefined);
+    const leader = cluster.leader!.node.status().id;
+    for (const asking of [cluster.client(store), ...cluster.replicas.values()]) {
+      let answer: unknown;
+      for (let attempt = 0; attempt < 5 && answer === undefined; attempt++) {
+        answer = await cluster.settled(asking.ask('this').catch(() => undefined));
+      }
+      expect(answer).toBe(`${leader} got this`);
+    }
+  });
+
+  it('looks at its state at once, each time that something was applied', async () => {
+    const cluster = await StateCluster.start(store);
+    const [member] = cluster.replicas.values();
+    const seen: unknown[] = [];
+    const end = member!.onApplied(() => void seen.push(member!.local.adds()));
+    await cluster.settled(member!.state.add());
+    await cluster.until(() => member!.local.adds() === 1);
+    end();
+    const before = seen.length;
+    await cluster.settled(member!.state.add());
+    await cluster.until(() => member!.local.adds() === 2);
+    expect(seen.at(-1)).toBe(1);
+    expect(seen).toHaveLength(before);
+  });
+
+  it('has applied what its calls changed, when asked to, or says that it cannot tell', async () => {
+    const { cluster, late } = await StateCluster.startWithLateFollower(store);
+    const seen = late.applied(() => late.state.add()).then(() => late.local.adds());
+    expect(await cluster.settled(seen)).toBe(1);
+    const addThenCut = async (): Promise<void> => {
+      await late.state.add();
+      for (const id of ids) if (id !== late.transport.id) cluster.network.disconnect(id, late.transport.id);
+    };
+    expect(await cluster.rejection(late.applied(addThenCut))).toMatchObject({ outcome: 'unknown' });
+  });
+});

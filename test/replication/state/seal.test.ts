@@ -1,0 +1,61 @@
+import { describe, expect, it } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { seal } from '../../../src/replication/state/seal.js';
+
+class Money {
+  readonly amount = 1;
+}
+
+describe('seal', () => {
+  it('gives what encoding and decoding give', () => {
+    const codec = messagePackCodec();
+    const value = {
+      text: 'a \ud83d\ude00 b',
+      half: '\ud83d'.repeat(60),
+      zero: -0,
+      gone: undefined,
+      list: [null, true, 1.5, { deep: [Uint8Array.of(1, 2)] }],
+    };
+    expect(seal(value)).toStrictEqual(codec.decode(codec.encode(value)));
+    expect(Object.is(seal(value).zero, 0)).toBe(true);
+  });
+
+  it('freezes at every depth, and leaves what it was given alone', () => {
+    const given = { list: [{ a: 1 }] };
+    const sealed = seal(given);
+    expect(() => (sealed.list[0]!.a = 2)).toThrow(TypeError);
+    given.list[0]!.a = 3;
+    expect(sealed).toEqual({ list: [{ a: 1 }] });
+  });
+
+  it('copies bytes, which cannot be frozen and may be a part of a whole message', () => {
+    const message = new Uint8Array(1000);
+    const sealed = seal({ bytes: message.subarray(0, 3) });
+    message.fill(9);
+    expect(sealed.bytes).toEqual(new Uint8Array(3));
+    expect(sealed.bytes.buffer.byteLength).toBe(3);
+  });
+
+  it.each<[string, unknown, string]>([
+    ['a Date', { at: new Date(0) }, 'at is a Date'],
+    ['a Map', [new Map()], '[0] is a Map'],
+    ['an instance of a class', { a: { money: new Money() } }, 'a.money is a Money'],
+    ['an iterator', new Map().keys(), 'make an array of it: [...it]'],
+    ['NaN', { n: NaN }, 'n is NaN; numbers must be finite'],
+    ['undefined', undefined, 'store null, or delete the key'],
+    ['a hole', [1, , 2], '[1] is undefined'],
+    ['a function', { call: () => 1 }, 'call is a function'],
+    ['a bigint', 1n, 'is a bigint'],
+    ['the key __proto__', JSON.parse('{"__proto__":1}'), '__proto__ is a key that is not allowed'],
+  ])('refuses %s, and says where it is', (_, value, message) => {
+    expect(() => seal(value)).toThrow(
+      expect.objectContaining({ code: 'not-encodable', message: expect.stringContaining(message) }),
+    );
+  });
+
+  it('refuses what holds itself', () => {
+    const value: { self?: unknown } = {};
+    value.self = value;
+    expect(() => seal(value)).toThrow(expect.objectContaining({ code: 'not-encodable' }));
+  });
+});

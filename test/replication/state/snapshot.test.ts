@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+import { ChangeLog } from '../../../src/replication/state/change-log.js';
+import { map, type ReplicatedMap } from '../../../src/replication/state/collections/map.js';
+import { encodeSnapshot, readSnapshot, type NamedCollection } from '../../../src/replication/state/snapshot.js';
+
+const head = { time: 5, programs: { a: ['put'] } };
+
+/** An open collection with entries that take so many bytes each. */
+function valuesWith(entries: number, bytes: number): NamedCollection & { readonly collection: ReplicatedMap } {
+  const changes = new ChangeLog();
+  const collection = map().create(changes);
+  changes.begin();
+  for (let i = 0; i < entries; i++) collection.set(`${i}`, 'x'.repeat(bytes));
+  return { name: 'values', kind: 'map', collection };
+}
+
+async function* from(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  yield* chunks;
+}
+
+const rest = async (): Promise<void> => {};
+
+describe('a snapshot of a state', () => {
+  it('comes in pieces of some 64 KiB, each encoded when it is taken, or as large as one entry', async () => {
+    const many = Array.from(encodeSnapshot(head, [valuesWith(1000, 1000)]), ({ length }) => length);
+    expect(many).toHaveLength(1 + 16);
+    expect(Math.max(...many)).toBeLessThan(67_000);
+    const few = Array.from(encodeSnapshot(head, [valuesWith(3, 500_000)]), ({ length }) => length);
+    expect(few).toHaveLength(1 + 3);
+  });
+
+  it('holds what was there when it was taken, whatever is changed while it is read', async () => {
+    const source = valuesWith(1000, 1000);
+    const chunks = encodeSnapshot(head, [source]);
+    const read = valuesWith(0, 0);
+    const changing = async function* (): AsyncGenerator<Uint8Array> {
+      for (const chunk of chunks) {
+        source.collection.delete(`${source.collection.size - 1}`);
+        source.collection.set('0', 'changed');
+        yield chunk;
+      }
+    };
+    expect(await readSnapshot(changing(), [read], rest)).toEqual(head);
+    expect([...read.collection]).toEqual([...valuesWith(1000, 1000).collection]);
+  });
+
+  it('can be read in pieces of any size', async () => {
+    const all = Buffer.concat([...encodeSnapshot(head, [valuesWith(200, 1000)])]);
+    for (const size of [1, 3, 1000, 70_000, all.length]) {
+      const read = valuesWith(0, 0);
+      const pieces = Array.from({ length: Math.ceil(all.length / size) }, (_, i) =>
+        all.subarray(i * size, (i + 1) * size),
+      );
+      expect(await readSnapshot(from(pieces), [read], rest)).toEqual(head);
+      expect(read.collection.size).toBe(200);
+    }
+  });
+
+  it('is read in short steps, with a rest behind each, and so is a map of its keys made', async () => {
+    const [source, { collection, ...read }] = [valuesWith(3000, 1), valuesWith(0, 0)];
+    const keys = [...source.collection.keys()];
+    const [loaded, found] = [[0], [0]];
+    const look = async (): Promise<void> => {
+      loaded.push(collection.size);
+      found.push(keys.filter((key) => collection.has(key)).length);
+    };
+    await readSnapshot(from(encodeSnapshot(head, [source])), [{ ...read, collection }], look);
+    await look();
+    expect(found.at(-1)).toBe(3000);
+    const longest = (sizes: number[]): number => Math.max(...sizes.map((size, i) => size - (sizes[i - 1] ?? 0)));
+    expect(Math.max(longest(loaded), longest(found))).toBeLessThan(200);
+  });
+
+  it('has a format of its own when the log may hold batches, which other programs must not go on with', () => {
+    const formats = [false, true].map((batches) => [...encodeSnapshot({ ...head, batches }, [])][0]![4]);
+    expect(formats).toEqual([1, 2]);
+  });
+
+  it.each<[string, (chunks: Uint8Array[]) => Uint8Array[], string]>([
+    ['nothing', () => [], 'the snapshot is empty'],
+    ['one that is cut off', (chunks) => [chunks[0]!, chunks[1]!.subarray(0, 50)], 'is cut off'],
+    ['a later format', ([first]) => [first!.with(4, 3)], 'has format 3, and this version of quorate reads up to 2'],
+  ])('is refused: %s', async (_, damage, message) => {
+    const chunks = damage([...encodeSnapshot(head, [valuesWith(10, 10)])]);
+    await expect(readSnapshot(from(chunks), [valuesWith(0, 0)], rest)).rejects.toThrow(
+      expect.objectContaining({ code: 'malformed', message: expect.stringContaining(message) }),
+    );
+  });
+});

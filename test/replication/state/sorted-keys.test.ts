@@ -1,0 +1,39 @@
+import fc from 'fast-check';
+import type { Key } from '../../../src/entries/core.js';
+import { isBefore, SortedKeys } from '../../../src/replication/state/collections/sorted-keys.js';
+import { describe, expect, it } from 'vitest';
+
+/** Few units, so that texts begin alike; among them the lowest, and some on both sides of what fits into a byte. */
+const unit = fc.constantFrom('\0', 'a', '\xfe', '\xff', '\u0100', '\uffff');
+const text = fc.string({ unit, maxLength: 9 });
+
+const ascending = (keys: Iterable<Key>): Key[] => [...new Set(keys)].sort((a, b) => (isBefore(a, b) ? -1 : 1));
+const placeAmong = (keys: readonly Key[], key: Key): number => keys.filter((one) => isBefore(one, key)).length;
+
+describe('SortedKeys', () => {
+  it.each<[string, fc.Arbitrary<Key>]>([
+    ['any texts', text],
+    ['texts with one beginning', text.map((rest) => `aa\u0100${rest}`)],
+    ['texts that differ late', fc.tuple(unit, text).map(([first, rest]) => `${first}aaaaaaa${rest}`)],
+    ['texts and numbers', fc.oneof(text, fc.integer({ min: -50, max: 50 }))],
+  ])('finds the place that counting finds, among %s and while any keys come and go', (_, key) => {
+    const given = fc.uniqueArray(key, { minLength: 40, maxLength: 80 });
+    const steps = fc.array(fc.tuple(fc.oneof(key, key, key, text, fc.nat(9)), fc.boolean()), { minLength: 60 });
+    const property = fc.property(given, steps, (first, steps) => {
+      const keys = new SortedKeys(ascending(first));
+      for (const [one, changes] of steps) {
+        const at = keys.placeOf(one);
+        expect(at).toBe(placeAmong(keys.keys, one));
+        if (changes && keys.keys[at] !== one) keys.insertKey(at, one);
+        else if (at % 2 === 0 && at < keys.keys.length) keys.removeKey(at);
+      }
+    });
+    fc.assert(property);
+  });
+
+  it('finds keys that come in their order, and those between them that begin alike', () => {
+    const all = ascending(Array.from({ length: 200 }, (_, i) => `${i % 4}aaaaaaa${i}`));
+    const keys = new SortedKeys(all.filter((_, at) => at % 3 > 0));
+    for (const one of [...all, ...all.toReversed()]) expect(keys.placeOf(one)).toBe(placeAmong(keys.keys, one));
+  });
+});

@@ -1,0 +1,159 @@
+import fc from 'fast-check';
+import { describe, expect, it, vi } from 'vitest';
+import { isBefore } from '../../../src/replication/state/collections/sorted-keys.js';
+import { entriesOf, SortedPages, type Range } from '../../../src/replication/state/collections/sorted-pages.js';
+import { allCases, budget } from '../../budget.js';
+
+/** The same with a plain map, sorted each time. */
+class Twin {
+  readonly map = new Map<number, number>();
+
+  entries({ from = -Infinity, to = Infinity, reverse = false }: Range<number> = {}): [number, number][] {
+    const found = [...this.map].filter(([key]) => key >= from && key < to).sort(([a], [b]) => a - b);
+    return reverse ? found.reverse() : found;
+  }
+}
+
+const key = fc.nat(2000);
+const keys = fc.array(key, { minLength: 1, maxLength: 400 });
+/** Many keys at a time, so that pages fill, split, run empty and are joined. */
+const change = fc.oneof(
+  fc.record({ do: fc.constant('set' as const), keys }),
+  fc.record({ do: fc.constant('delete' as const), keys }),
+  fc.record({ do: fc.constant('fill' as const), keys: fc.tuple(key) }),
+  fc.record({ do: fc.constant('clear' as const), keys: fc.tuple(key) }),
+);
+
+function keysOf({
+  do: what,
+  keys: given,
+}: {
+  readonly do: string;
+  readonly keys: readonly number[];
+}): readonly number[] {
+  return what === 'set' || what === 'delete' ? given : Array.from({ length: 600 }, (_, i) => given[0]! + i);
+}
+
+describe('SortedPages', () => {
+  it('shows each loop what was there when it began, whichever loops end and whatever changes meanwhile', () => {
+    const step = fc.tuple(fc.constantFrom('set', 'delete', 'begin', 'begin', 'end', 'end'), fc.nat(5));
+    const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
+      const [pages, twin] = [new SortedPages<number, number>(), new Twin()];
+      const loops: [Iterable<unknown>, unknown[]][] = [];
+      const end = (ended: typeof loops): void => ended.forEach(([loop, was]) => expect([...loop]).toEqual(was));
+      for (const [value, [what, number]] of steps.entries()) {
+        if (what === 'begin') loops.push([pages.entries(), twin.entries()]);
+        else if (what === 'end') end(loops.splice(number % loops.length, 1));
+        else for (const map of [pages, twin.map]) map[what](number, value);
+      }
+      end(loops);
+    });
+    fc.assert(property, { numRuns: 500, ...allCases });
+  });
+
+  it('copies no page for a change after a loop that has ended', () => {
+    const pages = new SortedPages<number, number>();
+    pages.set(1, 1);
+    const [page] = pages.snapshot();
+    pages.set(1, 2);
+    const slice = vi.spyOn(Array.prototype, 'slice');
+    const [first] = pages.entries();
+    pages.set(1, 3);
+    const copies = slice.mock.calls.length;
+    slice.mockRestore();
+    expect([page!.values, first, copies]).toEqual([[1], [1, 2], 0]);
+  });
+
+  it('has what a sorted map has after any changes, and so have its snapshots', () => {
+    const range = fc.record({ from: key, to: key, reverse: fc.boolean() }, { requiredKeys: [] });
+    fc.assert(
+      fc.property(fc.array(change, { maxLength: 20 }), range, (changes, wished) => {
+        const [pages, twin] = [new SortedPages<number, number>(), new Twin()];
+        const snapshots: (readonly [ReturnType<typeof pages.snapshot>, [number, number][]])[] = [];
+        changes.forEach((given, value) => {
+          const isSet = given.do === 'set' || given.do === 'fill';
+          for (const one of keysOf(given)) {
+            expect(isSet ? pages.set(one, value) : pages.delete(one)).toBe(twin.map.get(one));
+            if (isSet) twin.map.set(one, value);
+            else twin.map.delete(one);
+          }
+          expect([pages.size, pages.firstKey, pages.lastKey]).toEqual([
+            twin.map.size,
+            twin.entries()[0]?.[0],
+            twin.entries().at(-1)?.[0],
+          ]);
+          snapshots.push([pages.snapshot(), twin.entries()]);
+        });
+        for (const one of twin.map.keys()) expect(pages.get(one)).toBe(twin.map.get(one));
+        for (const [snapshot, entries] of snapshots) expect([...entriesOf(snapshot)]).toEqual(entries);
+        expect([...entriesOf(pages.snapshot(), wished)]).toEqual(twin.entries(wished));
+      }),
+      { numRuns: budget(40, 300) },
+    );
+  });
+
+  it.each([
+    ['share a long beginning', (n: number) => `services/payment/${n}`],
+    ['stand among numbers', (n: number) => (n % 3 === 0 ? n : `k${n}`)],
+  ])('finds texts that %s, while pages divide, join and run empty', (_, keyOf) => {
+    const all = Array.from({ length: 2600 }, (_, n) => keyOf(n)).sort((a, b) => (isBefore(a, b) ? -1 : 1));
+    const property = fc.property(fc.array(change, { minLength: 8, maxLength: 20 }), (changes) => {
+      const [pages, twin] = [new SortedPages<number | string, number>(), new Map<number | string, number>()];
+      const wrong: unknown[] = [];
+      for (const [value, given] of changes.entries()) {
+        const isSet = given.do === 'set' || given.do === 'fill';
+        for (const one of keysOf(given).map((n) => all[n]!)) {
+          if ((isSet ? pages.set(one, value) : pages.delete(one)) !== twin.get(one)) wrong.push(one);
+          twin[isSet ? 'set' : 'delete'](one, value);
+        }
+        wrong.push(...all.filter((one) => pages.get(one) !== twin.get(one)));
+        if (value % 2 === 0) pages.snapshot();
+      }
+      expect(wrong).toEqual([]);
+      expect(Array.from(pages.entries(), ([one]) => one)).toEqual(all.filter((one) => twin.has(one)));
+    });
+    fc.assert(property, { numRuns: budget(30, 300) });
+  });
+
+  it('finds texts in so many pages that their bounds are abbreviated', () => {
+    const pages = new SortedPages<string, number>();
+    const numbers = Array.from({ length: 20_000 }, (_, i) => (i * 7919) % 20_000);
+    const stays = (n: number): boolean => n % 1000 < 300;
+    for (const n of numbers) pages.set(`k/${n}`, n);
+    for (const n of numbers) if (!stays(n)) pages.delete(`k/${n}`);
+    expect(numbers.filter((n) => pages.get(`k/${n}`) !== (stays(n) ? n : undefined))).toEqual([]);
+  });
+
+  it('keeps few pages when most of its keys are gone', () => {
+    const pages = new SortedPages<number, number>();
+    for (let i = 0; i < 100_000; i++) pages.set(i, i);
+    for (let i = 0; i < 100_000; i++) if (i % 100 > 0) pages.delete(i);
+    expect(pages.size).toBe(1000);
+    expect(pages.snapshot().length).toBeLessThan(1000 / 32);
+  });
+
+  it('finds the key that it has just added or deleted, while pages divide and join', () => {
+    const pages = new SortedPages<number, number>();
+    const keys = Array.from({ length: 1000 }, (_, i) => (i * 7) % 1000);
+    for (const one of keys) {
+      pages.set(one, one);
+      expect(pages.get(one)).toBe(one);
+    }
+    for (const one of keys)
+      expect([pages.delete(one), pages.set(one, 0), pages.delete(one)]).toEqual([one, undefined, 0]);
+    expect(pages.size).toBe(0);
+  });
+
+  it('deletes nothing when it is given no key, as by a call that lacks an argument', () => {
+    const pages = new SortedPages<number, number>();
+    pages.set(1, 1);
+    expect(pages.delete(undefined as never)).toBeUndefined();
+    expect(pages.size).toBe(1);
+  });
+
+  it('puts numbers before texts', () => {
+    const pages = new SortedPages<number | string, number>();
+    for (const one of ['b', 10, '1', 9, 'a']) pages.set(one, 0);
+    expect(Array.from(entriesOf(pages.snapshot()), ([one]) => one)).toEqual([9, 10, '1', 'a', 'b']);
+  });
+});

@@ -1,0 +1,77 @@
+import type { CommittedCommand } from '../../../src/entries/host.js';
+import { plainCommand, resultOf, type SessionAnswer } from '../../../src/entries/host/sessions.js';
+import type { AnyState } from '../../../src/entries/state.js';
+import { toError, valueOf, type CallResult } from '../../../src/replication/state/call-result.js';
+import { encodeCall } from '../../../src/replication/state/command.js';
+import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.js';
+import { announcement } from '../../../src/replication/state/programs.js';
+import { stamped } from '../../../src/replication/state/stamp.js';
+
+/** A log of one member in memory, whose commands are applied at once. */
+export class StateLog {
+  machine: CollectionMachine;
+  index = 0;
+  /** The clock of whoever proposes. */
+  wallMs = 1_700_000_000_000;
+  readonly #state: AnyState;
+  readonly #options: StateMachineOptions;
+
+  constructor(state: AnyState, options: StateMachineOptions = {}) {
+    this.#state = state;
+    this.#options = options;
+    this.machine = new CollectionMachine(state, options);
+  }
+
+  /** Applies calls in one batch; what a function threw is in its place. */
+  all(...calls: readonly (readonly [name: string, ...args: readonly unknown[]])[]): unknown[] {
+    return this.apply(calls.map(([name, ...args]) => this.callOf(name, ...args)));
+  }
+
+  apply(commands: readonly CommittedCommand[]): unknown[] {
+    return (this.machine.apply(commands) as readonly SessionAnswer<CallResult>[]).map((answer) => {
+      const result = resultOf(answer);
+      return result !== undefined && 'error' in result ? toError(result.error) : valueOf(result);
+    });
+  }
+
+  /** A call as it stands in the log. */
+  callOf(name: string, ...args: readonly unknown[]): CommittedCommand {
+    return this.command(encodeCall({ name, args }));
+  }
+
+  /** Applies one call. @throws what its function throws */
+  call(name: string, ...args: readonly unknown[]): unknown {
+    const [result] = this.all([name, ...args]);
+    if (result instanceof Error) throw result;
+    return result;
+  }
+
+  query(name: string, ...args: readonly unknown[]): unknown {
+    return valueOf(this.machine.query({ name, args }));
+  }
+
+  /** Says what commands the program of a member has. */
+  announce(member: string, commands: readonly string[] | null): void {
+    void this.machine.apply([this.command(encodeCall(announcement(member, commands)))]);
+  }
+
+  command(payload: Uint8Array): CommittedCommand {
+    return { index: ++this.index, data: stamped(plainCommand(payload), { wall: () => this.wallMs }) };
+  }
+
+  /** Another member, which is restored from a snapshot. */
+  async restored(chunks = this.machine.snapshot(), state = this.#state): Promise<StateLog> {
+    const log = new StateLog(state, this.#options);
+    await log.machine.restore(cut(chunks));
+    log.index = this.index;
+    return log;
+  }
+}
+
+/** The same bytes in pieces of other sizes. */
+async function* cut(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let size = 1;
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; at += size, size = (size * 7) % 1009) yield chunk.subarray(at, at + size);
+  }
+}

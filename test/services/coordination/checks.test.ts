@@ -1,0 +1,24 @@
+import { describe, expect, it } from 'vitest';
+import { checkUrl } from '../../../src/services/coordination/checks.js';
+import { checkEndpoints } from '../../../src/services/coordination/requests/endpoints.js';
+
+describe('the url of an engine', () => {
+  it.each(['sec/ret', 'sec?ret', 'se:c/ret'])('is refused when the password %s would be read as a host', (password) => {
+    const check = (): string => checkUrl(`postgres://me:${password}@host/db`, ['postgres']);
+    expect(check).toThrow(/"\.\.\.@host\/db".*encodeURIComponent/);
+  });
+
+  it.each([
+    'postgres://me:sec%2Fret@host/db',
+    'postgres://me:secret@host:1/db?application_name=a@b',
+    'postgres://host:1/db?user=a@b',
+    'postgres://one:1,two:2/db?user=a@b',
+    'postgres://[::1]:1/db?user=a@b',
+  ])('may be %s', (url) => {
+    expect(checkUrl(url, ['postgres'])).toBe(url);
+  });
+
+  it('is refused as an endpoint without showing its password', () => {
+    expect(() => checkEndpoints('http://me:secret@host', '')).toThrow('"...@host"');
+  });
+});

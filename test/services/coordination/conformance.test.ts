@@ -1,0 +1,51 @@
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { createStore } from '../../../src/entries/coordination.js';
+import { connectConsul } from '../../../src/entries/coordination/consul.js';
+import { etcdGateway } from '../../../src/entries/coordination/etcd-gateway.js';
+import { connectEtcd } from '../../../src/entries/coordination/etcd.js';
+import { systemClock } from '../../../src/entries/core.js';
+import { storeCases, type StorePlace } from '../../../src/entries/testing.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
+import { FakeConsul } from '../../engines/fake-consul.js';
+import { runCases } from '../../tools/testing/conformance/run-cases.js';
+import { embeddedPlace } from './embedded/place.js';
+import { clientOf } from './owners.js';
+
+/** These wait in real time, or make many requests. The system tests have all cases. */
+const SLOW = /an owner that|the engine has ended|no increment|keys as they are|seen everywhere/;
+
+function runQuickCases(place: () => StorePlace | Promise<StorePlace>): void {
+  runCases(
+    storeCases({ place, maxExpiryDelayMs: 1000 }).filter(({ name }) => !SLOW.test(name)),
+    it.concurrent,
+  );
+}
+
+describe('the memory store', () => {
+  runQuickCases(() => {
+    const engine = new MemoryEngine(systemClock);
+    return { open: () => createStore(clientOf(engine, systemClock)), remove: () => engine.close() };
+  });
+});
+
+describe('the embedded store', () => runQuickCases(() => embeddedPlace(['a'])));
+
+describe('the client of etcd, on the gateway of an embedded store', () => {
+  runQuickCases(async () => {
+    const place = await embeddedPlace(['a']);
+    const gateway = etcdGateway(await place.open());
+    const fetch = (url: string, init: RequestInit): Promise<Response> => gateway(new Request(url, init));
+    return { ...place, open: () => connectEtcd({ endpoints: 'gateway.invalid', fetch }) };
+  });
+});
+
+describe('the client of Consul, on a server that is played', () => {
+  const consul = new FakeConsul();
+  let [endpoints, places] = ['', 0];
+  beforeAll(async () => void (endpoints = await consul.start()));
+  afterAll(() => consul.stop());
+  runQuickCases(() => {
+    const prefix = `place ${++places}/`;
+    return { open: () => connectConsul({ endpoints, prefix, minTtlMs: 100 }) };
+  });
+});

@@ -1,0 +1,33 @@
+import { describe, expect, it } from 'vitest';
+import { connectConsul, type ConsulOptions } from '../../../../src/entries/coordination/consul.js';
+
+/** What a program gets when the server answers so. */
+async function errorOf(status: number, body: string, options: ConsulOptions = {}): Promise<unknown> {
+  const fetch = async (): Promise<Response> => new Response(body, { status });
+  return connectConsul({ fetch, ...options }).catch((error: unknown) => error);
+}
+
+describe('an error of Consul', () => {
+  it.each([
+    ['no token', 403, 'Permission denied', 'unauthorized', 'failed'],
+    ['no leader', 500, 'No cluster leader', 'unavailable', 'unknown'],
+    ['a large value', 413, 'Value exceeds 524288 byte limit', 'too-large', 'failed'],
+    ['a refused key', 400, 'invalid key name', 'not-supported', 'failed'],
+    ['a page of another server', 200, '<html></html>', 'wrong-server', 'failed'],
+    ['an answer without an index', 200, '[]', 'wrong-server', 'failed'],
+    ['another missing page', 404, 'not found', 'wrong-server', 'failed'],
+  ])('has a code and an outcome: %s', async (_, status, body, code, outcome) => {
+    expect(await errorOf(status, body)).toMatchObject({ code, outcome });
+  });
+});
+
+it.each([
+  ['endpoints', { endpoints: [] }],
+  ['token', { token: 5 }],
+  ['prefix', { prefix: 5 }],
+  ['callTimeoutMs', { callTimeoutMs: 0 }],
+  ['minTtlMs', { minTtlMs: 0 }],
+  ['fetch', { fetch: 'fetch' }],
+])('the option %s of connectConsul is checked', async (option, options) => {
+  expect(await errorOf(200, '', options as ConsulOptions)).toMatchObject({ code: 'invalid-option', option });
+});

@@ -1,0 +1,79 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
+import { storeCases } from '../../../../src/entries/testing.js';
+import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { FakeConsul } from '../../../engines/fake-consul.js';
+
+describe('a store on Consul, which is played', () => {
+  const consul = new FakeConsul();
+  let endpoints = '';
+  beforeAll(async () => void (endpoints = await consul.start()));
+  afterAll(() => consul.stop());
+
+  let places = 0;
+  const cases = storeCases({
+    ttlMs: 300,
+    maxExpiryDelayMs: 1500,
+    place() {
+      const options = { endpoints, prefix: `place ${++places}/`, minTtlMs: 100 };
+      return { open: (clock) => connectConsul({ ...options, ...(clock && { clock }) }) };
+    },
+  });
+  for (const { name, run } of cases) it.concurrent(name, run);
+});
+
+describe('Consul, which is played,', () => {
+  const consul = new FakeConsul();
+  let endpoints = '';
+  beforeAll(async () => void (endpoints = await consul.start()));
+  afterAll(() => consul.stop());
+
+  it('tells an owner at the next renewal that its session was destroyed', async () => {
+    const store = await connectConsul({ endpoints, minTtlMs: 100 });
+    const session = await store.openSession({ ttlMs: 500 });
+    await fetch(`${endpoints}/v1/session/destroy/${session.id}`, { method: 'PUT', body: '{}' });
+    await new Promise((resolve) => session.signal.addEventListener('abort', resolve));
+    expect(session.signal.reason).toMatchObject({ code: 'session-lost' });
+    await store.close();
+  });
+
+  it('holds back a key after its session was lost, and the store says that nothing was written', async () => {
+    const store = await connectConsul({ endpoints, minTtlMs: 100 });
+    const session = await store.openSession({ ttlMs: 5000 });
+    const What = 'failed to lock key "a", lock-delay applies';
+    consul.failure = { status: 409, body: { Results: null, Errors: [{ OpIndex: 1, What }] } };
+    const put = store.put('a', '1', { session });
+    await expect(put).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+    consul.failure = null;
+    await store.close();
+  });
+
+  it('may freeze, and watches go along to the next agent when a call has had no answer', async () => {
+    let isFrozen = false;
+    let waits = 0;
+    const fetch: Fetch = (to, init) => {
+      const isWait = to.includes('&index=');
+      if (!to.includes('/first/') || !(isFrozen || isWait)) return globalThis.fetch(to.replace('/first/', '/'), init);
+      if (isWait) waits++;
+      return new Promise((_, reject) => init.signal!.addEventListener('abort', () => reject(init.signal!.reason)));
+    };
+    const store = await connectConsul({ endpoints: [`${endpoints}/first`, endpoints], fetch, callTimeoutMs: 1000 });
+    const follower = new Follower(store.watch('frozen'));
+    await expect.poll(() => waits).toBe(1);
+    isFrozen = true;
+    await expect(store.get('frozen')).rejects.toMatchObject({ code: 'timeout' });
+    await store.put('frozen', '1');
+    await expect.poll(() => follower.state.has('frozen')).toBe(true);
+    await store.close();
+  });
+
+  it('may lose all data, and watches tell it though the index begins again', async () => {
+    const store = await connectConsul({ endpoints });
+    for (let count = 0; count < 5; count++) await store.put('a', `${count}`);
+    const follower = new Follower(store.watch(''));
+    await follower.until(() => follower.state.has('a'), 'the first listing');
+    consul.restart();
+    await follower.until(() => !follower.state.has('a'), 'the loss');
+    await store.close();
+  });
+});

@@ -1,0 +1,30 @@
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { connectConsul } from '../../../../src/entries/coordination/consul.js';
+import type { Clock } from '../../../../src/entries/core.js';
+import { storeCases } from '../../../../src/entries/testing.js';
+import { MIN_TTL_MS as minTtlMs, startConsul } from '../../../engines/consul.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { testFaults } from '../faults.js';
+
+describe.runIf(isInstalled('consul'))('a store on Consul', () => {
+  let server: Awaited<ReturnType<typeof startConsul>>;
+  beforeAll(async () => void (server = await startConsul()), 60_000);
+  afterAll(() => server.stop());
+
+  const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
+  let places = 0;
+  const place = () => {
+    const options = { endpoints: urlOf(server.port), prefix: `place ${++places}/`, minTtlMs };
+    return { open: (clock?: Clock) => connectConsul({ ...options, ...(clock && { clock }) }) };
+  };
+  runCases(storeCases({ place, maxExpiryDelayMs: 2500 }), it.concurrent);
+
+  testFaults({
+    port: () => server.port,
+    open: (port, options) => connectConsul({ endpoints: urlOf(port), prefix: 'faults/', minTtlMs, ...options }),
+    program: (port) => `
+      import { connectConsul } from './src/entries/coordination/consul.js';
+      const store = await connectConsul({ endpoints: '${urlOf(port)}' });`,
+  });
+});

@@ -1,0 +1,210 @@
+import { describe, expect, it, vi } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import type { CoordinationStore, Session } from '../../../../src/entries/coordination.js';
+import { QuorateError, type NodeId } from '../../../../src/entries/core.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
+import { LeaseKeeper } from '../../../../src/services/coordination/embedded/lease-keeper.js';
+import { storeState } from '../../../../src/services/coordination/embedded/state.js';
+import { budget } from '../../../budget.js';
+import { StateLog } from '../../../replication/state/state-log.js';
+import { VirtualTime } from '../../../virtual-time.js';
+import { ids, StoreCluster } from './store-cluster.js';
+
+interface Owner {
+  readonly id: NodeId;
+  readonly store: CoordinationStore;
+  readonly session: Session;
+}
+
+/** Opens a session in a process of its own, and puts a key with it. */
+async function openOwner(cluster: StoreCluster, ttlMs: number): Promise<Owner> {
+  const { id, store } = cluster.client();
+  const session = await cluster.settled(store.openSession({ ttlMs }));
+  await cluster.settled(store.put(`owners/${id}`, id, { session }));
+  return { id, store, session };
+}
+
+/** Whether a member has the key of an owner by now. */
+async function hasKey(cluster: StoreCluster, member: NodeId, { id }: Owner): Promise<boolean> {
+  return (await cluster.keysOf(member)).includes(`owners/${id}`);
+}
+
+/** The keeper of a member that leads, with leases of a second. */
+async function openKeeper(others = 0) {
+  const [time, log, report] = [new VirtualTime(), new StateLog(storeState), vi.fn()];
+  const id = log.call('grant', 1000) as string;
+  for (let count = 0; count < others; count++) log.call('grant', 1000);
+  const expire = vi.fn(async (...args: unknown[]) => log.call('expire', ...args));
+  const replica = {
+    state: { keep: async () => log.call('keep'), expire },
+    local: new Proxy({}, { get: (_, name: string) => log.query.bind(log, name) }),
+    node: { on() {}, status: () => ({ id: 'a', leader: 'a' }), read: async () => {} },
+  };
+  const keeper = new LeaseKeeper({ replica: replica as never, clock: time.clock, random: undefined, report });
+  await time.clock.run(0);
+  return { time, log, keeper, expire, report, id };
+}
+
+describe('the leases of an embedded store', () => {
+  it('live as long as their owners renew them, whoever leads', async () => {
+    const cluster = await StoreCluster.start();
+    const owner = await openOwner(cluster, 5000);
+    for (let round = 0; round < 4; round++) {
+      const leader = cluster.leader!;
+      cluster.cut(leader);
+      await cluster.clock.run(4000);
+      cluster.cut(leader, false);
+      await cluster.until(() => cluster.leader !== undefined);
+      await cluster.clock.run(3000);
+    }
+    expect(() => owner.session.requireValid()).not.toThrow();
+    expect(await cluster.settled(owner.store.get(`owners/${owner.id}`))).not.toBeNull();
+  });
+
+  it('are lost with the data of their cluster, whatever leases a new cluster grants', async () => {
+    const cluster = await StoreCluster.start();
+    const owner = await openOwner(cluster, 60_000);
+    cluster.cut(owner.id);
+    await cluster.replace();
+    for (let i = 0; i < 20; i++) await cluster.settled(cluster.members.get('a')!.openSession({ ttlMs: 60_000 }));
+    cluster.cut(owner.id, false);
+    await cluster.clock.run(30_000);
+    expect(owner.session.signal.reason).toMatchObject({ code: 'session-lost' });
+  });
+
+  it('get an id that is free, though the one that a client would choose is taken', async () => {
+    const cluster = await StoreCluster.start();
+    const { store, session } = await openOwner(cluster, 5000);
+    const taken = await cluster.settled(
+      accessOf(store)
+        .with({})
+        .grant(5000, String(Number(session.id) + 1)),
+    );
+    const next = await cluster.settled(store.openSession());
+    expect([session.id, taken]).not.toContain(next.id);
+  });
+
+  it('end when their owner is silent, after a change of the leader with their whole time again', async () => {
+    const cluster = await StoreCluster.start();
+    const owner = await openOwner(cluster, 5000);
+    cluster.cut(owner.id);
+    await cluster.clock.run(3000);
+    const leader = cluster.leader!;
+    cluster.cut(leader);
+    await cluster.until(() =>
+      ids.some((id) => id !== leader && cluster.members.get(id)!.node.status().role === 'leader'),
+    );
+    const changedAt = cluster.clock.now();
+    const next = ids.find((id) => id !== leader)!;
+    while (await hasKey(cluster, next, owner)) await cluster.clock.run(10);
+    expect(cluster.clock.now() - changedAt).toBeGreaterThanOrEqual(5000);
+    expect(cluster.clock.now() - changedAt).toBeLessThan(7000);
+  });
+
+  it.each(Array.from({ length: budget(1, 30) }, (_, seed) => seed))(
+    'never end while their owner may count on them, whatever is cut off (seed %i)',
+    async (seed) => {
+      const cluster = await StoreCluster.start(seed);
+      const owners: Owner[] = [];
+      for (let i = 0; i < 4; i++) owners.push(await openOwner(cluster, 2000 + i * 500));
+      const cuts = [...ids, ...owners.map(({ id }) => id)];
+      for (let step = 0; step < 300; step++) {
+        const id = cuts[Math.floor(cluster.random() * cuts.length)]!;
+        if (cluster.random() < 0.2) cluster.cut(id, cluster.random() < 0.5);
+        await cluster.clock.run(100);
+        for (const owner of owners) {
+          const { session } = owner;
+          if (session.signal.aborted || cluster.clock.now() >= session.validUntil) continue;
+          for (const member of ids) {
+            expect(await hasKey(cluster, member, owner), `${owner.id} at ${member}, step ${step}`).toBe(true);
+          }
+        }
+      }
+    },
+  );
+
+  it('keep none of their keys when they end', async () => {
+    const cluster = await StoreCluster.start();
+    const { store, session } = await openOwner(cluster, 5000);
+    await cluster.settled(store.put('owners/2', '', { session }));
+    await cluster.settled(session.close());
+    expect((await cluster.settled(store.list('owners/'))).entries).toEqual([]);
+    expect(await cluster.settled(accessOf(store).with({}).size())).toMatchObject({ keys: 0, leases: 0 });
+  });
+
+  it('are not renewed by a leader that has lost its majority, and may lead no longer', async () => {
+    const cluster = await StoreCluster.start();
+    const owner = await openOwner(cluster, 5000);
+    const renewed: unknown[] = [];
+    const renewal = accessOf(owner.store).renew([owner.session.id], new AbortController().signal);
+    await cluster.settled(renewal); // the client knows who leads
+    cluster.cut(cluster.leader!);
+    void accessOf(owner.store)
+      .renew([owner.session.id], new AbortController().signal)
+      .then(
+        (ttls) => renewed.push(ttls),
+        () => {},
+      );
+    await cluster.clock.run(500);
+    expect(renewed).toEqual([]);
+  });
+
+  it('are known to a leader from the first question on', async () => {
+    const cluster = await StoreCluster.start();
+    const { session } = await openOwner(cluster, 60_000);
+    const signal = new AbortController().signal;
+    for (const id of ids) await cluster.kill(id);
+    await Promise.all([cluster.open('a'), cluster.open('b')]);
+    const asked = new Promise<readonly [readonly number[], readonly number[]]>((resolve, reject) => {
+      for (const id of ['a', 'b']) {
+        const member = cluster.members.get(id)!;
+        member.node.on('leader', () => {
+          if (member.node.status().role !== 'leader') return;
+          const access = accessOf(member);
+          Promise.all([access.left([session.id]), access.renew([session.id], signal)]).then(resolve, reject);
+        });
+      }
+    });
+    const [[left], [ttlMs]] = await cluster.settled(asked);
+    expect(left).toBeGreaterThan(59_000);
+    expect(ttlMs).toBe(60_000);
+  });
+
+  it('are not renewed once their end is proposed', async () => {
+    const { time, keeper, expire, id } = await openKeeper();
+    const held = deferred<number>();
+    expire.mockReturnValueOnce(held.promise);
+    await time.clock.run(900);
+    expect(await keeper.renew([id])).toEqual([1000]);
+    await time.clock.run(1100);
+    expect(expire).toHaveBeenCalledOnce();
+    expect(await keeper.renew([id])).toEqual([0]);
+    expect(await keeper.left([id])).toEqual([-1]);
+  });
+
+  it('are ended though the first commands fail, and a failure that lasts is reported', async () => {
+    const { time, keeper, expire, report, log, id } = await openKeeper();
+    const error = new QuorateError('timeout', 'no majority');
+    for (let times = 0; times < 12; times++) expire.mockRejectedValueOnce(error);
+    await time.clock.run(2000);
+    expect(report).not.toHaveBeenCalled();
+    expect(await keeper.renew([id])).toEqual([0]);
+    await time.clock.run(15_000);
+    expect(report.mock.calls).toEqual([[error]]);
+    expect(log.query('ttls', [id])).toEqual([0]);
+  });
+
+  it('are all known to a new leader, also more than it reads at a time', async () => {
+    const { time, log } = await openKeeper(1001);
+    await time.clock.run(1100);
+    expect(log.query('size')).toMatchObject({ leases: 0 });
+  });
+
+  it('are ended by the member that leads now, and by no former one', () => {
+    const log = new StateLog(storeState);
+    const id = log.call('grant', 5000);
+    const [former, present] = [log.call('keep'), log.call('keep')];
+    expect(log.call('expire', former, [id])).toBe(0);
+    expect(log.call('expire', present, [id])).toBe(1);
+  });
+});

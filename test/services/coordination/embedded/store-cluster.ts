@@ -1,0 +1,105 @@
+import type { CoordinationStore } from '../../../../src/entries/coordination.js';
+import { openStoreClient, openStoreReplica, type StoreMember } from '../../../../src/entries/coordination/embedded.js';
+import { seededRandom, type NodeId, type Transport } from '../../../../src/entries/core.js';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
+import { VirtualTime } from '../../../virtual-time.js';
+
+export const ids: readonly NodeId[] = ['a', 'b', 'c'];
+
+/** These tests cause failures on purpose. */
+const onError = (): void => {};
+
+/** Members that keep a store, and their clients, on one virtual clock. */
+export class StoreCluster extends VirtualTime {
+  readonly network = new MemoryNetwork({ clock: this.clock });
+  readonly members = new Map<NodeId, StoreMember>();
+  readonly random: () => number;
+  readonly #journals = new Map<NodeId, MemoryJournal>();
+  readonly #transports = new Map<NodeId, Transport>();
+  #clients = 0;
+
+  constructor(seed = 1) {
+    super();
+    this.random = seededRandom(seed);
+  }
+
+  /** Starts three members. */
+  static async start(seed?: number): Promise<StoreCluster> {
+    const cluster = new StoreCluster(seed);
+    for (const id of ids) await cluster.open(id);
+    await cluster.until(() => cluster.leader !== undefined);
+    return cluster;
+  }
+
+  /**
+   * Opens a member, on the journal that it had.
+   *
+   * @param openingMs - how long others reach it before it listens to anything, as members of former versions
+   */
+  async open(id: NodeId, openingMs = 0): Promise<void> {
+    const journal = this.#journals.get(id) ?? new MemoryJournal();
+    this.#journals.set(id, journal);
+    const { clock, random } = this;
+    const members = Object.fromEntries(ids.map((member) => [member, null]));
+    const seed = Math.floor(random() * 2 ** 32);
+    const transport = this.network.transport(id);
+    this.#transports.set(id, transport);
+    if (openingMs > 0) await clock.run(openingMs);
+    const given = { transport, journal, clock, random, seed, members, onError };
+    this.members.set(id, await this.settled(openStoreReplica(given)));
+  }
+
+  /** Kills a member, and starts it again on its journal. */
+  async restart(id: NodeId): Promise<void> {
+    await this.kill(id);
+    await this.open(id);
+  }
+
+  /** Kills all members, and starts a new cluster in their place, without data. */
+  async replace(): Promise<void> {
+    for (const id of ids) await this.kill(id);
+    this.#journals.clear();
+    for (const id of ids) await this.open(id);
+    await this.until(() => this.leader !== undefined);
+  }
+
+  /** Ends a member without a hand-over. */
+  async kill(id: NodeId): Promise<void> {
+    const member = this.members.get(id)!;
+    await this.settled(member.node.close());
+    await this.settled(member.close());
+    await this.#transports.get(id)!.close();
+  }
+
+  /** The id of the member that leads; `undefined` for none, or for two that both think so. */
+  get leader(): NodeId | undefined {
+    const leaders = [...this.members].filter(([, { node }]) => node.status().role === 'leader');
+    return leaders.length === 1 ? leaders[0]![0] : undefined;
+  }
+
+  /** The keys that a member has by now, from its journal and its log alone. */
+  async keysOf(id: NodeId): Promise<readonly string[]> {
+    const { rows } = await accessOf(this.members.get(id)!).with({ reads: 'local' }).range({ from: '' });
+    return rows.map(([key]) => key);
+  }
+
+  client(): { readonly id: NodeId; readonly store: CoordinationStore } {
+    const id = `client-${++this.#clients}`;
+    const { clock, random } = this;
+    return {
+      id,
+      store: openStoreClient({ transport: this.network.transport(id), members: ids, clock, random, onError }),
+    };
+  }
+
+  /** Cuts a process off from all members, or mends that. */
+  cut(id: NodeId, isCut = true): void {
+    for (const other of ids) {
+      if (other === id) continue;
+      if (isCut) this.network.disconnect(id, other);
+      else this.network.connect(id, other);
+    }
+  }
+}

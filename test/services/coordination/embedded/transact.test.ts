@@ -1,0 +1,94 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { memoryStore, type CoordinationStore } from '../../../../src/entries/coordination.js';
+import { listAt, transact } from '../../../../src/entries/coordination/embedded.js';
+import type { StorePlace } from '../../../../src/entries/testing.js';
+import { embeddedPlace } from './place.js';
+
+describe('a transaction on an embedded store', () => {
+  let place: StorePlace;
+  let store: CoordinationStore;
+  beforeAll(async () => {
+    place = await embeddedPlace(['a']);
+    store = await place.open();
+  });
+  afterAll(() => place.remove!());
+
+  it('does one thing or another, at one revision', async () => {
+    const revision = await store.put('from', '10');
+    await store.put('to', '0');
+    const move = {
+      if: [{ key: 'from', revision }],
+      then: [
+        { put: 'from', value: '9' },
+        { put: 'to', value: '1' },
+      ],
+      else: [{ get: 'from' }],
+    };
+    const moved = await transact(store, move);
+    expect(moved.succeeded).toBe(true);
+    expect(moved.entries.map((entry) => entry?.text)).toEqual(['10', '0']);
+    const { entries } = await store.list('');
+    expect(entries.map((entry) => [entry.text, entry.revision])).toEqual([
+      ['9', moved.revision],
+      ['1', moved.revision],
+    ]);
+    const again = await transact(store, move);
+    expect([again.succeeded, again.entries[0]?.text]).toEqual([false, '9']);
+  });
+
+  it('writes only if all its conditions hold', async () => {
+    const revision = await store.put('left', 'l');
+    const holding = [
+      { key: 'left', revision },
+      { key: 'left', value: 'l' },
+      { key: 'none', revision: 0n },
+    ];
+    const failing = [
+      { key: 'left', revision: 0n },
+      { key: 'left', value: 'L' },
+      { key: 'none', value: '' },
+      { key: 'none', revision },
+    ];
+    const then = [{ put: 'all', value: '' }];
+    for (const condition of failing) {
+      for (const conditions of [
+        [...holding, condition],
+        [condition, ...holding],
+      ]) {
+        expect(await transact(store, { if: conditions, then })).toMatchObject({ succeeded: false, revision });
+      }
+    }
+    expect(await store.get('all')).toBeNull();
+    expect(await transact(store, { if: holding, then })).toMatchObject({ succeeded: true });
+  });
+
+  it('refuses more than 128 steps, and a session that is over', async () => {
+    const steps = (length: number) => Array.from({ length }, (_, at) => ({ get: `${at}` }));
+    expect((await transact(store, { then: steps(128) })).entries).toHaveLength(128);
+    await expect(transact(store, { then: [], else: steps(129) })).rejects.toMatchObject({ code: 'too-large' });
+    const session = await store.openSession();
+    await session.close();
+    const then = [{ put: 'late', value: '', session }];
+    await expect(transact(store, { then })).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('changes nothing when a step is refused', async () => {
+    const then = [
+      { put: 'twice', value: '1' },
+      { put: 'twice', value: '2' },
+    ];
+    await expect(transact(store, { then })).rejects.toMatchObject({ code: 'duplicate-key', outcome: 'failed' });
+    expect(await store.get('twice')).toBeNull();
+  });
+
+  it('leaves former revisions to be read', async () => {
+    const revision = await store.put('old', 'before');
+    await transact(store, { then: [{ delete: 'old' }] });
+    expect((await listAt(store, 'old', revision)).entries[0]?.text).toBe('before');
+    await expect(listAt(store, 'old', revision + 100n)).rejects.toMatchObject({ code: 'future-revision' });
+  });
+
+  it('is refused by other stores', async () => {
+    await expect(transact(memoryStore(), { then: [] })).rejects.toMatchObject({ code: 'not-supported' });
+  });
+});

@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { storeStatus } from '../../../../src/entries/coordination/embedded.js';
+import { isTemporary } from '../../../../src/entries/core.js';
+import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
+import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { ids, StoreCluster } from './store-cluster.js';
+
+describe('a watch on an embedded store', () => {
+  it('tells only what is new, though the member that answers has yet to apply what the watch has seen', async () => {
+    const cluster = await StoreCluster.start();
+    const leader = cluster.members.get(cluster.leader!)!;
+    const behind = ids.find((id) => id !== cluster.leader)!;
+    cluster.cut(behind);
+    await cluster.settled(leader.put('a', 'seen'));
+    const after = Number(await cluster.settled(leader.put('b', 'seen')));
+    const answer = accessOf(cluster.members.get(behind)!).watch({ from: '', after });
+    cluster.cut(behind, false);
+    await cluster.clock.run(2000);
+    await cluster.settled(leader.put('c', 'new'));
+    expect((await cluster.settled(answer)).changes!.map(([key]) => key)).toEqual(['c']);
+  });
+
+  it('lists again when the store has lost its data', async () => {
+    const cluster = await StoreCluster.start();
+    const { store } = cluster.client();
+    const follower = new Follower(store.watch(''));
+    for (const key of ['a', 'b', 'c']) await cluster.settled(store.put(key, 'old'));
+    await cluster.until(() => follower.state.size === 3);
+    await cluster.replace();
+    await cluster.settled(cluster.members.get('a')!.put('d', 'new'));
+    await cluster.until(() => follower.state.has('d'));
+    expect([...follower.state]).toEqual([['d', 'new']]);
+  });
+
+  it('goes on within a second of the end of an outage, however long that was', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    const follower = new Follower(store.watch(''));
+    await cluster.settled(store.put('k', 'before'));
+    await cluster.until(() => follower.state.has('k'));
+    cluster.cut(id);
+    await cluster.clock.run(14_000);
+    await cluster.settled(cluster.members.get(cluster.leader!)!.put('l', 'meanwhile'));
+    cluster.cut(id, false);
+    const backAt = cluster.clock.now();
+    await cluster.until(() => follower.state.has('l'));
+    expect(cluster.clock.now() - backAt).toBeLessThanOrEqual(1010);
+  });
+
+  it('is refused by a member that does not lead, and may be cut off', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    const follower = ids.find((member) => member !== cluster.leader)!;
+    for (const other of ids) if (other !== follower) cluster.network.disconnect(id, other);
+    const codes = new Set<unknown>();
+    for (let attempt = 0; attempt < ids.length; attempt++) {
+      const answer = accessOf(store).watch({ from: '', after: 1000 });
+      codes.add(
+        await cluster.settled(answer).then(
+          () => 'answered',
+          ({ code }) => code as unknown,
+        ),
+      );
+    }
+    expect([...codes]).toEqual(['unreachable']); // it says who leads, and that one cannot be reached
+  });
+});
+
+it('the status of a store comes from its leader, and is given up without one', async () => {
+  const cluster = await StoreCluster.start();
+  const { id, store } = cluster.client();
+  await cluster.settled(store.put('a', '1'));
+  expect(await cluster.settled(storeStatus(store))).toMatchObject({
+    leader: cluster.leader,
+    keys: 1,
+    members: { length: 3 },
+  });
+  cluster.cut(id);
+  expect(isTemporary(await cluster.rejection(storeStatus(store)))).toBe(true);
+});

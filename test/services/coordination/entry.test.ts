@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { memoryStore } from '../../../src/entries/coordination.js';
+
+it('an entry keeps its bytes when those of the writer or a reader change, also in a Buffer of Node.js', async () => {
+  const store = memoryStore();
+  const written = Buffer.from([1]);
+  await store.put('a', written);
+  written[0] = 2;
+  const entry = (await store.get('a'))!;
+  entry.bytes[0] = 3;
+  expect(entry.bytes).toEqual(Uint8Array.of(1));
+  await store.close();
+});
+
+it('an entry can be written as JSON', async () => {
+  const store = memoryStore();
+  const revision = await store.put('a', 'x');
+  expect(JSON.parse(JSON.stringify(await store.get('a')))).toEqual({ key: 'a', text: 'x', revision: `${revision}` });
+  await store.close();
+});

@@ -1,0 +1,36 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.js';
+import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
+import { fetchListener } from '../../../../src/entries/http/node.js';
+import { storeCases, type StorePlace } from '../../../../src/entries/testing.js';
+import { embeddedPlace } from '../embedded/place.js';
+
+describe('the client of etcd on the gateway of an embedded store', () => {
+  let place: StorePlace;
+  let server: Server;
+  beforeAll(async () => {
+    place = await embeddedPlace(['a']);
+    server = createServer(fetchListener(etcdGateway(await place.open())));
+    server.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+  });
+  afterAll(async () => {
+    server.closeAllConnections();
+    server.close();
+    await place.remove!();
+  });
+
+  let places = 0;
+  const cases = storeCases({
+    maxExpiryDelayMs: 3000,
+    place() {
+      const { port } = server.address() as AddressInfo;
+      const options = { endpoints: `http://127.0.0.1:${port}`, prefix: `place-${++places}/` };
+      return { open: (clock) => connectEtcd({ ...options, ...(clock && { clock }) }) };
+    },
+  });
+  for (const { name, run } of cases) it.concurrent(name, run);
+});

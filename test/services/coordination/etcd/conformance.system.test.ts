@@ -1,0 +1,21 @@
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
+import { storeCases } from '../../../../src/entries/testing.js';
+import { startEtcd } from '../../../engines/etcd.js';
+import { isInstalled } from '../../../engines/installed.js';
+
+describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
+  let server: Awaited<ReturnType<typeof startEtcd>>;
+  beforeAll(async () => (server = await startEtcd()), 60_000);
+  afterAll(() => server.stop());
+
+  let places = 0;
+  const cases = storeCases({
+    maxExpiryDelayMs: 3000, // etcd grants 2 s to those who ask for one
+    place() {
+      const options = { endpoints: `http://127.0.0.1:${server.port}`, prefix: `place-${++places}/` };
+      return { open: (clock) => connectEtcd({ ...options, ...(clock && { clock }) }) };
+    },
+  });
+  for (const { name, run } of cases) it.concurrent(name, run);
+});

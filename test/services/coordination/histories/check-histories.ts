@@ -1,0 +1,57 @@
+import { expect } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { Mutex, ReadWriteLock, Semaphore } from '../../../../src/entries/coordination.js';
+import { runHistory, type LockMaker } from './document-history.js';
+import { TTL_MS, World } from './world.js';
+
+/** From the first seed up to the one after the last. */
+export type Seeds = readonly [first: number, end: number];
+
+const GOOD = { lostUpdates: [], tornReads: [], twoOwners: [], refusedOwners: [], stuck: [] };
+
+async function checkLock([first, end]: Seeds, makeLock: LockMaker): Promise<void> {
+  for (let seed = first; seed < end; seed++) {
+    expect({ seed, ...(await runHistory(seed, makeLock)) }).toEqual({ seed, ...GOOD });
+  }
+}
+
+/** Processes that write to a document under a mutex. */
+export function checkMutex(seeds: Seeds): Promise<void> {
+  return checkLock(seeds, (store, ttlMs) => new Mutex(store, 'document', { ttlMs }));
+}
+
+/** Processes that read a document twice, or write to it. */
+export function checkReadWriteLock(seeds: Seeds): Promise<void> {
+  return checkLock(seeds, (store, ttlMs) => {
+    const { read, write } = new ReadWriteLock(store, 'document', { ttlMs });
+    return { lock: () => write.lock(), lockToRead: () => read.lock() };
+  });
+}
+
+/** Processes that share two permits. */
+export async function checkSemaphore([first, end]: Seeds): Promise<void> {
+  let most = 0;
+  for (let seed = first; seed < end; seed++) {
+    const { held, stuck } = await sharePermits(seed);
+    expect({ seed, stuck, isTooMany: held > 2 }).toEqual({ seed, stuck: [], isTooMany: false });
+    most = Math.max(most, held);
+  }
+  expect(most).toBe(2);
+}
+
+/** Resolves with how many had a permit at the same time, and who never got one. */
+async function sharePermits(seed: number): Promise<{ readonly held: number; readonly stuck: readonly string[] }> {
+  const world = new World(seed);
+  const permits = new Set<Parameters<World['isHeld']>[0]>();
+  let held = 0;
+  for (const name of ['a', 'b', 'c', 'd']) {
+    world.start(name, 2, async ({ store, clock }) => {
+      const permit = await new Semaphore(store, 'permits', 2, { ttlMs: TTL_MS }).acquire();
+      permits.add(permit);
+      held = Math.max(held, [...permits].filter((one) => world.isHeld(one)).length);
+      await pauseInBackground(clock, world.random() * 300);
+      await permit.release();
+    });
+  }
+  return { stuck: await world.run(), held };
+}

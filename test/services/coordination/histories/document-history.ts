@@ -1,0 +1,95 @@
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.js';
+import { SharedDocument } from './document.js';
+import { TTL_MS, World, type Place } from './world.js';
+
+/** What an owner has: a grant, or as much of it as another lock gives. */
+export type Held = Pick<Grant, 'release'> & Partial<Grant>;
+
+/** The lock of a document, as one process has it. */
+export interface DocumentLock {
+  lock(): Promise<Held>;
+  /** For those that only read. */
+  lockToRead?(): Promise<Held>;
+}
+
+/** Makes the lock of a process. */
+export type LockMaker = (store: CoordinationStore, ttlMs: number) => DocumentLock;
+
+/** What is wrong with a history: nothing in a good one. */
+export interface Verdict {
+  /** Writes to the document that replaced what their writer had not seen. */
+  readonly lostUpdates: readonly string[];
+  /** Readers that saw the document change while they had it locked. */
+  readonly tornReads: readonly string[];
+  /** Owners that looked at a good clock, and believed to have what others had. */
+  readonly twoOwners: readonly string[];
+  /** Owners that the document refused while they held the lock. */
+  readonly refusedOwners: readonly string[];
+  /** Processes that never got the lock, though all faults were over. */
+  readonly stuck: readonly string[];
+}
+
+/** Processes that take turns at a document, and never ask whether they still hold its lock. */
+class DocumentHistory {
+  readonly #world: World;
+  readonly #makeLock: LockMaker;
+  readonly #document = new SharedDocument();
+  readonly #wrong = { tornReads: [] as string[], twoOwners: [] as string[], refusedOwners: [] as string[] };
+  /** The highest token that a process has got for itself alone. */
+  #lastOwner = 0n;
+
+  constructor(seed: number, makeLock: LockMaker) {
+    this.#world = new World(seed);
+    this.#makeLock = makeLock;
+  }
+
+  async run(): Promise<Verdict> {
+    for (const name of ['a', 'b', 'c']) {
+      let lock: DocumentLock | undefined;
+      this.#world.start(name, 3, (place) => this.#take((lock ??= this.#makeLock(place.store, TTL_MS)), place));
+    }
+    const stuck = await this.#world.run();
+    return { lostUpdates: this.#document.lostUpdates, ...this.#wrong, stuck };
+  }
+
+  async #take(lock: DocumentLock, place: Place): Promise<void> {
+    const isReader = lock.lockToRead !== undefined && this.#world.random() < 0.5;
+    const held = await (isReader ? lock.lockToRead!() : lock.lock());
+    if (!isReader && held.token !== undefined && held.token > this.#lastOwner) this.#lastOwner = held.token;
+    try {
+      await this.#use(held, isReader, place);
+    } finally {
+      await held.release().catch(() => {}); // other locks than ours may give up
+    }
+  }
+
+  async #use(held: Held, isReader: boolean, { name, clock, network }: Place): Promise<void> {
+    const { engine, token, isShared = false } = held;
+    const fenced = token === undefined ? null : { engine: engine!, token, isShared };
+    const ask = <Result>(request: () => Result): Promise<Result> =>
+      network.ask(() => {
+        try {
+          return request();
+        } catch (error) {
+          if (this.#isHeld(held)) this.#wrong.refusedOwners.push(`${name} with token ${token}`);
+          throw error;
+        }
+      });
+    const seen = await ask(() => this.#document.read(fenced));
+    await pauseInBackground(clock, this.#world.random() * 300);
+    if (this.#isHeld(held) && token! < this.#lastOwner) this.#wrong.twoOwners.push(`${name}: ${token}`);
+    if (!isReader) return ask(() => this.#document.write(seen, fenced));
+    const again = await ask(() => this.#document.read(fenced));
+    if (again !== seen) this.#wrong.tornReads.push(`${name} saw version ${seen}, then ${again}`);
+  }
+
+  #isHeld(held: Held): boolean {
+    return held.requireHeld !== undefined && this.#world.isHeld(held as Grant);
+  }
+}
+
+/** Runs a history that depends on nothing but its seed. */
+export function runHistory(seed: number, makeLock: LockMaker): Promise<Verdict> {
+  return new DocumentHistory(seed, makeLock).run();
+}

@@ -1,0 +1,113 @@
+import { onAbort } from '../../../../src/base/waiting/index.js';
+import type { StoreEngine } from '../../../../src/entries/coordination.js';
+import { TimeoutError } from '../../../../src/entries/core.js';
+import type { VirtualClock } from '../../../../src/entries/testing.js';
+import type { SimulatedProcess } from '../simulated-process.js';
+
+/** How long a process waits for an answer. */
+const TIMEOUT_MS = 300;
+
+/** How often requests and answers are lost, or are late. */
+export interface Weather {
+  readonly lost: number;
+  /** These may arrive long after their sender has given them up. */
+  readonly late: number;
+}
+
+/** What is between a process and the others: requests and answers take time, and can be lost. */
+export class Network {
+  readonly #world: VirtualClock;
+  readonly #process: SimulatedProcess;
+  readonly #random: () => number;
+  readonly #weather: () => Weather;
+
+  constructor(world: VirtualClock, process: SimulatedProcess, random: () => number, weather: () => Weather) {
+    this.#world = world;
+    this.#process = process;
+    this.#random = random;
+    this.#weather = weather;
+  }
+
+  /** Asks for something that is done elsewhere. */
+  ask<Result>(request: () => Result | Promise<Result>, signal?: AbortSignal): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const unwatch = signal === undefined ? () => {} : onAbort(signal, () => reject(signal.reason as Error));
+      const cancel = this.#process.after(TIMEOUT_MS, () => reject(new TimeoutError('a request', TIMEOUT_MS)));
+      const settle = (end: () => void): void => {
+        this.#send(() =>
+          this.#process.receive(() => {
+            cancel();
+            unwatch();
+            end();
+          }),
+        );
+      };
+      const carryOut = async (): Promise<Result> => request();
+      this.#send(() => {
+        carryOut().then(
+          (result) => settle(() => resolve(result)),
+          (error: Error) => settle(() => reject(error)),
+        );
+      });
+    });
+  }
+
+  #send(arrive: () => void): void {
+    const { lost, late } = this.#weather();
+    if (this.#process.isCutOff || this.#random() < lost) return;
+    const delayMs = this.#random() < late ? this.#random() * 3000 : 1 + this.#random() * 10;
+    this.#world.after(delayMs, arrive);
+  }
+
+  /** An engine as this process reaches it. */
+  reach(engine: StoreEngine): StoreEngine {
+    const { name, caps } = engine;
+    return {
+      name,
+      caps,
+      clock: this.#process,
+      openSession: async (ttlMs, signal) => {
+        const session = await this.ask(() => engine.openSession(ttlMs), signal);
+        const renew = (until: AbortSignal): Promise<boolean> => this.ask(() => session.renew(until), until);
+        return { id: session.id, ttlMs: session.ttlMs, renew, end: () => this.ask(() => session.end()) };
+      },
+      get: (key, signal) => this.ask(() => engine.get(key), signal),
+      put: (key, value, conditions, signal) => this.ask(() => engine.put(key, value, conditions), signal),
+      delete: (key, conditions, signal) => this.ask(() => engine.delete(key, conditions), signal),
+      list: (prefix, signal) => this.ask(() => engine.list(prefix), signal),
+      subscribe: (prefix, push, gap) => this.#subscribe(engine, prefix, push, gap),
+      close: async () => {},
+    };
+  }
+
+  /** Changes come in order. A lost one ends the subscription, as it ends a connection. */
+  async #subscribe(
+    engine: StoreEngine,
+    prefix: string,
+    ...[push, gap]: [Parameters<NonNullable<StoreEngine['subscribe']>>[1], () => void]
+  ): Promise<() => void> {
+    let lastAt = 0;
+    let isOver = false;
+    const arrive = (delayMs: number, event: () => void): void => {
+      lastAt = Math.max(lastAt, this.#world.now() + delayMs);
+      this.#world.after(lastAt - this.#world.now(), () => this.#process.receive(event));
+    };
+    const end = await this.ask(() =>
+      engine.subscribe!(
+        prefix,
+        (change) => {
+          if (isOver) return;
+          const isLost = this.#process.isCutOff || this.#random() < this.#weather().lost;
+          if (!isLost) return arrive(1 + this.#random() * 10, () => push(change));
+          isOver = true;
+          arrive(TIMEOUT_MS, gap);
+        },
+        gap,
+      ),
+    );
+    return () => {
+      isOver = true;
+      end();
+    };
+  }
+}

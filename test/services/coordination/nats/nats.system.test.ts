@@ -1,0 +1,108 @@
+import { Kvm } from '@nats-io/kv';
+import { connect } from '@nats-io/transport-node';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { connectNats, type NatsOptions } from '../../../../src/entries/coordination/nats.js';
+import type { Clock } from '../../../../src/entries/core.js';
+import { storeCases } from '../../../../src/entries/testing.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startNats } from '../../../engines/nats.js';
+import { until } from '../../../engines/until.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { testFaults } from '../faults.js';
+
+describe.runIf(isInstalled('nats'))('a store on NATS', () => {
+  let server: Awaited<ReturnType<typeof startNats>>;
+  beforeAll(async () => void (server = await startNats()), 60_000);
+  afterAll(() => server.stop());
+
+  let buckets = 0;
+  const newBucket = (): string => `store-${++buckets}`;
+  const urlOf = (port: number): string => `nats://127.0.0.1:${port}`;
+  const open = (options: Partial<NatsOptions> = {}) =>
+    connectNats({ servers: urlOf(server.port), pollMs: 100, ...options });
+
+  const place = () => {
+    const bucket = newBucket();
+    return { open: (clock?: Clock) => open({ bucket, ...(clock && { clock }) }) };
+  };
+  runCases(storeCases({ place, maxExpiryDelayMs: 1500 }), it.concurrent);
+
+  testFaults({
+    port: () => server.port,
+    open: (port, options) => open({ servers: urlOf(port), bucket: 'faults', ...options }),
+    program: (port) => `
+      import { connectNats } from './src/entries/coordination/nats.js';
+      const store = await connectNats({ servers: '${urlOf(port)}' });`,
+  });
+
+  it.concurrent('uses a bucket that the tools of NATS can read, and leaves nothing there of deleted keys', async () => {
+    const bucket = newBucket();
+    await using store = await open({ bucket });
+    const connection = await connect({ servers: urlOf(server.port) });
+    await store.put('settings/limit', '5');
+    await store.put('settings/old', '');
+    await store.delete('settings/old');
+    const kv = await new Kvm(connection).open(bucket);
+    expect((await kv.get('settings.limit'))?.string()).toBe('5');
+    await until(async () => (await kv.status()).values === 1);
+    await connection.close();
+  });
+
+  it.concurrent('deletes what a dead owner has left when it comes across it', async () => {
+    const bucket = newBucket();
+    await using store = await open({ bucket });
+    const silent = await open({ bucket, clock: { now: () => 0, wall: () => 0, after: () => () => {} } });
+    const revision = await silent.put('a', 'old', { session: await silent.openSession({ ttlMs: 1000 }) });
+    await until(async () => (await store.get('a')) === null);
+    expect(await store.put('a', 'new', { ifRevision: 0n })).toBeGreaterThan(revision);
+    expect((await store.list('')).entries).toHaveLength(1);
+    await silent.close();
+  });
+
+  it.concurrent('tells watches at once, without waiting for the next look', async () => {
+    const bucket = newBucket();
+    await using store = await open({ bucket, pollMs: 86_400_000 });
+    await using other = await open({ bucket });
+    const events = store.watch('a')[Symbol.asyncIterator]();
+    await events.next();
+    const next = events.next();
+    await store.get('a'); // the server has the subscription before it answers
+    await other.put('a', '1');
+    expect((await next).value).toMatchObject({ type: 'put', entry: { key: 'a' } });
+  });
+
+  it.concurrent('refuses writes that depend on a lock', async () => {
+    await using store = await open({ bucket: newBucket() });
+    const guard = { key: 'lock', token: await store.put('lock', '') };
+    await expect(store.put('a', '', { guard })).rejects.toMatchObject({ code: 'not-supported' });
+  });
+
+  it.concurrent('says when a password is wrong', async () => {
+    const guarded = await startNats('--user', 'me', '--pass', 'right');
+    const servers = urlOf(guarded.port);
+    await expect(open({ servers, user: 'me', pass: 'wrong' })).rejects.toMatchObject({ code: 'unauthorized' });
+    await (await open({ servers, user: 'me', pass: 'right' })).close();
+    await guarded.stop();
+  });
+
+  it.concurrent('refuses options that it cannot use', async () => {
+    await expect(open({ bucket: 'a.b' })).rejects.toMatchObject({ option: 'bucket' });
+    await expect(open({ servers: 5 as never })).rejects.toMatchObject({ option: 'servers' });
+    await expect(open({ servers: 'nats://me:secret@host' })).rejects.toMatchObject({ option: 'servers' });
+  });
+
+  it('keeps entries, sessions and watches when the server restarts, and its revisions rise', async () => {
+    await using store = await open({ bucket: newBucket() });
+    const session = await store.openSession({ ttlMs: 20_000 });
+    await store.put('a', 'mine', { session });
+    const revision = await store.put('b', '');
+    await store.delete('b');
+    const events = store.watch('')[Symbol.asyncIterator]();
+    await events.next();
+    await server.restart();
+    const next = events.next();
+    await until(async () => (await store.put('c', '', { session })) > revision);
+    expect((await next).value).toMatchObject({ type: 'put', entry: { key: 'c' } });
+    expect((await store.list('')).entries).toHaveLength(2);
+  });
+});

@@ -1,0 +1,155 @@
+import { describe, expect, it } from 'vitest';
+import {
+  Barrier,
+  Election,
+  lockAll,
+  Mutex,
+  ReadWriteLock,
+  Registry,
+  Semaphore,
+  type CoordinationStore,
+  type LockOptions,
+} from '../../../src/entries/coordination.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { readAnswer } from '../../../src/services/coordination/etcd/answers.js';
+import { StoreCluster } from './embedded/store-cluster.js';
+import { Owners } from './owners.js';
+
+type Wait = (store: CoordinationStore, options?: LockOptions) => Promise<unknown>;
+
+const short = { ttlMs: 1000 };
+const waits = Object.entries<Wait>({
+  'a mutex': (store, options) => new Mutex(store, 'a', short).lock(options),
+  'a reader': (store, options) => new ReadWriteLock(store, 'a', short).read.lock(options),
+  'several locks': (store, options) => lockAll([new Mutex(store, 'a', short), new Mutex(store, 'b', short)], options),
+  'a permit': (store, options) => new Semaphore(store, 'a', 1, short).acquire(options),
+  'a campaign': (store, options) => new Election(store, 'a', short).campaign(options),
+  'a barrier': (store, options) => new Barrier(store, 'a', 1, short).wait(options),
+});
+
+const tries = Object.entries<Wait>({
+  tryLock: (store) => new Mutex(store, 'a', short).tryLock(),
+  tryAcquire: (store) => new Semaphore(store, 'a', 1, short).tryAcquire(),
+});
+
+const saying = (text: string): string => expect.stringContaining(text) as string;
+
+/** Answers as an etcd without space. */
+async function full(): Promise<never> {
+  const answer = JSON.stringify({ code: 8, message: 'etcdserver: mvcc: database space exceeded' });
+  return readAnswer(answer, 429, 'etcd', () => expect.unreachable());
+}
+
+describe('a wait that begins while the store is away', () => {
+  it.each(waits)('goes on when it is back: %s', async (_, wait) => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    cut();
+    owners.clock.after(5000, mend);
+    await owners.settled(wait(store));
+    expect(owners.clock.now()).toBeGreaterThanOrEqual(5000);
+  });
+
+  it.each(waits)('ends by its time limit, with the last reason: %s', async (_, wait) => {
+    const owners = new Owners();
+    const { store, cut } = owners.openCuttable();
+    cut();
+    await expect(owners.settled(wait(store, { timeoutMs: 3000 }))).rejects.toMatchObject({
+      code: 'timeout',
+      outcome: 'failed',
+      message: saying('it is cut off'),
+      cause: { code: 'unavailable' },
+    });
+  });
+
+  it.each(waits)('ends by its signal: %s', async (_, wait) => {
+    const owners = new Owners();
+    const { store, cut } = owners.openCuttable();
+    const controller = new AbortController();
+    cut();
+    owners.clock.after(3000, () => controller.abort(new Error('enough')));
+    await expect(owners.settled(wait(store, { signal: controller.signal }))).rejects.toThrow('enough');
+  });
+
+  it.each(waits)('throws at once for a wrong password: %s', async (_, wait) => {
+    const store = new Owners().open({ openSession: () => Promise.reject(new QuorateError('unauthorized', 'no')) });
+    await expect(wait(store)).rejects.toMatchObject({ code: 'unauthorized' });
+  });
+
+  it('does not blame an outage that is over for its timeout', async () => {
+    const owners = new Owners();
+    await new Mutex(owners.open(), 'a').lock();
+    const { store, cut, mend } = owners.openCuttable();
+    cut();
+    owners.clock.after(500, mend);
+    const waiting = new Mutex(store, 'a').lock({ timeoutMs: 3000 }).catch((error: unknown) => error);
+    expect(await owners.settled(waiting)).not.toHaveProperty('cause');
+  });
+
+  it.each(waits)('outlasts the time limit of calls to an embedded store: %s', async (_, wait) => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    await cluster.settled(store.get('k'));
+    cluster.cut(id);
+    const start = store.clock.now();
+    store.clock.after(40_000, () => cluster.cut(id, false));
+    await cluster.settled(wait(store));
+    expect(store.clock.now() - start).toBeGreaterThanOrEqual(40_000);
+  });
+
+  it('fails when an embedded store has never answered: its address may be wrong', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    cluster.cut(id);
+    await expect(cluster.settled(new Mutex(store, 'a').lock())).rejects.toThrow('openSession had no answer');
+  });
+});
+
+describe('a try', () => {
+  it.each(tries)('does not wait for a store that is away: %s', async (_, attempt) => {
+    const { store, cut } = new Owners().openCuttable();
+    cut();
+    await expect(attempt(store)).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it.each(tries)('does not wait for a store that refuses writes: %s', async (_, attempt) => {
+    await expect(attempt(new Owners().open({ put: full }))).rejects.toThrow('etcd is full');
+  });
+
+  it('takes the lock though an answer is lost', async () => {
+    const owners = new Owners();
+    expect(await owners.settled(new Mutex(owners.openLosingAnswer(), 'a').tryLock())).not.toBeNull();
+  });
+});
+
+describe('a full etcd', () => {
+  it.each(waits)('is named by the timeout of %s', async (_, wait) => {
+    const owners = new Owners();
+    await expect(owners.settled(wait(owners.open({ put: full }), { timeoutMs: 3000 }))).rejects.toThrow('etcd is full');
+  });
+
+  it('is named at once when it refuses a session', async () => {
+    await expect(new Mutex(new Owners().open({ openSession: full }), 'a').lock()).rejects.toThrow('etcd is full');
+  });
+});
+
+describe('what is given back while the store is away', () => {
+  it('waits no longer than the session of a lock lives', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    const grant = await cluster.settled(new Mutex(store, 'a', short).lock());
+    cluster.cut(id);
+    await cluster.settled(grant.release());
+    expect(cluster.clock.now()).toBeLessThanOrEqual(grant.validUntil + 10);
+  });
+
+  it('waits no longer than the session of a registration lives, and takes to end', async () => {
+    const cluster = await StoreCluster.start();
+    const { id, store } = cluster.client();
+    const registration = await cluster.settled(new Registry(store, short).register('a', { address: '10.0.0.1:80' }));
+    cluster.cut(id);
+    const began = cluster.clock.now();
+    await cluster.settled(registration.deregister());
+    expect(cluster.clock.now() - began).toBeLessThanOrEqual(short.ttlMs + 5000);
+  });
+});

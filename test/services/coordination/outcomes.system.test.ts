@@ -1,0 +1,143 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { CoordinationStore } from '../../../src/entries/coordination.js';
+import { connectConsul } from '../../../src/entries/coordination/consul.js';
+import { connectEtcd } from '../../../src/entries/coordination/etcd.js';
+import { connectNats } from '../../../src/entries/coordination/nats.js';
+import { connectPostgres } from '../../../src/entries/coordination/postgres.js';
+import { connectRedis } from '../../../src/entries/coordination/redis.js';
+import { connectZooKeeper } from '../../../src/entries/coordination/zookeeper.js';
+import type { Clock } from '../../../src/entries/core.js';
+import { Follower } from '../../../src/tools/testing/conformance/store-bench.js';
+import { layCable } from '../../engines/cable.js';
+import { MIN_TTL_MS, startConsul } from '../../engines/consul.js';
+import { startEtcd } from '../../engines/etcd.js';
+import { isInstalled, type EngineName } from '../../engines/installed.js';
+import { startNats } from '../../engines/nats.js';
+import { startPostgres } from '../../engines/postgres.js';
+import { startRedis } from '../../engines/redis.js';
+import type { EngineServer } from '../../engines/server.js';
+import { startZooKeeper } from '../../engines/zookeeper.js';
+
+interface Engine {
+  readonly start: () => Promise<EngineServer & { readonly port: number }>;
+  /** Connects with the server at a port of this machine. */
+  readonly connect: (port: number, clock?: { readonly clock: Clock }) => Promise<CoordinationStore>;
+  /** What is there after the server was killed and started again. */
+  readonly afterRestart: 'all' | 'nothing';
+}
+
+const engines: Readonly<Record<Exclude<EngineName, 'mariadb' | 'prometheus' | 'chromium'>, Engine>> = {
+  etcd: {
+    start: startEtcd,
+    connect: (port, clock) => connectEtcd({ endpoints: `http://127.0.0.1:${port}`, ...clock }),
+    afterRestart: 'all',
+  },
+  consul: {
+    start: startConsul,
+    connect: (port, clock) => connectConsul({ endpoints: `http://127.0.0.1:${port}`, minTtlMs: MIN_TTL_MS, ...clock }),
+    afterRestart: 'all',
+  },
+  zookeeper: {
+    start: startZooKeeper,
+    connect: (port, clock) => connectZooKeeper({ servers: `127.0.0.1:${port}`, callTimeoutMs: 30_000, ...clock }),
+    afterRestart: 'all',
+  },
+  redis: {
+    start: startRedis,
+    connect: (port, clock) => connectRedis({ url: `redis://127.0.0.1:${port}`, pollMs: 100, ...clock }),
+    afterRestart: 'nothing',
+  },
+  nats: {
+    start: startNats,
+    connect: (port, clock) => connectNats({ servers: `nats://127.0.0.1:${port}`, pollMs: 100, ...clock }),
+    afterRestart: 'all',
+  },
+  postgres: {
+    start: startPostgres,
+    connect: (port, clock) =>
+      connectPostgres({ url: `postgres://postgres@127.0.0.1:${port}/postgres`, pollMs: 100, ...clock }),
+    afterRestart: 'all',
+  },
+};
+
+/** Of an owner that is paused, or dead: nothing is renewed. */
+const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
+
+for (const [name, engine] of Object.entries(engines)) {
+  describe.runIf(isInstalled(name as EngineName))(name, () => testOutcomes(engine));
+}
+
+function testOutcomes({ start, connect, afterRestart }: Engine): void {
+  let server: Awaited<ReturnType<Engine['start']>>;
+  let store: CoordinationStore;
+  beforeAll(async () => {
+    server = await start();
+    store = await connect(server.port);
+  });
+  afterAll(async () => {
+    await store.close();
+    await server.stop();
+  });
+
+  it('create if absent, twice', async () => {
+    await store.put('twice', '1', { ifRevision: 0n });
+    await expect(store.put('twice', '2', { ifRevision: 0n })).rejects.toMatchObject({ code: 'conflict' });
+    expect((await store.get('twice'))?.text).toBe('1');
+  });
+
+  it('put, stale revision', async () => {
+    const revision = await store.put('stale', '1');
+    await store.put('stale', '2');
+    await expect(store.put('stale', '3', { ifRevision: revision })).rejects.toMatchObject({ code: 'conflict' });
+    expect((await store.get('stale'))?.text).toBe('2');
+  });
+
+  it('owner crashes, or is paused past its TTL and writes: only what goes with its session is refused', async () => {
+    const owner = await connect(server.port, { clock: stopped });
+    const session = await owner.openSession({ ttlMs: 1000 });
+    await owner.put('owned', 'by the first', { session });
+    await store.untilGone('owned');
+    await store.put('owned', 'by the second');
+    await expect(owner.put('owned', 'late', { session })).rejects.toMatchObject({ code: 'session-lost' });
+    expect((await store.get('owned'))?.text).toBe('by the second');
+    await owner.put('owned', 'plain'); // a lock does not keep others from this
+    expect((await store.get('owned'))?.text).toBe('plain');
+    await owner.close();
+  });
+
+  it('connection cut: watches go on, and sessions live', async () => {
+    await using cable = await layCable(server.port);
+    const behind = await connect(cable.port);
+    const session = await behind.openSession({ ttlMs: 10_000 });
+    await behind.put('cut/mine', '', { session });
+    const follower = new Follower(behind.watch('cut/'));
+    await follower.until(() => follower.state.has('cut/mine'), 'the first listing');
+    cable.cut();
+    await store.put('cut/meanwhile', '');
+    await follower.until(() => follower.state.has('cut/meanwhile'), 'what was written meanwhile');
+    await behind.put('cut/mine', 'again', { session });
+    await behind.close();
+  });
+
+  it('delete, create: revision grows', async () => {
+    const first = await store.put('again', '');
+    await store.delete('again');
+    expect(await store.put('again', '')).toBeGreaterThan(first);
+  });
+
+  it('bytes, unicode', async () => {
+    const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
+    await store.put('größe/🙂', bytes);
+    const { entries } = await store.list('größe/');
+    expect(entries.map(({ key }) => key)).toEqual(['größe/🙂']);
+    expect(entries[0]!.bytes).toEqual(bytes);
+  });
+
+  it(`server restarted: ${afterRestart} is kept`, async () => {
+    const session = await store.openSession({ ttlMs: 20_000 });
+    await store.put('kept', '', { session });
+    await server.restart();
+    const entry = await store.get('kept').catch(() => store.get('kept')); // the connection was cut
+    expect(entry === null ? 'nothing' : 'all').toBe(afterRestart);
+  });
+}

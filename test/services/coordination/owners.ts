@@ -1,0 +1,125 @@
+import {
+  unavailableError,
+  type CoordinationStore,
+  type StoreEngine,
+  type StoreOptions,
+} from '../../../src/entries/coordination.js';
+import type { Clock } from '../../../src/entries/core.js';
+import { createStore } from '../../../src/services/coordination/create-store.js';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.js';
+import { VirtualTime } from '../../virtual-time.js';
+import { SimulatedProcess } from './simulated-process.js';
+
+/** Processes that share a store in memory, on one virtual clock. */
+export class Owners extends VirtualTime {
+  readonly #engine = new MemoryEngine(this.clock);
+
+  readonly #options: StoreOptions;
+
+  /** @param options - of all stores. Most tests cause failures on purpose, so by default they are not printed. */
+  constructor(options: StoreOptions = { onError: () => {} }) {
+    super(0);
+    this.#options = options;
+  }
+
+  /** The engine as another process reaches it. */
+  client(): StoreEngine {
+    return clientOf(this.#engine, this.clock);
+  }
+
+  /** The store of another process. */
+  open(changes: Partial<StoreEngine> = {}): CoordinationStore {
+    return createStore({ ...this.client(), ...changes }, this.#options);
+  }
+
+  /** The store of a process that can be paused: then none of its timers fires. */
+  openPausing(): { readonly store: CoordinationStore; readonly pause: () => void; readonly resume: () => void } {
+    const process = new SimulatedProcess(this.clock);
+    return { store: this.open({ clock: process }), pause: () => process.pause(), resume: () => process.resume() };
+  }
+
+  /** Moves time in small steps, so that long chains of promises come to rest. */
+  async run(ms: number, stepMs = 10): Promise<void> {
+    for (let passed = 0; passed < ms; passed += stepMs) await this.clock.run(stepMs);
+  }
+
+  /** The store of a process that does not get the answer to its first `put`. */
+  openLosingAnswer(): CoordinationStore {
+    const good = this.open();
+    let puts = 0;
+    return this.open({
+      async put(key, value, { ifRevision }) {
+        const revision = await good.put(key, value, { ifRevision: ifRevision! });
+        if (puts++ === 0) throw unavailableError('memory', 'the answer was lost');
+        return revision;
+      },
+    });
+  }
+
+  /** The store of a process that can be cut off from the engine. */
+  openCuttable(): { readonly store: CoordinationStore; readonly cut: () => void; readonly mend: () => void } {
+    const gaps = new Set<() => void>();
+    let isCut = false;
+    const store = this.openOver(
+      async (call) => {
+        if (isCut) throw unavailableError('memory', 'it is cut off');
+        return call();
+      },
+      (prefix, push, gap) => {
+        gaps.add(gap);
+        const receive: typeof push = (change) => void (isCut || push(change));
+        return this.#engine.subscribe(prefix, receive);
+      },
+    );
+    const cut = (): void => {
+      isCut = true;
+      for (const gap of gaps) gap();
+      gaps.clear();
+    };
+    return { store, cut, mend: () => void (isCut = false) };
+  }
+
+  /** The store of a process whose requests go through a function. */
+  openOver(
+    reach: <Result>(call: () => Promise<Result>) => Promise<Result>,
+    subscribe: NonNullable<StoreEngine['subscribe']> = (prefix, push) => this.#engine.subscribe(prefix, push),
+    changes: Partial<StoreEngine> = {},
+  ): CoordinationStore {
+    const client = clientOf(this.#engine, this.clock);
+    return this.open({
+      async openSession(ttlMs) {
+        const session = await reach(() => client.openSession(ttlMs));
+        const { id } = session;
+        return {
+          id,
+          ttlMs,
+          renew: (signal) => reach(() => session.renew(signal)),
+          end: () => reach(() => session.end()),
+        };
+      },
+      get: (key) => reach(() => client.get(key)),
+      put: (key, value, conditions) => reach(() => client.put(key, value, conditions)),
+      delete: (key, conditions) => reach(() => client.delete(key, conditions)),
+      list: (prefix) => reach(() => client.list(prefix)),
+      subscribe: (prefix, push, gap) => reach(() => subscribe(prefix, push, gap)),
+      ...changes,
+    });
+  }
+}
+
+/** A client of an engine that others use, too. */
+export function clientOf(engine: StoreEngine, clock: Clock): StoreEngine {
+  const { name, caps } = engine;
+  return {
+    name,
+    caps,
+    clock,
+    openSession: (ttlMs) => engine.openSession(ttlMs),
+    get: (key) => engine.get(key),
+    put: (key, value, conditions) => engine.put(key, value, conditions),
+    delete: (key, conditions) => engine.delete(key, conditions),
+    list: (prefix) => engine.list(prefix),
+    subscribe: (prefix, push, gap) => engine.subscribe!(prefix, push, gap),
+    close: async () => {},
+  };
+}

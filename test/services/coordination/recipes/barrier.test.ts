@@ -1,0 +1,91 @@
+import { describe, expect, it } from 'vitest';
+import { Barrier } from '../../../../src/entries/coordination.js';
+import { StoreCluster } from '../embedded/store-cluster.js';
+import { Owners } from '../owners.js';
+
+describe('a barrier', () => {
+  it('holds processes until all have come, in each round', async () => {
+    const owners = new Owners();
+    const passed: string[] = [];
+    const work = async (name: string, ms: number): Promise<void> => {
+      const barrier = new Barrier(owners.open(), 'import', 3);
+      for (let round = 1; round <= 3; round++) {
+        await new Promise<void>((resolve) => void owners.clock.after(ms, resolve));
+        passed.push(`${name} comes to ${round}`);
+        await barrier.wait();
+        passed.push(`goes on from ${round}`);
+      }
+    };
+    await owners.settled(Promise.all([work('a', 10), work('b', 500), work('c', 20)]));
+    const expected = [1, 2, 3].flatMap((round) => [
+      ...['a', 'c', 'b'].map((name) => `${name} comes to ${round}`),
+      ...Array.from({ length: 3 }, () => `goes on from ${round}`),
+    ]);
+    expect(passed).toEqual(expected);
+  });
+
+  it('lets go as many as belong together, when more come at once', async () => {
+    const owners = new Owners();
+    let passed = 0;
+    for (let process = 0; process < 7; process++) {
+      void new Barrier(owners.open(), 'import', 3).wait().then(() => passed++);
+    }
+    await owners.run(100);
+    expect(passed).toBe(6);
+    void new Barrier(owners.open(), 'import', 3).wait();
+    void new Barrier(owners.open(), 'import', 3).wait();
+    await owners.run(100);
+    expect(passed).toBe(7);
+  });
+
+  it('does not count a process that has given up', async () => {
+    const owners = new Owners();
+    const barrier = new Barrier(owners.open(), 'import', 2);
+    await expect(owners.settled(barrier.wait({ timeoutMs: 50 }))).rejects.toMatchObject({ code: 'timeout' });
+    await expect(owners.settled(barrier.wait({ timeoutMs: 50 }))).rejects.toMatchObject({ code: 'timeout' });
+    await owners.settled(Promise.all([barrier.wait(), barrier.wait()]));
+  });
+
+  it.each([300, 700, 1100, 2500])(
+    'counts a process once that gives up in a cut of %i ms, and comes again',
+    async (ms) => {
+      const cluster = await StoreCluster.start();
+      const { id, store } = cluster.client();
+      const wait = (timeoutMs: number): Promise<void> => new Barrier(store, 'import', 2).wait({ timeoutMs });
+      cluster.clock.after(900, () => cluster.cut(id));
+      cluster.clock.after(900 + ms, () => cluster.cut(id, false));
+      expect(await cluster.rejection(wait(1000).catch(() => wait(8000)))).toMatchObject({ code: 'timeout' });
+    },
+  );
+
+  it('counts a process once that has lost its session before the store knows, and comes again', async () => {
+    const owners = new Owners();
+    const client = owners.client();
+    const store = owners.open({
+      async openSession(ttlMs) {
+        const { id } = await client.openSession(60_000); // as after a change of its leader, the store counts for longer
+        return { id, ttlMs, renew: () => new Promise(() => {}), end: async () => {} };
+      },
+    });
+    const barrier = new Barrier(store, 'import', 2, { ttlMs: 1000 });
+    expect(await owners.rejection(barrier.wait())).toMatchObject({ code: 'session-lost' });
+    expect(await owners.rejection(barrier.wait({ timeoutMs: 500 }))).toMatchObject({ code: 'timeout' });
+  });
+
+  it('leaves one key when all have passed', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    for (let round = 0; round < 2; round++) {
+      await owners.settled(Promise.all([new Barrier(store, 'a', 2).wait(), new Barrier(store, 'a', 2).wait()]));
+    }
+    await owners.clock.run(1);
+    expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['barriers/a/gate']);
+  });
+
+  it('begins anew when its key was damaged', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    await store.put('barriers/a/gate', 'open!');
+    await owners.settled(Promise.all([new Barrier(store, 'a', 2).wait(), new Barrier(store, 'a', 2).wait()]));
+  });
+});

@@ -1,0 +1,90 @@
+import { describe, expect, it } from 'vitest';
+import { Election, type Holder } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+const candidate = (owners: Owners, owner: string): Election => new Election(owners.open(), 'scheduler', { owner });
+
+/** Notes who leads, as an observer sees it. */
+function observed(election: Election): (string | null)[] {
+  const leaders: (string | null)[] = [];
+  const note = (leader: Holder | null): void => void leaders.push(leader?.owner ?? null);
+  void (async () => {
+    for await (const leader of election.observe()) note(leader);
+  })();
+  return leaders;
+}
+
+describe('an election', () => {
+  it('has one leader after the other, which all can see', async () => {
+    const owners = new Owners();
+    const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
+    const leaders = observed(candidate(owners, 'watcher'));
+    await owners.clock.run(1);
+    const first = await owners.settled(a.campaign());
+    const next = b.campaign();
+    await owners.clock.run(10);
+    await a.resign();
+    const second = await owners.settled(next);
+    expect(second.token).toBeGreaterThan(first.token);
+    await b.resign();
+    await owners.clock.run(10);
+    expect(leaders).toEqual([null, 'a', 'b', null]);
+  });
+
+  it('has a new leader when the old one is paused, which then finds out', async () => {
+    const owners = new Owners();
+    const paused = owners.openPausing();
+    const old = await new Election(paused.store, 'scheduler', { owner: 'old', ttlMs: 1000 }).campaign();
+    const leaders = observed(candidate(owners, 'watcher'));
+    paused.pause();
+    await owners.settled(candidate(owners, 'new').campaign());
+    expect(() => old.requireHeld()).toThrow(expect.objectContaining({ code: 'session-lost' }));
+    expect(old.signal.aborted).toBe(true);
+    expect(leaders).toEqual(['old', 'new']);
+  });
+
+  it.each(['resign', 'release'])('tells a leader by its signal that it leads no longer: %s', async (how) => {
+    const store = new Owners().open();
+    const election = new Election(store, 'scheduler');
+    const [leadership, other] = [await election.campaign(), await new Election(store, 'other').campaign()];
+    const ending = how === 'resign' ? election.resign() : leadership.release();
+    expect(leadership.signal.reason).toMatchObject({ code: 'closed' }); // before another one can lead
+    await ending;
+    expect([other.signal.aborted, (await election.campaign()).signal.aborted]).toEqual([false, false]);
+  });
+
+  it('ends a campaign by resigning, and can begin another one', async () => {
+    const owners = new Owners();
+    const [a, b] = [candidate(owners, 'a'), candidate(owners, 'b')];
+    await a.campaign();
+    const campaign = b.campaign();
+    await owners.clock.run(1);
+    await b.resign();
+    await expect(campaign).rejects.toMatchObject({ code: 'closed' });
+    const again = b.campaign();
+    await a.resign();
+    await expect(owners.settled(again)).resolves.toMatchObject({ isShared: false });
+  });
+
+  it('has no leader that resigned in the moment in which it was elected', async () => {
+    for (let turns = 0; turns < 60; turns++) {
+      const owners = new Owners();
+      const one = candidate(owners, 'a');
+      const campaign = one.campaign().catch(() => {});
+      for (let turn = 0; turn < turns; turn++) await Promise.resolve();
+      await one.resign();
+      await campaign;
+      expect(await owners.settled(candidate(owners, 'b').campaign({ timeoutMs: 100 }))).toBeDefined();
+    }
+  });
+
+  it('can be watched until a signal aborts', async () => {
+    const owners = new Owners();
+    const controller = new AbortController();
+    const leaders = candidate(owners, 'watcher').observe({ signal: controller.signal });
+    expect(await leaders.next()).toEqual({ done: false, value: null });
+    const next = leaders.next();
+    controller.abort(new Error('enough'));
+    await expect(next).rejects.toThrow('enough');
+  });
+});

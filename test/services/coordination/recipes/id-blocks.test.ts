@@ -1,0 +1,72 @@
+import { describe, expect, it } from 'vitest';
+import { IdBlocks } from '../../../../src/entries/coordination.js';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { Owners } from '../owners.js';
+
+const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
+
+describe('id blocks', () => {
+  it('give no number twice to processes that ask at once', async () => {
+    const owners = new Owners();
+    const processes = Array.from({ length: 4 }, () => new IdBlocks(owners.open(), 'orders', { size: 3 }));
+    const ids = await Promise.all(Array.from({ length: 40 }, (_, call) => processes[call % 4]!.next()));
+    expect(new Set(ids).size).toBe(40);
+  });
+
+  it('ask the store once for each block', async () => {
+    const owners = new Owners();
+    const good = owners.open();
+    let puts = 0;
+    const store = owners.open({ put: (key, value) => good.put(key, value).finally(() => puts++) });
+    const blocks = new IdBlocks(store, 'orders', { size: 10 });
+    const ids = [];
+    for (let call = 0; call < 20; call++) ids.push(await blocks.next());
+    expect([ids.at(0), ids.at(-1), puts]).toEqual([1, 20, 2]);
+  });
+
+  it('are given up by one caller, and still come for another', async () => {
+    const owners = new Owners();
+    const blocks = new IdBlocks(owners.open(), 'orders');
+    const controller = new AbortController();
+    const [impatient, patient] = [blocks.next({ signal: controller.signal }), blocks.next()];
+    controller.abort(new Error('enough'));
+    await expect(impatient).rejects.toThrow('enough');
+    expect(await patient).toBe(1);
+  });
+
+  it('skip a block when the answer is lost, and go on when the store is back', async () => {
+    const owners = new Owners();
+    const good = owners.open();
+    let lost = 0;
+    const store = owners.open({
+      put: async (key, value) => (await good.put(key, value), lost++ === 0 ? unavailable() : 0n),
+    });
+    const blocks = new IdBlocks(store, 'orders', { size: 10 });
+    await expect(blocks.next()).rejects.toMatchObject({ code: 'unavailable' });
+    expect(await blocks.next()).toBe(11);
+  });
+
+  it('are refused by a store that has lost numbers, until they begin above all that were given', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const blocks = new IdBlocks(store, 'orders');
+    await blocks.take();
+    await store.delete('ids/orders');
+    await expect(blocks.take()).rejects.toMatchObject({ code: 'went-back' });
+    expect(await new IdBlocks(store, 'orders', { first: 5000 }).next()).toBe(5000);
+    expect(await blocks.take()).toEqual({ first: 6000, last: 6999 });
+  });
+
+  it('end before numbers are too large to be exact', async () => {
+    const owners = new Owners();
+    const blocks = new IdBlocks(owners.open(), 'orders', { first: Number.MAX_SAFE_INTEGER - 10 });
+    await expect(blocks.next()).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it('name a counter that is not a number', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    await store.put('ids/orders', 'many');
+    await expect(new IdBlocks(store, 'orders').next()).rejects.toMatchObject({ code: 'malformed' });
+  });
+});

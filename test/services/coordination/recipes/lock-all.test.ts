@@ -1,0 +1,62 @@
+import { describe, expect, it } from 'vitest';
+import { lockAll, Mutex, ReadWriteLock } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+describe('several locks', () => {
+  it('are taken without deadlock, in whatever order they are given', async () => {
+    const owners = new Owners();
+    let moved = 0;
+    const move = async (names: readonly string[]): Promise<void> => {
+      const store = owners.open();
+      const held = await lockAll(names.map((name) => new Mutex(store, name)));
+      expect(held.grants.map(({ key }) => key.split('/')[1])).toEqual(names);
+      await new Promise<void>((resolve) => void owners.clock.after(100, resolve));
+      held.requireHeld();
+      moved++;
+      await held.release();
+    };
+    const pairs = [['a', 'b'], ['b', 'a'], ['b', 'c'], ['c', 'a'], ['c', 'b', 'a']]; // prettier-ignore
+    await owners.settled(Promise.all(pairs.map(move)));
+    expect(moved).toBe(5);
+  });
+
+  it('are all free after a wait that was given up', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const locks = ['a', 'b'].map((name) => new Mutex(store, name));
+    const other = await locks[1]!.lock();
+    const waiting = lockAll(locks, { timeoutMs: 50 });
+    await expect(owners.settled(waiting)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    await owners.run(10);
+    expect(await locks[0]!.tryLock()).not.toBeNull();
+    await other.release();
+  });
+
+  it('are taken again when one was lost while another one was waited for', async () => {
+    const owners = new Owners();
+    const rival = owners.open();
+    const { store, pause, resume } = owners.openPausing();
+    const other = await new Mutex(rival, 'b').lock();
+    const a = new Mutex(store, 'a', { ttlMs: 1000 });
+    const waiting = lockAll([a, new Mutex(store, 'b', { ttlMs: 2000 })]);
+    await owners.run(10);
+    const lost = await a.holder();
+    pause();
+    await owners.run(1500);
+    resume();
+    await other.release();
+    const held = await owners.settled(waiting);
+    held.requireHeld();
+    expect(held.grants[0]!.token).toBeGreaterThan(lost!.token);
+    expect((await a.holder())!.token).toBe(held.grants[0]!.token);
+  });
+
+  it('are refused when an owner would wait for itself, or when they are in two stores', () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const { read, write } = new ReadWriteLock(store, 'page');
+    expect(() => lockAll([read, write])).toThrow('locks is "read-write-locks/page/"; it must be different locks');
+    expect(() => lockAll([])).toThrow('a list of at least one lock');
+    expect(() => lockAll([read, new Mutex(owners.open(), 'a')])).toThrow('locks of the same store');
+  });
+});

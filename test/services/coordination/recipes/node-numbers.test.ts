@@ -1,0 +1,48 @@
+import { describe, expect, it } from 'vitest';
+import { NodeNumbers } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+describe('node numbers', () => {
+  it('are different for processes that ask at once, and the lowest', async () => {
+    const owners = new Owners();
+    const asked = Array.from({ length: 5 }, () => new NodeNumbers(owners.open(), 'shop').take());
+    const numbers = (await owners.settled(Promise.all(asked))).map(({ number }) => number);
+    expect(numbers.sort()).toEqual([0, 1, 2, 3, 4]);
+  });
+
+  it('are free again once they are released', async () => {
+    const owners = new Owners();
+    const numbers = new NodeNumbers(owners.open(), 'shop');
+    const [first] = [await numbers.take(), await numbers.take()];
+    await first.release();
+    expect((await numbers.take()).number).toBe(0);
+  });
+
+  it('are refused when all are taken', async () => {
+    const owners = new Owners();
+    const numbers = new NodeNumbers(owners.open(), 'shop', { count: 1 });
+    await numbers.take();
+    await expect(numbers.take()).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
+  });
+
+  it('are lost by an owner that pauses, whose release then leaves the next owner alone', async () => {
+    const owners = new Owners();
+    const paused = owners.openPausing();
+    const lost = await new NodeNumbers(paused.store, 'shop', { ttlMs: 1000 }).take();
+    paused.pause();
+    await owners.clock.run(1001);
+    const store = owners.open();
+    const next = await new NodeNumbers(store, 'shop').take();
+    expect(next.number).toBe(0);
+    await lost.release();
+    expect((await store.get(next.key))?.revision).toBe(next.token);
+    expect(() => lost.requireHeld()).toThrow();
+  });
+
+  it('are taken once when the answer to a request is lost', async () => {
+    const owners = new Owners();
+    const store = owners.openLosingAnswer();
+    const { number, token } = await owners.settled(new NodeNumbers(store, 'shop').take());
+    expect([number, (await owners.open().list('')).entries.map(({ revision }) => revision)]).toEqual([0, [token]]);
+  });
+});

@@ -1,0 +1,52 @@
+import { describe, expect, it } from 'vitest';
+import { Fence, ReadWriteLock } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+const open = (owners: Owners): ReadWriteLock => new ReadWriteLock(owners.open(), 'page');
+
+describe('a read-write lock', () => {
+  it('is held by many readers together, or by one writer', async () => {
+    const owners = new Owners();
+    const [a, b] = [open(owners), open(owners)];
+    const readers = [await a.read.lock(), await b.read.lock()];
+    expect(await a.write.tryLock()).toBeNull();
+    for (const reader of readers) await reader.release();
+    const writer = await a.write.tryLock();
+    expect(await b.read.tryLock()).toBeNull();
+    expect(await b.write.tryLock()).toBeNull();
+    await writer!.release();
+    expect(await b.read.tryLock()).not.toBeNull();
+  });
+
+  it('lets a writer in before readers that came later, and these together after it', async () => {
+    const owners = new Owners();
+    const reader = await open(owners).read.lock();
+    const order: string[] = [];
+    const work = (name: string) => async () => {
+      order.push(`${name} begins`);
+      await new Promise<void>((resolve) => void owners.clock.after(100, resolve));
+      order.push(`${name} ends`);
+    };
+    const runs = [open(owners).write.run(work('writer'))];
+    for (const name of ['b', 'c']) {
+      await owners.clock.run(1);
+      runs.push(open(owners).read.run(work(name)));
+    }
+    await owners.clock.run(1);
+    expect(order).toEqual([]);
+    await reader.release();
+    await owners.settled(Promise.all(runs));
+    expect(order).toEqual(['writer begins', 'writer ends', 'b begins', 'c begins', 'b ends', 'c ends']);
+  });
+
+  it('gives tokens that a fence lets pass as long as they are held', async () => {
+    const owners = new Owners();
+    const lock = open(owners);
+    const fence = new Fence();
+    const [first, second] = [await lock.read.lock(), await lock.read.lock()];
+    for (const reader of [second, first, second]) fence.check(reader);
+    await Promise.all([first.release(), second.release()]);
+    fence.check(await lock.write.lock());
+    expect(() => fence.check(second)).toThrow(expect.objectContaining({ code: 'stale-token' }));
+  });
+});

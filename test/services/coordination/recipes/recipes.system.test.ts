@@ -1,0 +1,161 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import {
+  IdBlocks,
+  NodeNumbers,
+  Registry,
+  Settings,
+  Tasks,
+  type CoordinationStore,
+} from '../../../../src/entries/coordination.js';
+import { connectConsul } from '../../../../src/entries/coordination/consul.js';
+import { connectEtcd } from '../../../../src/entries/coordination/etcd.js';
+import { connectPostgres } from '../../../../src/entries/coordination/postgres.js';
+import { connectRedis } from '../../../../src/entries/coordination/redis.js';
+import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
+import { isThorough } from '../../../budget.js';
+import { startConsul } from '../../../engines/consul.js';
+import { startEtcd } from '../../../engines/etcd.js';
+import { FakeConsul } from '../../../engines/fake-consul.js';
+import { isInstalled, type EngineName } from '../../../engines/installed.js';
+import { startPostgres } from '../../../engines/postgres.js';
+import { startRedis } from '../../../engines/redis.js';
+import { until } from '../../../engines/until.js';
+import { startZooKeeper } from '../../../engines/zookeeper.js';
+import { embeddedPlace } from '../embedded/place.js';
+
+interface Place {
+  /** The store of another process. */
+  open(): CoordinationStore | Promise<CoordinationStore>;
+  stop(): unknown;
+}
+
+const engines: Readonly<Record<string, { readonly engine?: EngineName; readonly start: () => Promise<Place> }>> = {
+  'an embedded store': {
+    async start() {
+      const place = await embeddedPlace(['a', 'b', 'c']);
+      return { open: () => place.open(), stop: () => place.remove!() };
+    },
+  },
+  etcd: {
+    engine: 'etcd',
+    async start() {
+      const server = await startEtcd();
+      return { open: () => connectEtcd({ endpoints: `http://127.0.0.1:${server.port}` }), stop: () => server.stop() };
+    },
+  },
+  ZooKeeper: {
+    engine: 'zookeeper',
+    async start() {
+      const server = await startZooKeeper();
+      return { open: () => connectZooKeeper({ servers: `127.0.0.1:${server.port}` }), stop: () => server.stop() };
+    },
+  },
+  'Consul, which is played': {
+    async start() {
+      const server = new FakeConsul();
+      const endpoints = await server.start();
+      return { open: () => connectConsul({ endpoints }), stop: () => server.stop() };
+    },
+  },
+  Consul: {
+    engine: 'consul',
+    async start() {
+      const server = await startConsul();
+      return { open: () => connectConsul({ endpoints: `http://127.0.0.1:${server.port}` }), stop: () => server.stop() };
+    },
+  },
+  Redis: {
+    engine: 'redis',
+    async start() {
+      const server = await startRedis();
+      return { open: () => connectRedis({ url: `redis://127.0.0.1:${server.port}` }), stop: () => server.stop() };
+    },
+  },
+  PostgreSQL: {
+    engine: 'postgres',
+    async start() {
+      const server = await startPostgres();
+      const url = `postgres://postgres@127.0.0.1:${server.port}/postgres`;
+      return { open: () => connectPostgres({ url }), stop: () => server.stop() };
+    },
+  },
+};
+
+/** The first value of a source that is as it should be. */
+async function first<Value>(source: AsyncIterable<Value>, isIt: (value: Value) => boolean): Promise<Value> {
+  for await (const value of source) if (isIt(value)) return value;
+  throw new Error('the source has ended');
+}
+
+const quick = ['an embedded store'];
+
+describe.each(Object.entries(engines).filter(([name]) => isThorough || quick.includes(name)))(
+  'recipes on %s',
+  (_, { engine, start }) => {
+    const isHere = engine === undefined || isInstalled(engine);
+    let place: Place;
+    let stores: readonly [CoordinationStore, CoordinationStore];
+    beforeAll(async () => {
+      if (!isHere) return;
+      place = await start();
+      stores = [await place.open(), await place.open()];
+    });
+    afterAll(async () => {
+      if (!isHere) return;
+      for (const store of [...stores].reverse()) await store.close(); // the first one may be the member
+      await place.stop();
+    });
+
+    describe.runIf(isHere)('in two processes', () => {
+      it.concurrent('find a service, and lose it when it leaves', async () => {
+        const [a, b] = stores;
+        const registration = await new Registry(a).register('api', { address: 'a:1' });
+        await first(new Registry(b).endpoints('api'), ([endpoint]) => endpoint?.node === 'a:1');
+        await registration.deregister();
+        await first(new Registry(b).watch('api'), (list) => list.length === 0);
+      });
+
+      it.concurrent('have numbers of their own', async () => {
+        const numbers = await Promise.all(
+          stores.map((store) => new NodeNumbers(store, 'shop', { unsafe: true }).take()),
+        );
+        expect(numbers.map(({ number }) => number).sort()).toEqual([0, 1]);
+        const blocks = stores.map((store) => new IdBlocks(store, 'orders', { size: 2 }));
+        const ids = await Promise.all(Array.from({ length: 10 }, (_, call) => blocks[call % 2]!.next()));
+        expect(new Set(ids).size).toBe(10);
+      });
+
+      it.concurrent('have the same settings', async () => {
+        const [a, b] = stores.map((store) => new Settings(store, 'shop', { initial: { limit: 1 } }));
+        for (const limit of [2, 3, 4]) await a!.set({ limit });
+        await a!.rollback(2);
+        expect(await first(b!.watch(), ({ version }) => version === 4)).toMatchObject({ value: { limit: 3 } });
+        expect((await b!.history()).map(({ version }) => version)).toEqual([4, 3, 2, 1]);
+      });
+
+      it.concurrent('share tasks', async () => {
+        const controller = new AbortController();
+        const [a, b] = stores.map((store) => new Tasks<number[] | number, number>(store, 'sums', { unsafe: true }));
+        const working = [a!, b!].map((tasks) =>
+          tasks.work(
+            async (task) => {
+              if (typeof task.input === 'number') return task.input;
+              const parts = await task.gather();
+              if (parts === null) return task.split(task.input);
+              return parts.reduce((sum, part) => sum + (part.status === 'fulfilled' ? part.value : NaN), 0);
+            },
+            { concurrency: 4, signal: controller.signal },
+          ),
+        );
+        await a!.add(
+          'sum',
+          Array.from({ length: 20 }, (_, number) => number),
+        );
+        await until(async () => (await b!.get('sum'))?.state === 'done');
+        expect((await b!.get('sum'))?.result).toBe(190);
+        controller.abort();
+        await Promise.all(working);
+      });
+    });
+  },
+);

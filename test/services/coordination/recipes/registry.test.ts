@@ -1,0 +1,219 @@
+import { describe, expect, it } from 'vitest';
+import { LeastOutstanding } from '../../../../src/entries/balancer.js';
+import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
+import { Registry } from '../../../../src/entries/coordination.js';
+import type { Endpoint } from '../../../../src/entries/health.js';
+import { Owners } from '../owners.js';
+
+/** The lists that a source has yielded. */
+function collect<List>(source: AsyncIterable<List>): List[] {
+  const lists: List[] = [];
+  const read = async (): Promise<void> => {
+    for await (const list of source) lists.push(list);
+  };
+  read().catch(() => {});
+  return lists;
+}
+
+const nodes = (endpoints: readonly Endpoint[] | undefined): (readonly [string, number | undefined])[] =>
+  (endpoints ?? []).map(({ node, weight }) => [node, weight]);
+
+describe('a registry', () => {
+  it('lists what processes registered, until they deregister', async () => {
+    const owners = new Owners();
+    const instance = { address: 'a:1', weight: 2, zone: 'west', version: '1.2', metadata: { team: 'blue' } };
+    const registration = await new Registry(owners.open()).register('api', instance);
+    const registry = new Registry(owners.open());
+    expect(await registry.list('api')).toEqual([{ ...instance, isDraining: false }]);
+    expect(await registry.list('ap')).toEqual([]);
+    await registration.deregister();
+    expect(await registry.list('api')).toEqual([]);
+  });
+
+  it('tells those who watch of each change', async () => {
+    const owners = new Owners();
+    const lists = collect(new Registry(owners.open()).watch('api'));
+    await owners.clock.run(1);
+    const registration = await new Registry(owners.open()).register('api', { address: 'a:1' });
+    await owners.settled(registration.update({ metadata: { load: '7' } }));
+    await owners.settled(registration.drain());
+    await owners.clock.run(1);
+    expect(lists.map((list) => list.map(({ metadata, isDraining }) => [metadata?.['load'], isDraining]))).toEqual([
+      [],
+      [[undefined, false]],
+      [['7', false]],
+      [['7', true]],
+    ]);
+  });
+
+  it('forgets an instance whose process died', async () => {
+    const owners = new Owners();
+    const dying = owners.openPausing();
+    await new Registry(dying.store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
+    dying.pause();
+    await owners.clock.run(1001);
+    expect(await new Registry(owners.open()).list('api')).toEqual([]);
+  });
+
+  it('has an instance again after its process was cut off, with what changed meanwhile', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    const errors: unknown[] = [];
+    const registry = new Registry(store, { ttlMs: 1000, onError: (error) => errors.push(error) });
+    const registration = await registry.register('api', { address: 'a:1' });
+    cut();
+    await owners.clock.run(5000);
+    expect([registration.isRegistered, errors.length > 0]).toEqual([false, true]);
+    const updated = registration.update({ weight: 3 });
+    mend();
+    await owners.settled(updated);
+    expect(await new Registry(owners.open()).list('api')).toMatchObject([{ address: 'a:1', weight: 3 }]);
+  });
+
+  it('has an instance again after its key was deleted', async () => {
+    const owners = new Owners();
+    await new Registry(owners.open(), { ttlMs: 1000 }).register('api', { address: 'a:1' });
+    const other = owners.open();
+    await other.delete((await other.list('')).entries[0]!.key);
+    await owners.run(1100);
+    expect(await new Registry(other).list('api')).toMatchObject([{ address: 'a:1' }]);
+  });
+
+  it('has an instance again after its process was paused', async () => {
+    const owners = new Owners();
+    const { store, pause, resume } = owners.openPausing();
+    await new Registry(store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
+    pause();
+    await owners.run(5000);
+    expect(await new Registry(owners.open()).list('api')).toEqual([]);
+    resume();
+    await owners.run(1000);
+    expect(await new Registry(owners.open()).list('api')).toMatchObject([{ address: 'a:1' }]);
+  });
+
+  it('waits for the store at the start', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    cut();
+    const registering = new Registry(store).register('api', { address: 'a:1' });
+    await owners.clock.run(20_000);
+    mend();
+    expect((await owners.settled(registering)).isRegistered).toBe(true);
+  });
+
+  it('keeps no instance whose registration was given up', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    cut();
+    const reason = new Error('enough');
+    const controller = new AbortController();
+    const registering = new Registry(store).register('api', { address: 'a:1' }, { signal: controller.signal });
+    controller.abort(reason);
+    await expect(registering).rejects.toBe(reason);
+    mend();
+    await owners.clock.run(20_000);
+    expect(await new Registry(owners.open()).list('api')).toEqual([]);
+  });
+
+  it('has one instance for each address, though the former process drains', async () => {
+    const owners = new Owners();
+    const former = await new Registry(owners.open()).register('api', { address: 'a:1', version: '1' });
+    await new Registry(owners.open()).register('api', { address: 'a:1', version: '2' });
+    await owners.settled(former.drain());
+    expect(await new Registry(owners.open()).list('api')).toEqual([
+      { address: 'a:1', version: '2', isDraining: false },
+    ]);
+  });
+
+  it('leaves out what is not an instance', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    for (const text of ['', 'null', '[]', '{}', '{"address":7}', '{"address":"a:1","weight":-1}'])
+      await store.put(`services/api/${text.length}`, text);
+    expect(await new Registry(store).list('api')).toEqual([]);
+  });
+
+  it('refuses instances that balancers cannot take, and names the field', async () => {
+    const owners = new Owners();
+    const registry = new Registry(owners.open());
+    for (const [instance, option] of [
+      [{ address: 'a b' }, 'address'],
+      [{ address: 'a:1', weight: NaN }, 'weight'],
+      [{ address: 'a:1', metadata: { load: 7 as never } }, 'metadata.load'],
+    ] as const)
+      await expect(registry.register('api', instance)).rejects.toMatchObject({ code: 'invalid-option', option });
+  });
+
+  it('refuses a change that is too large for the store', async () => {
+    const owners = new Owners();
+    const registration = await new Registry(owners.open()).register('api', { address: 'a:1' });
+    const metadata = { text: 'x'.repeat(1024 * 1024) };
+    await expect(registration.update({ metadata })).rejects.toMatchObject({ code: 'too-large' });
+    expect(registration.instance.metadata).toBeUndefined();
+  });
+});
+
+describe('endpoints of a registry', () => {
+  it('keep the servers of a balancer up to date', async () => {
+    const owners = new Owners();
+    const balancer = new LeastOutstanding();
+    const controller = new AbortController();
+    const endpoints = new Registry(owners.open()).endpoints('api');
+    const following = followEndpoints(balancer, endpoints, { signal: controller.signal });
+    const registration = await new Registry(owners.open()).register('api', { address: 'a:1' });
+    await new Registry(owners.open()).register('api', { address: 'b:1' });
+    await owners.clock.run(1);
+    expect([...balancer.nodes]).toEqual(['a:1', 'b:1']);
+    await registration.deregister();
+    await owners.clock.run(1);
+    expect([...balancer.nodes]).toEqual(['b:1']);
+    controller.abort();
+    await expect(following).rejects.toThrow();
+  });
+
+  it('give weight 0 to servers that drain', async () => {
+    const owners = new Owners();
+    const lists = collect(new Registry(owners.open()).endpoints('api'));
+    await owners.clock.run(1);
+    const registration = await new Registry(owners.open()).register('api', { address: 'a:1', weight: 5 });
+    await owners.settled(registration.drain());
+    await owners.clock.run(1);
+    expect(lists.map(nodes)).toEqual([[], [['a:1', 5]], [['a:1', 0]]]);
+  });
+
+  it('stay while the store is away, and when it has forgotten all servers', async () => {
+    const owners = new Owners();
+    const services = ['a:1', 'b:1'].map((address) => ({ address, ...owners.openCuttable() }));
+    for (const { store, address } of services) await new Registry(store).register('api', { address });
+    const reader = owners.openCuttable();
+    const lists = collect(new Registry(reader.store).endpoints('api'));
+    await owners.clock.run(1);
+    for (const { cut } of [...services, reader]) cut();
+    await owners.clock.run(60_000);
+    for (const { mend } of [...services, reader]) mend();
+    await owners.clock.run(60_000);
+    expect(lists.map((list) => nodes(list).length)).toEqual([2]);
+  });
+
+  it('lose a server that is gone for good', async () => {
+    const owners = new Owners();
+    const dying = owners.openPausing();
+    await new Registry(dying.store, { ttlMs: 1000 }).register('api', { address: 'a:1' });
+    const lists = collect(new Registry(owners.open()).endpoints('api', { graceMs: 3000 }));
+    dying.pause();
+    await owners.clock.run(3900);
+    expect(lists).toHaveLength(1);
+    await owners.clock.run(200);
+    expect(lists.map(nodes)).toEqual([[['a:1', undefined]], []]);
+  });
+
+  it('end at once when their reader stops', async () => {
+    const owners = new Owners();
+    const endpoints = new Registry(owners.open()).endpoints('api');
+    await endpoints.next();
+    const next = endpoints.next();
+    await endpoints.return!();
+    expect(await next).toEqual({ done: true, value: undefined });
+    expect(await endpoints.next()).toEqual({ done: true, value: undefined });
+  });
+});

@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import { Semaphore } from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+describe('a semaphore', () => {
+  it('gives so many permits at once, in the order in which they were asked for', async () => {
+    const owners = new Owners();
+    let held = 0;
+    let most = 0;
+    const order: number[] = [];
+    const runs: Promise<void>[] = [];
+    for (let process = 0; process < 7; process++) {
+      const use = async (): Promise<void> => {
+        order.push(process);
+        most = Math.max(most, ++held);
+        await new Promise<void>((resolve) => void owners.clock.after(100 - process, resolve));
+        held--;
+      };
+      runs.push(new Semaphore(owners.open(), 'downloads', 3).run(use));
+      await owners.clock.run(1);
+    }
+    await owners.settled(Promise.all(runs));
+    expect({ most, order }).toEqual({ most: 3, order: [0, 1, 2, 3, 4, 5, 6] });
+  });
+
+  it('is tried without waiting', async () => {
+    const owners = new Owners();
+    const semaphore = new Semaphore(owners.open(), 'downloads', 2);
+    const first = await semaphore.tryAcquire();
+    expect(await semaphore.tryAcquire()).not.toBeNull();
+    expect(await semaphore.tryAcquire()).toBeNull();
+    await first!.release();
+    expect(await semaphore.tryAcquire()).not.toBeNull();
+  });
+
+  it('takes back the permit of an owner that has died', async () => {
+    const owners = new Owners();
+    const dead = owners.openPausing();
+    await new Semaphore(dead.store, 'downloads', 1, { ttlMs: 1000 }).acquire();
+    dead.pause();
+    const next = new Semaphore(owners.open(), 'downloads', 1).acquire({ timeoutMs: 2000 });
+    expect((await owners.settled(next)).isShared).toBe(true);
+  });
+
+  it('leaves nothing behind when a wait is given up', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const permit = await new Semaphore(store, 'downloads', 1).acquire();
+    const waiting = [60, 50].map((timeoutMs) => new Semaphore(store, 'downloads', 1).acquire({ timeoutMs }));
+    for (const wait of waiting) await expect(owners.settled(wait)).rejects.toMatchObject({ code: 'timeout' });
+    await permit.release();
+    await owners.clock.run(1);
+    expect((await store.list('')).entries).toEqual([]);
+  });
+
+  it('names a number of permits that makes no sense', () => {
+    expect(() => new Semaphore(new Owners().open(), 'downloads', 0)).toThrow('permits is 0');
+  });
+});

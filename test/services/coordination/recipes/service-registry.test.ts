@@ -1,0 +1,97 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { messagePackCodec } from '../../../../src/entries/codec.js';
+import { MemberRegistry, Registry, type ServiceRegistry } from '../../../../src/entries/coordination.js';
+import { Membership } from '../../../../src/entries/membership.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+import { Owners } from '../owners.js';
+
+/** The registries of two processes. */
+interface Pair {
+  readonly writer: ServiceRegistry;
+  readonly reader: ServiceRegistry;
+  readonly closeReader: () => Promise<void>;
+}
+
+async function onStore(time: Owners): Promise<Pair> {
+  const store = time.open();
+  return { writer: new Registry(time.open()), reader: new Registry(store), closeReader: () => store.close() };
+}
+
+async function onMembers(time: Owners): Promise<Pair> {
+  const { clock } = time;
+  const network = new MemoryNetwork({ clock, codec: messagePackCodec() });
+  const gpid = { ip: '10.0.0.1', port: 1, startTimeUs: 1, pid: 1 };
+  const [a, b] = ['a', 'b'].map((id) => new Membership({ transport: network.transport(id), gpid, clock, seed: 1 }));
+  await time.settled(b!.join(['a']));
+  return { writer: new MemberRegistry(a!), reader: new MemberRegistry(b!), closeReader: () => b!.close() };
+}
+
+describe.each([
+  ['Registry', onStore, 'wieght', 'meta', { code: 'closed' }],
+  ['MemberRegistry', onMembers, 'weigth', 'metadat', { done: true }], // a process is warned once of each name
+])('a %s', (_, open, weight, metadata, end) => {
+  async function scene() {
+    const time = new Owners();
+    const pair = await open(time);
+    const listed = async () => {
+      await time.clock.run(2000);
+      return pair.reader.list('api');
+    };
+    return { time, listed, ...pair };
+  }
+
+  it.each(['watch', 'endpoints'] as const)('ends %s when it is closed', async (method) => {
+    const { time, reader, closeReader } = await scene();
+    const lists = reader[method]('api');
+    await time.settled<unknown>(lists.next());
+    const ended = lists.next().catch((error: unknown) => error);
+    await closeReader();
+    expect(await time.settled(ended)).toMatchObject(end);
+  });
+
+  it('gives no lists once it is closed', async () => {
+    const { time, reader, closeReader } = await scene();
+    await closeReader();
+    expect(await time.rejection(reader.list('api'))).toMatchObject({ code: 'closed' });
+    const first = reader.watch('api').next();
+    expect(await time.settled(first.catch((error: unknown) => error))).toMatchObject(end);
+  });
+
+  it('lists of two registrations of one address the one that was written last, unless it drains', async () => {
+    const { time, writer, listed } = await scene();
+    const first = await writer.register('api', { address: 'a:1', version: 'first' });
+    await writer.register('api', { address: 'a:1', version: 'second' });
+    expect(await listed()).toMatchObject([{ version: 'second' }]);
+    await time.settled(first.update({ weight: 2 }));
+    expect(await listed()).toMatchObject([{ version: 'first' }]);
+    await time.settled(first.drain());
+    expect(await listed()).toMatchObject([{ version: 'second' }]);
+  });
+
+  it('undoes a drain', async () => {
+    const { time, writer, listed } = await scene();
+    const registration = await writer.register('api', { address: 'a:1' });
+    await time.settled(registration.drain());
+    await time.settled(registration.update({ isDraining: false }));
+    expect(await listed()).toEqual([{ address: 'a:1', isDraining: false }]);
+  });
+
+  it('replaces metadata as a whole', async () => {
+    const { time, writer, listed } = await scene();
+    const registration = await writer.register('api', { address: 'a:1', metadata: { a: '1' } });
+    await time.settled(registration.update({ metadata: { b: '2' } }));
+    expect((await listed())[0]!.metadata).toEqual({ b: '2' });
+  });
+
+  it('warns of fields that an instance does not have, and goes on', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const { time, writer } = await scene();
+    const registration = await writer.register('api', { address: 'a:1', [weight]: 2 });
+    await time.settled(registration.update({ ...registration.instance, [metadata]: {} }));
+    expect(warn.mock.calls.map(([message]) => message)).toEqual([
+      `${weight} is not an option of a service instance; did you mean weight?`,
+      `${metadata} is not an option of a service instance; did you mean metadata?`,
+    ]);
+  });
+});

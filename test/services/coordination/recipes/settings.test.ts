@@ -1,0 +1,194 @@
+import { describe, expect, it } from 'vitest';
+import {
+  Settings,
+  type CoordinationStore,
+  type SettingsOptions,
+  type SettingsVersion,
+} from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+interface Shop {
+  readonly limit: number;
+}
+
+const initial: Shop = { limit: 1 };
+
+function check(value: unknown): Shop {
+  const { limit } = value as Shop;
+  if (typeof limit !== 'number') throw new RangeError('limit must be a number');
+  return { limit };
+}
+
+const open = (store: CoordinationStore, options: Partial<SettingsOptions<Shop>> = {}): Settings<Shop> =>
+  new Settings(store, 'shop', { initial, check, ...options });
+
+/** What a process sees: limits by version. */
+function collect(source: AsyncIterable<SettingsVersion<Shop>>): (readonly [number, number])[] {
+  const seen: (readonly [number, number])[] = [];
+  const read = async (): Promise<void> => {
+    for await (const { version, value } of source) seen.push([version, value.limit]);
+  };
+  read().catch(() => {});
+  return seen;
+}
+
+/** A cache in memory. */
+function memoryCache(): { text: string | null; load: () => string | null; save: (text: string) => void } {
+  return {
+    text: null,
+    load() {
+      return this.text;
+    },
+    save(text) {
+      this.text = text;
+    },
+  };
+}
+
+describe('settings', () => {
+  it('are the initial ones until they are set', async () => {
+    const owners = new Owners();
+    const settings = open(owners.open());
+    expect(await settings.get()).toMatchObject({ version: 0, value: { limit: 1 } });
+    await settings.set({ limit: 2 }, { note: 'sale' });
+    expect(await open(owners.open()).get()).toMatchObject({ version: 1, value: { limit: 2 }, note: 'sale' });
+  });
+
+  it('change in all processes', async () => {
+    const owners = new Owners();
+    const seen = [collect(open(owners.open()).watch()), collect(open(owners.open()).watch())];
+    await owners.clock.run(1);
+    await open(owners.open()).set({ limit: 2 });
+    await owners.clock.run(1);
+    expect(seen).toEqual([
+      [
+        [0, 1],
+        [1, 2],
+      ],
+      [
+        [0, 1],
+        [1, 2],
+      ],
+    ]);
+  });
+
+  it('are not set when the check refuses them', async () => {
+    const owners = new Owners();
+    const settings = open(owners.open());
+    await expect(settings.set({ limit: 'many' as never })).rejects.toThrow('limit must be a number');
+    expect((await settings.get()).version).toBe(0);
+  });
+
+  it('keep the last good ones when others arrive that the check refuses', async () => {
+    const owners = new Owners();
+    const errors: unknown[] = [];
+    const seen = collect(open(owners.open(), { onError: (error) => errors.push(error) }).watch());
+    await owners.clock.run(1);
+    const careless = new Settings<unknown>(owners.open(), 'shop', { initial });
+    await careless.set({ limit: 'many' });
+    await careless.set({ limit: 3 });
+    await owners.clock.run(1);
+    expect([seen, errors.length]).toEqual([
+      [
+        [0, 1],
+        [2, 3],
+      ],
+      1,
+    ]);
+  });
+
+  it('do not begin with what the check refuses', async () => {
+    const owners = new Owners();
+    await new Settings<unknown>(owners.open(), 'shop', { initial }).set({ limit: 'many' });
+    await expect(open(owners.open()).watch().next()).rejects.toThrow('limit must be a number');
+  });
+
+  it('are not set over a version that the caller does not know', async () => {
+    const owners = new Owners();
+    const settings = open(owners.open());
+    await settings.set({ limit: 2 }, { ifVersion: 0 });
+    await expect(settings.set({ limit: 3 }, { ifVersion: 0 })).rejects.toMatchObject({ code: 'conflict' });
+  });
+
+  it('get a version of their own from each process that sets them at once', async () => {
+    const owners = new Owners();
+    const set = Array.from({ length: 5 }, (_, limit) => open(owners.open()).set({ limit }));
+    const versions = (await Promise.all(set)).map(({ version }) => version);
+    expect(versions.sort()).toEqual([1, 2, 3, 4, 5]);
+    const history = await open(owners.open()).history();
+    expect(history.map(({ version }) => version)).toEqual([5, 4, 3, 2, 1]);
+  });
+
+  it('go back to a former version, as a new one', async () => {
+    const owners = new Owners();
+    const settings = open(owners.open());
+    for (const limit of [5, 6]) await settings.set({ limit });
+    const rolledBack = await settings.rollback(1);
+    expect(rolledBack).toMatchObject({ version: 3, value: { limit: 5 }, note: 'rollback to version 1' });
+    await expect(settings.rollback(9)).rejects.toMatchObject({ code: 'not-found' });
+  });
+
+  it('can be rolled back to those that programs begin with', async () => {
+    const settings = open(new Owners().open());
+    const { value } = await settings.get();
+    await settings.set({ limit: 5 });
+    expect(await settings.rollback(0)).toMatchObject({ version: 2, value, note: 'rollback to version 0' });
+  });
+
+  it('keep as many former versions as the limit says', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const settings = open(store, { historyLimit: 2 });
+    for (const limit of [1, 2, 3, 4, 5]) await settings.set({ limit });
+    expect((await settings.history()).map(({ version }) => version)).toEqual([5, 4, 3]);
+    expect((await store.list('')).entries).toHaveLength(3);
+  });
+
+  it('are the last that the process saw while the store is away', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    const cache = memoryCache();
+    await open(store, { cache }).set({ limit: 2 });
+    await open(store, { cache }).get();
+    cut();
+    await open(owners.open()).set({ limit: 3 });
+    const restarted = open(store, { cache });
+    expect(await owners.settled(restarted.get())).toMatchObject({ version: 1, value: { limit: 2 } });
+    const seen = collect(restarted.watch());
+    await owners.clock.run(3000);
+    mend();
+    await owners.clock.run(10_000);
+    expect(seen).toEqual([
+      [1, 2],
+      [2, 3],
+    ]);
+  });
+
+  it('need a cache to start while the store is away', async () => {
+    const owners = new Owners();
+    const { store, cut } = owners.openCuttable();
+    cut();
+    await expect(open(store).get()).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(open(store, { cache: memoryCache() }).get()).rejects.toMatchObject({ code: 'unavailable' });
+  });
+
+  it('do not take a damaged cache for settings, and go on when it fails', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    const errors: unknown[] = [];
+    const full = (): never => {
+      throw new Error('the disk is full');
+    };
+    const settings = open(store, {
+      cache: { load: () => '{"version":1,"val', save: full },
+      onError: (e) => errors.push(e),
+    });
+    cut();
+    await expect(settings.get()).rejects.toMatchObject({ code: 'unavailable' });
+    mend();
+    await settings.set({ limit: 2 });
+    expect((await settings.get()).value.limit).toBe(2);
+    await owners.clock.run(1);
+    expect(errors).toMatchObject([{ code: 'malformed' }, { message: 'the disk is full' }]);
+  });
+});

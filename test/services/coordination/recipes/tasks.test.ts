@@ -1,0 +1,529 @@
+import { describe, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import {
+  Fence,
+  Tasks,
+  unavailableError,
+  type CoordinationStore,
+  type Fenced,
+  type Task,
+  type TasksOptions,
+} from '../../../../src/entries/coordination.js';
+import { reasonOf, seededRandom } from '../../../../src/entries/core.js';
+import { budget } from '../../../budget.js';
+import { Owners } from '../owners.js';
+import { SimulatedProcess } from '../simulated-process.js';
+
+const open = (store: CoordinationStore, options: TasksOptions = {}): Tasks =>
+  new Tasks(store, 'jobs', { ttlMs: 1000, random: seededRandom(1), ...options });
+
+type Handler = (task: Task) => unknown;
+
+/** Starts a worker, and returns what stops it. */
+function work(store: CoordinationStore, handler: Handler, options: TasksOptions & { concurrency?: number } = {}) {
+  const controller = new AbortController();
+  const { concurrency = 1, ...others } = options;
+  const working = open(store, others).work(handler, { concurrency, signal: controller.signal });
+  working.catch(() => {});
+  return async (): Promise<void> => {
+    controller.abort(new Error('the worker is to stop'));
+    await working;
+  };
+}
+
+const forever = (): Promise<never> => new Promise(() => {});
+
+describe('tasks', () => {
+  it('are run, and have a result', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    expect(await tasks.add('double 7', 7)).toBe(true);
+    work(owners.open(), ({ input }) => (input as number) * 2);
+    await owners.run(100);
+    expect(await tasks.get('double 7')).toMatchObject({ state: 'done', result: 14, attempts: 1 });
+  });
+
+  it('can be sent as JSON to a fence', async () => {
+    const owners = new Owners();
+    const fence = new Fence();
+    work(owners.open(), (task) => fence.check(JSON.parse(JSON.stringify(task)) as Fenced));
+    await open(owners.open()).add('a', 1);
+    await owners.run(100);
+    expect(fence.state).toMatchObject({ engine: owners.open().engine });
+  });
+
+  it('begin at once in a worker that waits', async () => {
+    const owners = new Owners();
+    const begun: number[] = [];
+    work(owners.open(), () => void begun.push(owners.clock.now()));
+    await owners.run(5000);
+    await open(owners.open()).add('a', 1);
+    await owners.run(50);
+    expect(begun).toEqual([5000]);
+  });
+
+  it('are run once when they are added twice, also after they are done', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    const run: string[] = [];
+    const added = await Promise.all([tasks.add('a', 1), open(owners.open()).add('a', 1)]);
+    work(owners.open(), ({ id }) => void run.push(id));
+    await owners.run(100);
+    added.push(await tasks.add('a', 1));
+    await owners.run(20_000);
+    expect([added.sort(), run]).toEqual([[false, false, true], ['a']]);
+  });
+
+  it('wait for their time', async () => {
+    const owners = new Owners();
+    const run: (readonly [string, number])[] = [];
+    await open(owners.open()).add('late', 1, { runAt: 60_000 });
+    await open(owners.open()).add('early', 1, { runAt: new Date(30_000) });
+    work(owners.open(), ({ id }) => void run.push([id, Math.floor(owners.clock.wall())]));
+    await owners.run(100_000);
+    expect(run).toEqual([
+      ['early', 30_000],
+      ['late', 60_000],
+    ]);
+  });
+
+  it('are shared by workers, each of which runs as many as it may', async () => {
+    const owners = new Owners();
+    const run: string[] = [];
+    const running = [0, 0, 0];
+    let most = 0;
+    running.forEach((_, worker) =>
+      work(
+        owners.open(),
+        async ({ id }) => {
+          run.push(id);
+          most = Math.max(most, ++running[worker]!);
+          await new Promise<void>((resolve) => void owners.clock.after(50, resolve));
+          running[worker]!--;
+        },
+        { concurrency: 2, random: seededRandom(worker) },
+      ),
+    );
+    const ids = Array.from({ length: 60 }, (_, id) => `${id}`);
+    await Promise.all(ids.map((id) => open(owners.open()).add(id, id)));
+    await owners.run(5000);
+    expect([run.sort(), most]).toEqual([ids.sort(), 2]);
+  });
+
+  it('are tried again after pauses, and then given up and kept for people', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    const begun: number[] = []; // in seconds
+    await tasks.add('a', 1);
+    const fail = (): never => {
+      begun.push(Math.round(owners.clock.now() / 100) / 10);
+      throw new Error('no paper');
+    };
+    const stop = work(owners.open(), fail, { maxAttempts: 3, random: () => 0.5 });
+    await owners.run(60_000);
+    expect(begun).toEqual([0, 0.8, 2.3]); // three quarters of 1 s, and of 2 s
+    expect(await tasks.failed()).toMatchObject([{ id: 'a', state: 'failed', attempts: 3, error: 'no paper' }]);
+    await stop();
+    work(owners.open(), () => 'printed');
+    expect([await tasks.retry('a'), await tasks.retry('a')]).toEqual([true, false]);
+    await owners.run(100);
+    expect([await tasks.failed(), (await tasks.get('a'))?.result]).toEqual([[], 'printed']);
+  });
+
+  it.each([
+    ['tried again', () => Promise.reject(new Error('no paper')), { attempts: 2 }],
+    ['deleted', () => 'printed', null],
+  ])('are %s when that is due in the millisecond in which their worker was to be checked', async (_, end, left) => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    await tasks.add('a', 1);
+    const handler = async ({ attempt }: Task): Promise<unknown> => {
+      if (attempt > 1) return forever();
+      await pauseInBackground(owners.clock, 200 - owners.clock.now());
+      return end();
+    };
+    work(owners.open(), handler, { retryMs: 800, keepMs: 800, random: () => 0.5 });
+    await owners.run(20_000);
+    expect(await tasks.get('a')).toEqual(left && expect.objectContaining(left));
+  });
+
+  it('are tried again when their handler takes too long, and others have their turn', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    for (const id of ['a', 'b']) await tasks.add(id, 1);
+    const reasons: unknown[] = [];
+    const handler = async ({ id, attempt, signal }: Task): Promise<string> => {
+      if (attempt > 1 || id === 'b') return 'done';
+      signal.addEventListener('abort', () => reasons.push(signal.reason));
+      return forever();
+    };
+    const stop = new AbortController();
+    void open(owners.open()).work(handler, { timeoutMs: 3000, signal: stop.signal });
+    await owners.run(3500);
+    expect(reasons).toEqual([expect.objectContaining({ code: 'timeout' })]);
+    expect(await tasks.get('a')).toMatchObject({
+      state: 'waiting',
+      error: expect.stringContaining('timeoutMs (3000 ms)'),
+    });
+    expect(await tasks.get('b')).toMatchObject({ state: 'done' });
+    await owners.run(2000);
+    expect(await tasks.get('a')).toMatchObject({ state: 'done', attempts: 2 });
+    stop.abort();
+  });
+
+  it('fail when their result cannot be stored', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    for (const id of ['large', 'odd']) await tasks.add(id, 1);
+    work(owners.open(), ({ id }) => (id === 'odd' ? 1n : 'x'.repeat(2_000_000)), { maxAttempts: 1 });
+    await owners.run(1000);
+    const [large, odd] = await tasks.failed();
+    expect([large?.error, odd?.error]).toEqual([
+      expect.stringMatching('the value takes 2000'),
+      expect.stringMatching('the result is 1'),
+    ]);
+  });
+
+  it('are removed on request, and the worker that has one learns of it', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    const errors: unknown[] = [];
+    await tasks.add('a', 1);
+    work(owners.open(), async (task) => {
+      await tasks.remove('a');
+      await task.checkpoint(1).catch((error: unknown) => errors.push(error));
+      expect(task.signal.aborted).toBe(true);
+    });
+    await owners.run(100);
+    expect(errors).toMatchObject([{ code: 'not-held' }]);
+    expect([await tasks.get('a'), await tasks.remove('a')]).toEqual([null, false]);
+  });
+
+  it('leave nothing behind', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const tasks = open(store);
+    for (const id of ['a', 'b', 'bad']) await tasks.add(id, 1);
+    const handler = (task: Task): unknown => (task.id === 'bad' ? Promise.reject(new Error('bad')) : task.id);
+    work(owners.open(), handler, { keepMs: 5000, keepFailedMs: 5000, maxAttempts: 2 });
+    await owners.run(60_000);
+    const keys = (await store.list('tasks/')).entries.map(({ key }) => key.split('/')[2]);
+    expect(keys).toEqual(['bell', 'workers']);
+  });
+});
+
+describe('a task whose worker is lost', () => {
+  it('goes on in another one, from the last checkpoint and with a higher token', async () => {
+    const owners = new Owners();
+    const tokens: bigint[] = [];
+    await open(owners.open()).add('a', 1);
+    const dying = owners.openPausing();
+    work(dying.store, async (task) => {
+      tokens.push(task.token);
+      await task.checkpoint({ page: 7 });
+      dying.pause();
+      await forever();
+    });
+    await owners.run(50);
+    work(owners.open(), (task) => {
+      tokens.push(task.token);
+      return [task.attempt, task.lastCheckpoint];
+    });
+    await owners.run(5000);
+    expect((await open(owners.open()).get('a'))?.result).toEqual([2, { page: 7 }]);
+    expect(tokens[1]).toBeGreaterThan(tokens[0]!);
+  });
+
+  it('is not changed by that worker when it comes back', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    const errors: unknown[] = [];
+    const tasks = open(owners.open());
+    await tasks.add('a', 1);
+    let goOn = (): void => {};
+    work(store, async (task) => {
+      await new Promise<void>((resolve) => (goOn = resolve));
+      await task.checkpoint('late').catch((error: unknown) => errors.push(error));
+      return 'late';
+    });
+    await owners.run(50);
+    cut();
+    work(owners.open(), () => 'in time');
+    await owners.run(5000);
+    mend();
+    goOn();
+    await owners.run(5000);
+    expect([await tasks.get('a'), errors]).toMatchObject([
+      { result: 'in time', attempts: 2 },
+      [{ code: 'session-lost' }],
+    ]);
+  });
+
+  it('does not get the result of a worker that was paused', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    await tasks.add('a', 1);
+    const { store, pause, resume } = owners.openPausing();
+    const stop = work(store, async () => {
+      pause();
+      await new Promise<void>((resolve) => void store.clock.after(1, resolve));
+      return 'late';
+    });
+    await owners.run(50);
+    work(owners.open(), () => 'in time');
+    await owners.run(5000);
+    resume();
+    await owners.run(1000);
+    await owners.settled(stop());
+    expect(await tasks.get('a')).toMatchObject({ result: 'in time', attempts: 2 });
+  });
+
+  it('is given up when it ends each worker that runs it, and others are done', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    for (const id of ['a', 'bad', 'b', 'c']) await tasks.add(id, 1);
+    const random = seededRandom(3);
+    let deaths = 0;
+    for (let round = 0; round < 100; round++) {
+      const { store, pause } = owners.openPausing();
+      let isDead = false;
+      const handler = async ({ id }: Task): Promise<unknown> => {
+        if (id === 'bad') {
+          deaths++;
+          isDead = true;
+          pause();
+        }
+        await new Promise<void>((resolve) => void owners.clock.after(10, resolve));
+        return isDead ? forever() : id;
+      };
+      const stop = work(store, handler, { concurrency: 4, random });
+      await owners.run(1000);
+      if (!isDead) await owners.settled(stop());
+    }
+    const found = await Promise.all(['a', 'b', 'c', 'bad'].map((id) => tasks.get(id)));
+    expect([found.map((task) => task?.state), deaths]).toEqual([['done', 'done', 'done', 'failed'], 5]);
+  });
+
+  it('keeps its result when the store was away at its end', async () => {
+    const owners = new Owners();
+    const { store, cut, mend } = owners.openCuttable();
+    let runs = 0;
+    await open(owners.open()).add('a', 1);
+    work(store, () => {
+      cut();
+      return ++runs;
+    });
+    await owners.run(60_000);
+    mend();
+    await owners.run(60_000);
+    expect([(await open(owners.open()).get('a'))?.result, runs]).toEqual([1, 1]);
+  });
+
+  it('is passed on at once by a worker that stops, and that is not an attempt', async () => {
+    const owners = new Owners();
+    await open(owners.open()).add('a', 1);
+    const stop = work(owners.open(), ({ signal }) => {
+      return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+    });
+    await owners.run(50);
+    await owners.settled(stop());
+    work(owners.open(), ({ attempt }) => attempt);
+    await owners.run(50);
+    expect((await open(owners.open()).get('a'))?.result).toBe(1);
+  });
+});
+
+describe('a task with parts', () => {
+  /** Adds up numbers: of a list in parts, of which any that is not a number fails. */
+  const addUp = async (task: Task): Promise<unknown> => {
+    if (typeof task.input === 'number') return task.input;
+    if (typeof task.input === 'string') throw new Error(`${task.input} is not a number`);
+    const parts = await task.gather();
+    if (parts === null) return task.split(task.input as unknown[]);
+    return parts.map((part) => (part.status === 'fulfilled' ? part.value : reasonOf(part.reason)));
+  };
+
+  it('gathers their results, with only one worker', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    const inputs = Array.from({ length: 70 }, (_, input) => input);
+    await tasks.add('sum', inputs);
+    await tasks.add('nothing', []);
+    work(owners.open(), addUp);
+    await owners.run(5000);
+    expect((await tasks.get('sum'))?.result).toEqual(inputs);
+    expect((await tasks.get('nothing'))?.result).toEqual([]);
+  });
+
+  it('learns which part was given up', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    await tasks.add('sum', [1, 'two', 3]);
+    work(owners.open(), addUp, { maxAttempts: 2, concurrency: 2 });
+    await owners.run(10_000);
+    expect((await tasks.get('sum'))?.result).toEqual([1, 'the task sum/1 was given up: two is not a number', 3]);
+  });
+
+  it('keeps early results until the last part is done', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    await tasks.add('sum', [1, 2]);
+    const handler = async (task: Task): Promise<unknown> => {
+      if (task.id === 'sum/1') await new Promise<void>((resolve) => void owners.clock.after(30_000, resolve));
+      return addUp(task);
+    };
+    work(owners.open(), handler, { keepMs: 1000, concurrency: 2 });
+    await owners.run(30_500);
+    expect((await tasks.get('sum'))?.result).toEqual([1, 2]);
+  });
+
+  it('does not take another task for a part', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    await tasks.add('sum/0', 7);
+    await tasks.add('sum', [1]);
+    work(owners.open(), addUp, { maxAttempts: 1 });
+    await owners.run(1000);
+    expect((await tasks.get('sum'))?.error).toContain('there is a task sum/0 already');
+  });
+
+  it('is split once', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    await tasks.add('a', [1]);
+    work(owners.open(), (task) => (task.input === 1 ? 1 : task.split([1])), { maxAttempts: 1 });
+    await owners.run(1000);
+    expect((await tasks.get('a'))?.error).toContain('the task a has parts');
+  });
+});
+
+describe('tasks on a store with trouble', () => {
+  /** The store of a process that loses requests and answers, and that can die. */
+  function openLossy(owners: Owners, random: () => number, hasGuards: boolean) {
+    const process = new SimulatedProcess(owners.clock);
+    const { caps } = owners.open();
+    let isDead = false;
+    const store = owners.openOver(
+      async (call) => {
+        const luck = random();
+        if (isDead) return forever();
+        if (luck < 0.05) throw unavailableError('memory', 'the request was lost');
+        const result = await call();
+        if (isDead) return forever();
+        if (luck < 0.1) throw unavailableError('memory', 'the answer was lost');
+        return result;
+      },
+      undefined,
+      { clock: process, caps: { ...caps, guards: hasGuards } },
+    );
+    const die = (): void => {
+      isDead = true;
+      process.pause();
+    };
+    return { store, die };
+  }
+
+  const addParts = async (task: Task): Promise<unknown> => {
+    if (task.input === 'part') return 1;
+    const parts = await task.gather();
+    return parts === null ? task.split(Array.from({ length: 5 }, () => 'part')) : parts.length;
+  };
+
+  it.each([
+    ['with guards', true],
+    ['without guards', false],
+  ])('are all done though workers die, and leave nothing, %s', async (_, hasGuards) => {
+    for (let seed = 1; seed <= budget(1, 30); seed++) {
+      const owners = new Owners();
+      const random = seededRandom(seed);
+      const start = (): (() => void) => {
+        const { store, die } = openLossy(owners, random, hasGuards);
+        work(store, addParts, { concurrency: 3, maxAttempts: 100, random, retryMs: 10, keepMs: 100_000 });
+        return die;
+      };
+      const workers = [start(), start(), start()];
+      const ids = Array.from({ length: 10 }, (_, id) => `${id}`);
+      const adder = open(openLossy(owners, random, hasGuards).store);
+      const adding = Promise.all(ids.map((id) => adder.add(id, 'whole')));
+      for (let death = 0; death < 20; death++) {
+        await owners.run(50 + random() * 100);
+        workers[death % 3]!();
+        workers[death % 3] = start();
+      }
+      await owners.settled(adding);
+      await owners.run(20_000);
+      const tasks = open(owners.open());
+      const results = await Promise.all(ids.map(async (id) => (await tasks.get(id))?.result));
+      expect([seed, results]).toEqual([seed, ids.map(() => 5)]);
+      await owners.run(300_000, 500);
+      const left = (await owners.open().list('tasks/')).entries.map(({ key }) => key);
+      expect([seed, left.filter((key) => !/bell|workers/.test(key))]).toEqual([seed, []]);
+    }
+  });
+
+  it('are done though there are things in the queue that are not tasks', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const tasks = open(store);
+    const errors: unknown[] = [];
+    await tasks.add('strange', 1);
+    await store.put('tasks/jobs/tasks/strange', '{"state":"dreaming"}');
+    await store.put('tasks/jobs/due/never/%', 'run');
+    await tasks.add('a', 1);
+    work(owners.open(), () => 'done', { onError: (error) => errors.push(error) });
+    await owners.run(1000);
+    expect((await tasks.get('a'))?.result).toBe('done');
+    expect(errors).toMatchObject([{ code: 'malformed' }]);
+  });
+});
+
+describe('a queue of tasks', () => {
+  it('is not read as a whole to find the next task', async () => {
+    const owners = new Owners();
+    const good = owners.open();
+    const tasks = open(good);
+    for (let id = 0; id < 1000; id++) await tasks.add(`${id}`, id);
+    const limits: (number | undefined)[] = [];
+    const store = owners.open({
+      list(prefix, _, limit) {
+        if (prefix.endsWith('/due/')) limits.push(limit);
+        return good.list(prefix, { limit: limit! });
+      },
+    });
+    let run = 0;
+    work(store, () => ++run);
+    await owners.run(500);
+    expect(run).toBeGreaterThan(10);
+    expect(Math.max(...limits.map((limit) => limit ?? Infinity))).toBeLessThan(50);
+  });
+
+  it('refuses tasks beyond its limit, and takes them again when there is room', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open(), { maxTasks: 10 });
+    const add = async (count: number): Promise<void> => {
+      for (let id = 0; id < count; id++) await tasks.add(`${owners.clock.now()}/${id}`, id);
+    };
+    await expect(add(20)).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    work(owners.open(), () => 1, { keepMs: 1000 });
+    await owners.clock.run(6000);
+    await add(5);
+  });
+
+  it('refuses what JSON cannot hold, and options that make no sense', async () => {
+    const owners = new Owners();
+    const tasks = open(owners.open());
+    await expect(tasks.add('a', 1n)).rejects.toMatchObject({ code: 'invalid-option', option: 'input' });
+    await expect(tasks.add('', 1)).rejects.toMatchObject({ option: 'id' });
+    await expect(tasks.add('a', 1, { runAt: new Date(NaN) })).rejects.toMatchObject({ option: 'runAt' });
+    await expect(tasks.work(() => 1, { concurrency: 0 })).rejects.toMatchObject({ option: 'concurrency' });
+  });
+
+  it('ends its workers when the store is closed', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const working = open(store).work(() => 1);
+    await owners.run(10);
+    await store.close();
+    await expect(owners.settled(working)).rejects.toMatchObject({ code: 'closed' });
+  });
+});

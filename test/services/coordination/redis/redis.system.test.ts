@@ -1,0 +1,112 @@
+import { inspect } from 'node:util';
+import { Redis } from 'ioredis';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Mutex } from '../../../../src/entries/coordination.js';
+import { connectRedis, type RedisOptions } from '../../../../src/entries/coordination/redis.js';
+import type { Clock } from '../../../../src/entries/core.js';
+import { storeCases } from '../../../../src/entries/testing.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startRedis } from '../../../engines/redis.js';
+import { until } from '../../../engines/until.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+import { testFaults } from '../faults.js';
+
+describe.runIf(isInstalled('redis'))('a store on Redis', () => {
+  let server: Awaited<ReturnType<typeof startRedis>>;
+  beforeAll(async () => void (server = await startRedis()), 60_000);
+  afterAll(() => server.stop());
+
+  let prefixes = 0;
+  const newPrefix = (): string => `store-${++prefixes}:`;
+  const urlOf = (port: number): string => `redis://127.0.0.1:${port}`;
+  const open = (options: Partial<RedisOptions> = {}) =>
+    connectRedis({ url: urlOf(server.port), pollMs: 100, ...options });
+
+  const place = () => {
+    const keyPrefix = newPrefix();
+    return { open: (clock?: Clock) => open({ keyPrefix, ...(clock && { clock }) }) };
+  };
+  runCases(storeCases({ place, maxExpiryDelayMs: 500 }), it.concurrent);
+
+  testFaults({
+    port: () => server.port,
+    open: (port, options) => open({ url: urlOf(port), keyPrefix: 'faults:', ...options }),
+    program: (port) => `
+      import { connectRedis } from './src/entries/coordination/redis.js';
+      const store = await connectRedis({ url: '${urlOf(port)}' });`,
+  });
+
+  it.concurrent('tells watches at once, without waiting for the next look', async () => {
+    const keyPrefix = newPrefix();
+    await using store = await open({ keyPrefix, pollMs: 86_400_000 });
+    await using other = await open({ keyPrefix });
+    const events = store.watch('a')[Symbol.asyncIterator]();
+    await events.next();
+    const next = events.next();
+    const admin = new Redis(server.port, '127.0.0.1');
+    await until(async () => (await admin.pubsub('NUMSUB', `${keyPrefix}revision`))[1] === 1);
+    admin.disconnect();
+    await other.put('a', '1');
+    expect((await next).value).toMatchObject({ type: 'put', entry: { key: 'a' } });
+  });
+
+  it.concurrent('gives no lock to those who have not said that it may have two owners', async () => {
+    await using store = await open({ keyPrefix: newPrefix() });
+    expect(() => new Mutex(store, 'job')).toThrow(expect.objectContaining({ code: 'no-fencing' }));
+    await new Mutex(store, 'job', { unsafe: true }).run(({ requireHeld }) => expect(requireHeld).toBeDefined());
+  });
+
+  it.concurrent('says what a user may not do', async () => {
+    const admin = new Redis(server.port, '127.0.0.1');
+    await admin.acl('SETUSER', 'guest', 'on', 'nopass', '+ping', '+info');
+    admin.disconnect();
+    const url = `redis://guest:secret@127.0.0.1:${server.port}`;
+    const opening = open({ url });
+    await expect(opening).rejects.toMatchObject({ code: 'unauthorized' });
+    await expect(opening).rejects.not.toThrow(/secret/);
+  });
+
+  it.concurrent('refuses options that it cannot use, and does not show passwords', async () => {
+    const wrong = open({ url: 'http://me:secret@host' });
+    await expect(wrong).rejects.toMatchObject({ code: 'invalid-option', option: 'url' });
+    await expect(wrong).rejects.not.toThrow(/secret/);
+    await expect(open({ keyPrefix: 5 as never })).rejects.toMatchObject({ option: 'keyPrefix' });
+  });
+
+  it.concurrent.each(['sec/ret', 'sec#ret', 'sec?ret', 'sec%ret'])(
+    'refuses the password %s in a url, and does not show it',
+    async (password) => {
+      const error = await open({ url: `redis://me:${password}@127.0.0.1:${server.port}` }).catch((e: unknown) => e);
+      expect(error).toMatchObject({ code: 'invalid-option', option: 'url' });
+      expect(inspect(error)).not.toContain(password);
+    },
+  );
+
+  it.concurrent('refuses a database that the server does not have, and does not use another', async () => {
+    await expect(open({ url: `${urlOf(server.port)}/99` })).rejects.toMatchObject({ code: 'wrong-server' });
+  });
+
+  it('keeps sessions alive while the server is full', async () => {
+    await using store = await open({ keyPrefix: newPrefix() });
+    const session = await store.openSession({ ttlMs: 3000 });
+    const admin = new Redis(server.port, '127.0.0.1');
+    await admin.config('SET', 'maxmemory', '1');
+    const { validUntil } = session;
+    await until(async () => session.validUntil > validUntil || session.signal.aborted);
+    await admin.config('SET', 'maxmemory', '0');
+    admin.disconnect();
+    expect(session.signal.aborted).toBe(false);
+  });
+
+  it('notices that a server lost everything when it restarted, and gives higher revisions than before', async () => {
+    await using store = await open({ keyPrefix: newPrefix() });
+    const session = await store.openSession({ ttlMs: 5000 });
+    const revision = await store.put('a', 'mine', { session });
+    const events = store.watch('')[Symbol.asyncIterator]();
+    await events.next();
+    await server.restart();
+    expect((await events.next()).value).toMatchObject({ type: 'delete', key: 'a' });
+    await expect(store.put('a', 'mine', { session })).rejects.toMatchObject({ code: 'session-lost' });
+    expect(await store.put('a', 'new')).toBeGreaterThan(revision);
+  });
+});

@@ -1,0 +1,58 @@
+import { describe, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { busyClock } from '../../busy-clock.js';
+import { Owners } from './owners.js';
+
+describe('a session', () => {
+  it('is valid for its time from when a renewal was sent, however late the answer came', async () => {
+    const owners = new Owners();
+    const { openSession } = owners.client();
+    const slowly = async <Result>(request: () => Promise<Result>): Promise<Result> => {
+      const answer = await request();
+      await pauseInBackground(owners.clock, 100);
+      return answer;
+    };
+    const store = owners.open({
+      openSession: async (ttlMs) => {
+        const session = await slowly(() => openSession(ttlMs));
+        return { ...session, renew: (signal) => slowly(() => session.renew(signal)) };
+      },
+    });
+    const session = await owners.settled(store.openSession({ ttlMs: 3000 }));
+    expect(session.validUntil).toBe(2970); // a hundredth less: clocks differ in speed
+    await owners.clock.run(1150);
+    expect(session.validUntil).toBe(1000 + 2970);
+  });
+
+  it('is renewed at once when opening it took most of its time', async () => {
+    const owners = new Owners();
+    const { openSession } = owners.client();
+    const store = owners.open({
+      openSession: async (ttlMs) => {
+        const session = await openSession(ttlMs);
+        await pauseInBackground(owners.clock, 2500);
+        return session;
+      },
+    });
+    const session = await owners.settled(store.openSession({ ttlMs: 3000 }));
+    await owners.clock.run(2000);
+    expect(session.signal.aborted).toBe(false);
+  });
+
+  it('does not give up a renewal whose answer the process was too busy to read', async () => {
+    const owners = new Owners();
+    let read = (): void => {};
+    const signals: AbortSignal[] = [];
+    const renew = (signal: AbortSignal): Promise<boolean> => {
+      signals.push(signal);
+      return new Promise((resolve) => (read = () => resolve(true)));
+    };
+    const store = owners.open({
+      clock: busyClock(owners.clock, () => read()),
+      openSession: async (ttlMs) => ({ id: 'a', ttlMs, renew, end: async () => {} }),
+    });
+    await store.openSession({ ttlMs: 3000 });
+    await owners.clock.run(2000);
+    expect(signals[0]!.aborted).toBe(false);
+  });
+});

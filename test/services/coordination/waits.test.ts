@@ -1,0 +1,40 @@
+import { describe, expect, it } from 'vitest';
+import { Barrier, lockAll, Mutex, Semaphore, type CoordinationStore } from '../../../src/entries/coordination.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { Owners } from './owners.js';
+
+/** The store of a process that can be cut off. */
+function openCable(owners: Owners): { readonly store: CoordinationStore; readonly cut: () => void } {
+  const engine = owners.client();
+  let isCut = false;
+  const whileUp =
+    <Request extends unknown[], Answer>(call: (...request: Request) => Promise<Answer>) =>
+    (...request: Request): Promise<Answer> =>
+      isCut ? Promise.reject(new QuorateError('unavailable', 'it is cut off')) : call(...request);
+  const store = owners.open({
+    get: whileUp(engine.get),
+    put: whileUp(engine.put),
+    delete: whileUp(engine.delete),
+    list: whileUp(engine.list),
+  });
+  return { store, cut: () => void (isCut = true) };
+}
+
+describe('a wait with a time limit', () => {
+  it.each<[string, (store: CoordinationStore) => Promise<unknown>]>([
+    ['a mutex', (store) => new Mutex(store, 'b').lock({ timeoutMs: 100 })],
+    ['several locks', (store) => lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')], { timeoutMs: 100 })],
+    ['a permit', (store) => new Semaphore(store, 'permits', 1).acquire({ timeoutMs: 100 })],
+    ['a barrier', (store) => new Barrier(store, 'barrier', 2).wait({ timeoutMs: 100 })],
+  ])('ends in time though the store is out of reach: %s', async (_, wait) => {
+    const owners = new Owners();
+    await new Mutex(owners.open(), 'b').lock();
+    await new Semaphore(owners.open(), 'permits', 1).acquire();
+    const { store, cut } = openCable(owners);
+    const waiting = expect(wait(store)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    await owners.run(50);
+    cut();
+    await owners.settled(waiting);
+    expect(owners.clock.now()).toBeLessThan(150);
+  });
+});

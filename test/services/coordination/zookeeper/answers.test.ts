@@ -1,0 +1,49 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo, type Socket } from 'node:net';
+import { expect, it } from 'vitest';
+import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
+
+/** What a program gets when a server answers each packet so. */
+async function errorOf(answer: (count: number) => Buffer): Promise<unknown> {
+  const sockets = new Set<Socket>();
+  const server = createServer((socket) => {
+    let count = 0;
+    sockets.add(socket);
+    socket.on('error', () => {}).on('data', () => void socket.write(answer(count++)));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const error = await connectZooKeeper({ servers: `127.0.0.1:${port}`, callTimeoutMs: 300 }).catch((e: unknown) => e);
+  for (const socket of sockets) socket.destroy();
+  server.close();
+  return error;
+}
+
+it('a server that is not ZooKeeper is named', async () => {
+  const error = await errorOf(() => Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'));
+  expect(error).toMatchObject({ code: 'wrong-server', outcome: 'failed' });
+});
+
+it('an answer that the package does not know ends the connection, and not the process', async () => {
+  const welcome = Buffer.alloc(40);
+  welcome.writeInt32BE(36, 0);
+  welcome.writeInt32BE(10_000, 8); // the timeout of the session
+  welcome.writeInt32BE(16, 20); // the length of its password
+  const reply = Buffer.alloc(20);
+  reply.writeInt32BE(16, 0);
+  reply.writeInt32BE(-999, 16); // an error that does not exist
+  expect(await errorOf((count) => (count === 0 ? welcome : reply))).toMatchObject({ code: 'timeout' });
+});
+
+it.each([
+  ['servers', { servers: 'http://a:2181' }],
+  ['servers', { servers: '' }],
+  ['root', { root: 'quorate' }],
+  ['root', { root: '/a/../b' }],
+  ['username', { password: 'secret' }],
+  ['callTimeoutMs', { callTimeoutMs: 0 }],
+  ['clock', { clock: {} }],
+])('the option %s of connectZooKeeper is checked', async (option, options) => {
+  const connected = connectZooKeeper(options as ZooKeeperOptions);
+  await expect(connected).rejects.toMatchObject({ code: 'invalid-option', option });
+});

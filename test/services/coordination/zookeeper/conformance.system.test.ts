@@ -1,0 +1,21 @@
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { connectZooKeeper } from '../../../../src/entries/coordination/zookeeper.js';
+import { storeCases } from '../../../../src/entries/testing.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startZooKeeper } from '../../../engines/zookeeper.js';
+
+describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
+  let server: Awaited<ReturnType<typeof startZooKeeper>>;
+  beforeAll(async () => (server = await startZooKeeper()), 60_000);
+  afterAll(() => server.stop());
+
+  let places = 0;
+  const cases = storeCases({
+    maxExpiryDelayMs: 2000,
+    place() {
+      const options = { servers: `127.0.0.1:${server.port}`, root: `/place-${++places}` };
+      return { open: (clock) => connectZooKeeper({ ...options, ...(clock && { clock }) }) };
+    },
+  });
+  for (const { name, run } of cases) it.concurrent(name, run);
+});

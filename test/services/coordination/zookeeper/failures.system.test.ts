@@ -1,0 +1,155 @@
+import { rm } from 'node:fs/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { CoordinationStore } from '../../../../src/entries/coordination.js';
+import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
+import { systemClock, type Clock } from '../../../../src/entries/core.js';
+import { createStore } from '../../../../src/services/coordination/create-store.js';
+import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.js';
+import { loadZooKeeper, type ZooKeeperPackage } from '../../../../src/services/coordination/zookeeper/load.js';
+import { Paths } from '../../../../src/services/coordination/zookeeper/paths.js';
+import { Follower } from '../../../../src/tools/testing/conformance/store-bench.js';
+import { layCable, type Cable } from '../../../engines/cable.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { until } from '../../../engines/until.js';
+import { startZooKeeper } from '../../../engines/zookeeper.js';
+
+describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
+  let server: Awaited<ReturnType<typeof startZooKeeper>>;
+  let cable: Cable;
+  const stores: CoordinationStore[] = [];
+  let places = 0;
+
+  beforeAll(async () => {
+    server = await startZooKeeper({ maxSessionTimeout: 1000 });
+    cable = await layCable(server.port);
+  });
+  afterAll(async () => {
+    cable.cut(); // what is silent would be waited for
+    await Promise.all(stores.map((store) => store.close()));
+    await cable.close();
+    await server.stop();
+  });
+
+  /** Two clients of the same keys: one behind the cable, the other beside it. */
+  async function connect(options: ZooKeeperOptions = {}) {
+    const root = `/place-${++places}`;
+    const common = { root, callTimeoutMs: 30_000 }; // a busy machine starts Java slowly
+    const store = await connectZooKeeper({ ...common, servers: `127.0.0.1:${cable.port}`, ...options });
+    const other = await connectZooKeeper({ ...common, servers: `127.0.0.1:${server.port}` });
+    stores.push(store, other);
+    return { store, other, root };
+  }
+
+  async function follow(store: CoordinationStore): Promise<Follower> {
+    const follower = new Follower(store.watch(''));
+    await follower.until(() => follower.events.length > 0, 'the first listing');
+    return follower;
+  }
+
+  /** Waits for as long as a session lives without renewals. */
+  async function untilExpired(other: CoordinationStore, root: string): Promise<void> {
+    const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
+    const silent = await connectZooKeeper({ servers: `127.0.0.1:${server.port}`, root, clock: stopped });
+    await silent.put('silent', '', { session: await silent.openSession({ ttlMs: 1000 }) });
+    await other.untilGone('silent');
+    await silent.close();
+  }
+
+  it('goes on with watches and sessions after a cut', async () => {
+    const { store, other } = await connect();
+    const session = await store.openSession({ ttlMs: 1000 });
+    await store.put('mine', '1', { session });
+    const follower = await follow(store);
+    cable.cut();
+    await other.put('b', '2');
+    await follower.until(() => follower.state.has('b'), 'a change after the cut');
+    expect(follower.events.map(({ type }) => type)).toEqual(['resync', 'put']);
+    session.requireValid();
+    expect((await store.get('mine'))?.text).toBe('1');
+  });
+
+  it('connects anew when ZooKeeper has forgotten it meanwhile', async () => {
+    const { store, other, root } = await connect();
+    const follower = await follow(store);
+    cable.silence(true);
+    await untilExpired(other, root);
+    cable.silence(false);
+    await other.put('b', '2');
+    await follower.until(() => follower.state.has('b'), 'a change after the silence');
+    expect((await store.get('b'))?.text).toBe('2');
+  });
+
+  it('gives up a connection that is silent', async () => {
+    const { store } = await connect({ callTimeoutMs: 500 });
+    cable.freeze();
+    await expect(store.put('a', '1')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
+    await store.put('a', '2');
+  });
+
+  it('writes nothing over a key that was deleted and created again after it looked', async () => {
+    const { other, root } = await connect();
+    const old = await other.put('a', 'old');
+    let meddle = async (): Promise<void> => {
+      meddle = async () => {};
+      await other.delete('a');
+      await other.put('a', 'new'); // has the same version as the old one
+    };
+    const library = meddling(await loadZooKeeper(), () => meddle());
+    const servers = `127.0.0.1:${server.port}`;
+    const common = { paths: new Paths(root), clock: systemClock, callTimeoutMs: 5000, user: null, report: () => {} };
+    const store = createStore(new ZooKeeperEngine({ ...common, servers, library }));
+    stores.push(store);
+    await expect(store.put('a', 'lost', { ifRevision: old })).rejects.toMatchObject({ code: 'conflict' });
+    expect((await store.get('a'))?.text).toBe('new');
+  });
+
+  it('keeps what it stores for its user', async () => {
+    const options = { servers: `127.0.0.1:${server.port}`, root: '/private' };
+    const store = await connectZooKeeper({ ...options, username: 'app', password: 'secret' });
+    stores.push(store);
+    await store.put('a', '1');
+    expect((await store.get('a'))?.text).toBe('1');
+    for (const user of [{}, { username: 'app', password: 'wrong' }]) {
+      await expect(connectZooKeeper({ ...options, ...user })).rejects.toMatchObject({ code: 'unauthorized' });
+    }
+  });
+
+  it('goes on when the server starts again, though that takes longer than a session lives', async () => {
+    const { store, other } = await connect();
+    await other.put('a', '1');
+    const follower = await follow(store);
+    await server.restart();
+    await other.put('b', '2');
+    await follower.until(() => follower.state.has('b'), 'a change after the start');
+    expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['a', 'b']);
+  });
+
+  it('goes on when the server has lost its data, and refuses sessions that have seen more', async () => {
+    const servers = `127.0.0.1:${server.port}`;
+    const store = await connectZooKeeper({ servers, root: '/lost/data', callTimeoutMs: 3000 });
+    stores.push(store);
+    await store.put('a', '1');
+    await rm(`${server.folder}/version-2`, { recursive: true });
+    await server.restart();
+    await until(async () => (await store.put('b', '2')) > 0n);
+    expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['b']);
+  });
+});
+
+/** The package, with something that happens before each transaction. */
+function meddling(library: ZooKeeperPackage, meddle: () => Promise<void>): ZooKeeperPackage {
+  return {
+    ...library,
+    createClient(...options) {
+      const client = library.createClient(...options);
+      const begin = client.transaction.bind(client);
+      client.transaction = () => {
+        const transaction = begin();
+        const commit = transaction.commit.bind(transaction);
+        transaction.commit = (done) => void meddle().then(() => commit(done));
+        return transaction;
+      };
+      return client;
+    },
+  };
+}

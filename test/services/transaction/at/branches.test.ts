@@ -1,0 +1,330 @@
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { systemClock } from '../../../../src/entries/core.js';
+import {
+  AtBranches,
+  openCoordinator,
+  saga,
+  type Branch,
+  type BranchWork,
+  type Query,
+  type Step,
+} from '../../../../src/entries/transaction.js';
+import { onEachDatabase } from '../databases.js';
+import { withClock } from '../intercept.js';
+import { Moment } from '../moment.js';
+import { TestCoordinator } from '../test-coordinator.js';
+
+onEachDatabase('a branch that undoes itself', (here) => {
+  const coordinator = new TestCoordinator();
+  let at: AtBranches;
+  let tables: string[] = [];
+
+  const run = (text: string) => here.database.connection((query) => query(text));
+  const rowsOf = async (table: string): Promise<unknown[][]> =>
+    (await run(`SELECT * FROM ${table} ORDER BY 1`)).map((row) => Object.values(row));
+  /** Branches that give up a locked row twenty times as soon. */
+  const hasty = () =>
+    new AtBranches(withClock(here.database, { ...systemClock, after: (ms, call) => systemClock.after(ms / 20, call) }));
+  const start = async () => coordinator.context(await coordinator.begin(), 'branch');
+  const create = async (name: string, columns: string): Promise<void> => {
+    await run(`CREATE TABLE ${name} (${columns})`);
+    tables.push(name);
+    await at.install(name);
+  };
+  const statements =
+    (...texts: string[]): BranchWork<void> =>
+    async (query) => {
+      for (const text of texts) await query(text);
+    };
+  /** Runs a branch that is cancelled at once. */
+  const undone = async (...texts: string[]): Promise<void> => {
+    const [branch, context] = [at.branch(statements(...texts)), await start()];
+    await branch.run(context);
+    await branch.cancel(context);
+  };
+
+  beforeAll(async () => {
+    at = new AtBranches(here.database);
+    await at.createTables();
+  });
+  afterEach(async () => {
+    for (const table of tables.reverse()) {
+      await run('DELETE FROM quorate_undo');
+      await at.uninstall(table);
+      await run(`DROP TABLE ${table}`);
+    }
+    tables = [];
+  });
+
+  describe('on accounts', () => {
+    let credit: Required<Branch<unknown>>;
+    const add = (query: Query) => query('UPDATE accounts SET balance = balance + 10 WHERE id = 1');
+
+    beforeEach(async () => {
+      await create('accounts', 'id int PRIMARY KEY, balance int, owner varchar(20)');
+      await run("INSERT INTO accounts VALUES (1, 100, 'Ann'), (2, 100, 'Bob')");
+      credit = at.branch(add);
+    });
+
+    it('takes effect at once, and leaves nothing behind when it is confirmed', async () => {
+      const context = await start();
+      const branch = at.branch(async (query) => {
+        await add(query);
+        return 'receipt';
+      });
+      expect(await branch.run(context)).toBe('receipt');
+      expect(await branch.run(context)).toBe('receipt');
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']);
+      await branch.confirm(context);
+      await branch.confirm(context);
+      for (const table of ['quorate_undo', 'quorate_undo_accounts', 'quorate_lock_accounts']) {
+        expect(await rowsOf(table)).toEqual([]);
+      }
+      await add((text) => run(text));
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 120, 'Ann']);
+    });
+
+    it('undoes several changes of a row, new rows, deleted rows and changed keys, in reverse order', async () => {
+      const before = await rowsOf('accounts');
+      await undone(
+        'UPDATE accounts SET balance = 1 WHERE id = 1',
+        'UPDATE accounts SET balance = 2, owner = NULL WHERE id = 1',
+        "INSERT INTO accounts VALUES (3, 7, 'Eve')",
+        'UPDATE accounts SET balance = 8 WHERE id = 3',
+        'DELETE FROM accounts WHERE id = 2',
+        "INSERT INTO accounts VALUES (2, 0, 'Bob II')",
+        'UPDATE accounts SET id = 4 WHERE id = 1',
+        'UPDATE accounts SET id = 1 WHERE id = 2',
+        'DELETE FROM accounts WHERE id = 3',
+      );
+      expect(await rowsOf('accounts')).toEqual(before);
+      for (const table of ['quorate_undo', 'quorate_undo_accounts', 'quorate_lock_accounts']) {
+        expect(await rowsOf(table)).toEqual([]);
+      }
+    });
+
+    it('undoes what upserts changed', async () => {
+      const before = await rowsOf('accounts');
+      const upsert = here.dialect === 'mysql' ? 'ON DUPLICATE KEY UPDATE' : 'ON CONFLICT (id) DO UPDATE SET';
+      const replace = here.dialect === 'postgres' ? 'SELECT 1' : "REPLACE INTO accounts VALUES (2, 6, 'Eve')";
+      await undone(`INSERT INTO accounts VALUES (1, 5, 'Eve') ${upsert} balance = 5`, replace);
+      expect(await rowsOf('accounts')).toEqual(before);
+    });
+
+    it('does no work after it was cancelled, and nothing more when it is confirmed after that', async () => {
+      const [early, late] = [await start(), await start()];
+      await credit.cancel(early);
+      await expect(credit.run(early)).rejects.toMatchObject({ code: 'branch-ended' });
+      await credit.run(late);
+      await credit.cancel(late);
+      await credit.cancel(late);
+      await credit.confirm(late);
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 100, 'Ann']);
+    });
+
+    /** Changes rows as if there were no triggers. */
+    const changeAside = (text: string): Promise<void> =>
+      here.database.transaction(async (query) => {
+        const undoing = "'quorate undoes '";
+        if (here.dialect === 'postgres') await query(`SELECT set_config('quorate.transaction', ${undoing}, true)`);
+        if (here.dialect === 'mysql') await query(`SET @quorate_transaction = ${undoing}`);
+        if (here.dialect === 'sqlite') await query(`INSERT INTO quorate_branch VALUES (${undoing}, 'x')`);
+        await query(text);
+        if (here.dialect === 'mysql') await query('SET @quorate_transaction = NULL');
+        if (here.dialect === 'sqlite') await query('DELETE FROM quorate_branch');
+      });
+
+    it.each([
+      ['undoes', 110, 100],
+      ['refuses to touch', 55, 55],
+      ['leaves as it is', 100, 100],
+    ])(
+      "Seata's dataValidationUpdate: %s a row that was 100, that it made 110, and that is %i now",
+      async (_, now, then) => {
+        const context = await start();
+        await credit.run(context);
+        await changeAside(`UPDATE accounts SET balance = ${now} WHERE id = 1`);
+        const cancelling = Promise.resolve(credit.cancel(context));
+        if (now === 55) await expect(cancelling).rejects.toMatchObject({ code: 'row-changed' });
+        else await cancelling;
+        expect((await rowsOf('accounts'))[0]).toEqual([1, then, 'Ann']);
+      },
+    );
+
+    it('changes nothing, and keeps its locks, when others changed a row in spite of the triggers', async () => {
+      const context = await start();
+      await credit.run(context);
+      await changeAside('UPDATE accounts SET balance = 55 WHERE id = 1');
+      await expect(credit.cancel(context)).rejects.toMatchObject({
+        code: 'row-changed',
+        message: expect.stringMatching(/changed a row of accounts.*row \d+ of quorate_undo_accounts/) as string,
+      });
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 55, 'Ann']);
+      await expect(run('DELETE FROM accounts WHERE id = 1')).rejects.toThrow(/has not ended/);
+      await run('DELETE FROM quorate_undo'); // as the error says
+      await credit.cancel(context);
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 55, 'Ann']);
+    });
+
+    it('other writers, and readers that ask for the lock, wait until it has ended', async () => {
+      const context = await start();
+      await credit.run(context);
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']); // ordinary readers do not
+      const others = here.open();
+      const writing = others.transaction(add);
+      const reading = others.transaction(async (query) => {
+        await query('UPDATE accounts SET id = id WHERE id = 1');
+        return query('SELECT balance FROM accounts WHERE id = 1');
+      });
+      await credit.cancel(context);
+      await writing;
+      expect([[{ balance: 100 }], [{ balance: 110 }]]).toContainEqual(await reading);
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']);
+    });
+
+    it('two transactions that want the same rows in opposite order both end', async () => {
+      const change = (id: number) =>
+        hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
+      const [one, two] = [change(1), change(2)];
+      const decisions = await Promise.all([coordinator.run({ one, two }), coordinator.run({ two, one })]);
+      const committed = decisions.filter((decision) => decision === 'commit').length;
+      expect((await rowsOf('accounts')).map(([, balance]) => balance)).toEqual([100 + committed, 100 + committed]);
+    });
+
+    it("Seata's deadlockTest: two transactions that have what the other one waits for both end", async () => {
+      const change = (id: number) =>
+        hasty().branch((query) => query(`UPDATE accounts SET balance = balance + 1 WHERE id = ${id}`));
+      const both = new Moment();
+      let begun = 0;
+      const changeTwo = saga('change two', async (step: Step, [first, second]: [number, number]) => {
+        await step('first', change(first));
+        if (++begun === 2) both.come();
+        await both.comes;
+        await step('second', change(second));
+      });
+      await using running = openCoordinator({ store: coordinator.store, transactions: [changeTwo] });
+      const ends = await Promise.allSettled([
+        running.run(changeTwo, 'deadlock 1', [1, 2]),
+        running.run(changeTwo, 'deadlock 2', [2, 1]),
+      ]);
+      const errors = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason as unknown] : []));
+      for (const error of errors)
+        expect(error).toMatchObject({ code: 'transaction-aborted', cause: { code: 'lock-timeout' } });
+      const committed = 2 - errors.length;
+      expect((await rowsOf('accounts')).map(([, balance]) => balance)).toEqual([100 + committed, 100 + committed]);
+    });
+
+    it('is over when its work fails, and the same connection records nothing more', async () => {
+      const context = await start();
+      const failure = new Error('no such account');
+      const failing = at.branch(async (query) => {
+        await add(query);
+        throw failure;
+      });
+      await expect(failing.run(context)).rejects.toBe(failure);
+      await here.database.transaction(add);
+      expect([await rowsOf('quorate_undo'), (await rowsOf('accounts'))[0]]).toEqual([[], [1, 110, 'Ann']]);
+    });
+
+    it('keeps the triggers while a branch is open', async () => {
+      const context = await start();
+      await credit.run(context);
+      await expect(at.install('accounts')).rejects.toMatchObject({ code: 'table-in-use' });
+      await credit.cancel(context);
+      await at.install('accounts');
+    });
+  });
+
+  it('undoes several changes of a row though the database sets a column at each', async () => {
+    const onUpdate = here.dialect === 'mysql' ? ' DEFAULT 0 ON UPDATE CURRENT_TIMESTAMP(6)' : '';
+    const type = here.dialect === 'mysql' ? 'timestamp(6) NULL' : 'varchar(40)';
+    await run(
+      `CREATE TABLE notes (id int PRIMARY KEY, note varchar(9), changed ${type}${onUpdate.replace(' DEFAULT 0', '')})`,
+    );
+    if (here.dialect === 'postgres') {
+      await run(`CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS
+        'BEGIN NEW.changed := clock_timestamp()::text; RETURN NEW; END'`);
+      await run('CREATE TRIGGER stamp BEFORE UPDATE ON notes FOR EACH ROW EXECUTE FUNCTION stamp()');
+    }
+    tables.push('notes');
+    await at.install('notes');
+    await run("INSERT INTO notes (id, note) VALUES (1, 'a')");
+    await undone("UPDATE notes SET note = 'b'", "UPDATE notes SET note = 'c'");
+    expect(await run('SELECT note FROM notes')).toEqual([{ note: 'a' }]);
+  });
+
+  it('restores values exactly that JavaScript or text would change, by a binary key', async () => {
+    const [binary, time, double] = {
+      postgres: ['bytea', 'timestamptz', 'float8'],
+      mysql: ['varbinary(4)', 'datetime(6)', 'double'],
+      sqlite: ['blob', 'text', 'real'],
+    }[here.dialect] as [string, string, string];
+    await create('things', `id ${binary} PRIMARY KEY, big bigint, at ${time}, ratio ${double}, name varchar(9)`);
+    const bytes = here.dialect === 'postgres' ? "'\\xff00'" : "x'ff00'";
+    await run(`INSERT INTO things VALUES (${bytes}, 9007199254740993, '2026-03-29 02:30:00.123456', 0.1, 'Ab ')`);
+    const exactly = () =>
+      run("SELECT big - 9007199254740992 AS rest FROM things WHERE at = '2026-03-29 02:30:00.123456'");
+    await undone("UPDATE things SET big = 1, at = '2001-01-01', ratio = 0.3, name = 'AB'", 'DELETE FROM things');
+    expect((await exactly()).map(({ rest }) => Number(rest))).toEqual([1]);
+    const context = await start();
+    const rename = at.branch((query) => query("UPDATE things SET name = 'ab'")); // equal to MySQL
+    await rename.run(context);
+    await rename.cancel(context);
+    expect(await run('SELECT name FROM things')).toEqual([{ name: 'Ab ' }]);
+  });
+
+  it('undoes a cascade, or refuses a table with one', async () => {
+    await create('parents', 'id int PRIMARY KEY');
+    await run(
+      'CREATE TABLE children (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES parents (id) ON DELETE CASCADE)',
+    );
+    tables.push('children');
+    if (here.dialect === 'mysql') {
+      await expect(at.install('children')).rejects.toThrow(/ON DELETE RESTRICT/);
+      await expect(at.install('parents')).rejects.toThrow(/ON DELETE RESTRICT/);
+      return;
+    }
+    if (here.dialect === 'postgres') {
+      const error = (await at.install('children').catch((reason: unknown) => reason)) as Error;
+      await run(/run (ALTER TABLE children .* DEFERRABLE)/.exec(error.message)![1]!);
+    }
+    await at.install('children');
+    await run('INSERT INTO parents VALUES (1)');
+    await run('INSERT INTO children VALUES (7, 1), (8, 1)');
+    if (here.dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
+    await undone('DELETE FROM parents');
+    expect([await rowsOf('parents'), await rowsOf('children')]).toEqual([
+      [[1]],
+      [
+        [7, 1],
+        [8, 1],
+      ],
+    ]);
+  });
+
+  it('leaves generated columns to the database, and counts on keys that it gives', async () => {
+    const counted = { postgres: 'int GENERATED ALWAYS AS IDENTITY', mysql: 'int AUTO_INCREMENT', sqlite: 'integer' };
+    await create(
+      'goods',
+      `id ${counted[here.dialect]} PRIMARY KEY, price int, twice int GENERATED ALWAYS AS (price * 2) STORED`,
+    );
+    await run('INSERT INTO goods (price) VALUES (5), (6)');
+    await undone(
+      'UPDATE goods SET price = 7 WHERE id = 1',
+      'DELETE FROM goods',
+      'INSERT INTO goods (price) VALUES (1)',
+    );
+    expect(await rowsOf('goods')).toEqual([
+      [1, 5, 10],
+      [2, 6, 12],
+    ]);
+  });
+
+  it('refuses a table without a primary key, and one that is not there', async () => {
+    await run('CREATE TABLE heap (note varchar(9))');
+    await expect(at.install('heap')).rejects.toThrow(/primary key.*ALTER TABLE/);
+    await run('DROP TABLE heap');
+    await expect(at.install('nowhere')).rejects.toThrow(/table is "nowhere"/);
+    await expect(at.install('a; b')).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+});

@@ -1,0 +1,107 @@
+import type { Mutant } from '../../mutants.js';
+
+const at = 'test/services/transaction/at/branches.test.ts';
+const held = 'test/services/transaction/held/branches.test.ts';
+const xa = 'test/services/transaction/xa/branches.test.ts';
+
+/** Bugs that branches over databases have had: by XA, by undo images (AT), and by transactions that are held open (LCN). */
+export const branchesMutants: readonly Mutant[] = [
+  {
+    name: 'XA: recovery ends branches whose coordinator is only slow',
+    suite: xa,
+    file: 'services/transaction/xa/branches.ts',
+    find: 'if (found.ageMs < (isOurs ? olderThanMs : orphanAfterMs)) continue;',
+    replace: '',
+  },
+  {
+    name: 'XA: recovery rolls back what is not decided',
+    suite: xa,
+    file: 'services/transaction/xa/branches.ts',
+    find: "if (decision === 'open') return { ...found, state: 'open' };",
+    replace: '',
+  },
+  {
+    name: 'XA: recovery ends branches of other coordinators',
+    suite: xa,
+    file: 'services/transaction/xa/branches.ts',
+    find: 'const isOurs = found.coordinator === this.#coordinator;',
+    replace: 'const isOurs = true;',
+  },
+  {
+    name: 'XA: a branch that is gone counts as committed',
+    suite: xa,
+    file: 'services/transaction/finish.ts',
+    find: "if (verdict === null || verdict === 'repeated') return verdict !== null;",
+    replace: 'return verdict !== null;',
+  },
+  {
+    name: 'XA: PREPARE counts as done when PostgreSQL has rolled back',
+    suite: xa,
+    file: 'services/transaction/xa/postgres.ts',
+    find: 'if (found.length > 0) return;',
+    replace: 'return;',
+  },
+  {
+    name: 'XA: a yes of MariaDB to XA COMMIT from another connection is trusted',
+    suite: 'test/services/transaction/xa/kept-connections.system.test.ts',
+    file: 'services/transaction/xa/mysql.ts',
+    find: "return isOwn || decision === 'abort' ||",
+    replace: 'return true ||',
+  },
+  {
+    name: 'a branch that was cancelled early works late',
+    suite: xa,
+    file: 'services/transaction/finish.ts',
+    find: "enterAtOnce(fence, cancel, ['empty'])",
+    replace: 'enterAtOnce(fence, cancel, [])',
+  },
+  {
+    name: 'changes are undone in the order in which they were made',
+    suite: at,
+    file: 'services/transaction/at/undo.ts',
+    find: 'WHERE ${OF_BRANCH} ORDER BY l.seq DESC',
+    replace: 'WHERE ${OF_BRANCH} ORDER BY l.seq',
+  },
+  {
+    name: 'an undo overwrites what others have changed since',
+    suite: at,
+    file: 'services/transaction/at/undo.ts',
+    find: 'if (changed === undefined) return;',
+    replace: 'return;',
+  },
+  {
+    name: 'others change rows that may still be undone',
+    suite: at,
+    file: 'services/transaction/at/recorder.ts',
+    find: "IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = '${bareName}'; END IF;",
+    replace: '',
+  },
+  {
+    name: 'work is done after the branch was rolled back',
+    suite: at,
+    file: 'services/transaction/at/branches.ts',
+    find: "if (verdict !== 'late') return result as Result;",
+    replace: 'return result as Result;',
+  },
+  {
+    name: 'an undo takes a column that the database sets for a change of others',
+    suite: at,
+    file: 'services/transaction/at/undo.ts',
+    find: 'else known.isAsBefore = isAsBefore;',
+    replace: 'else if (!isAsLeft) known.isAsLeft = false;',
+  },
+  {
+    name: 'a held branch rolls back after the decision to commit when it is not told',
+    suite: held,
+    file: 'services/transaction/held/branches.ts',
+    find: "held.end(decision === 'open' ? 'abort' : decision)",
+    replace: "held.end('abort')",
+  },
+  {
+    name: 'held branches take all connections of the pool',
+    suite: held,
+    file: 'services/transaction/held/branches.ts',
+    find: "if (this.#open.size >= this.#options.maxOpen) throw new OverloadedError('HeldBranches', this.#options.maxOpen);",
+    replace: '',
+  },
+];

@@ -1,0 +1,82 @@
+import { messagePackCodec } from '../../../../src/entries/codec.js';
+import type { NodeId, Transport } from '../../../../src/entries/core.js';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import {
+  CommitNode,
+  type CommitNodeOptions,
+  type Ending,
+  type Participant,
+  type Vote,
+} from '../../../../src/entries/transaction/commit.js';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
+
+/** A resource that keeps its transactions in memory, which outlives its node. It notes all calls. */
+class Ledger implements Participant {
+  readonly calls: string[] = [];
+  readonly #prepared = new Set<string>();
+  readonly committed = new Set<string>();
+  vote: Vote = 'yes';
+  /** What `commit` and `abort` return. */
+  ending: Ending = undefined;
+
+  prepare(transaction: string): Vote {
+    this.calls.push(`prepare ${transaction}`);
+    if (this.committed.has(transaction)) return 'no';
+    if (this.vote === 'yes') this.#prepared.add(transaction);
+    return this.vote;
+  }
+
+  commit(transaction: string): Ending {
+    this.calls.push(`commit ${transaction}`);
+    this.#prepared.delete(transaction);
+    this.committed.add(transaction);
+    return this.ending;
+  }
+
+  abort(transaction: string): Ending {
+    this.calls.push(`abort ${transaction}`);
+    this.#prepared.delete(transaction);
+    return this.ending;
+  }
+
+  prepared(): string[] {
+    return [...this.#prepared];
+  }
+}
+
+/** Nodes on one virtual clock; what they stored outlives them. */
+export class Cluster {
+  readonly clock = new VirtualClock();
+  readonly network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec() });
+  readonly ledgers: Record<NodeId, Ledger> = {};
+  readonly journals: Record<NodeId, MemoryJournal> = {};
+  readonly #stores: Record<NodeId, MemoryStore> = {};
+  readonly #transports = new Map<NodeId, Transport>();
+
+  /** Opens a node, for the first time or again after {@link Cluster.crash}. */
+  async open(id: NodeId, options: Partial<CommitNodeOptions> = {}): Promise<CommitNode> {
+    const transport = this.network.transport(id);
+    this.#transports.set(id, transport);
+    const journal = (this.journals[id] = new MemoryJournal({ store: (this.#stores[id] ??= new MemoryStore()) }));
+    const participant = (this.ledgers[id] ??= new Ledger());
+    return CommitNode.open({ participant, ...options, transport, journal, clock: this.clock });
+  }
+
+  /** Ends a node with all that it has in memory. */
+  async crash(node: CommitNode): Promise<void> {
+    const { id } = node.status();
+    await node.close();
+    await this.#transports.get(id)!.close();
+  }
+
+  /** What a call came to within some time. */
+  async within<Result>(ms: number, call: Promise<Result>): Promise<Result | 'open'> {
+    let result: Result | 'open' = 'open';
+    const settled = call.then((value) => (result = value));
+    settled.catch(() => {});
+    await this.clock.run(ms);
+    if (result === 'open') return Promise.race([settled, Promise.resolve().then(() => 'open' as const)]);
+    return result;
+  }
+}

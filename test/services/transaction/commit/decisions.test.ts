@@ -1,0 +1,111 @@
+import { describe, expect, it } from 'vitest';
+import type { NodeId } from '../../../../src/entries/core.js';
+import { RaftNode } from '../../../../src/entries/raft.js';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import {
+  DecisionTable,
+  replicatedDecisions,
+  twoPhaseCommit,
+  type CommitNode,
+  type DecisionAnswer,
+  type DecisionRecord,
+} from '../../../../src/entries/transaction/commit.js';
+import { Cluster } from './cluster.js';
+
+const COORDINATORS = ['c', 'd', 'e'];
+const timing = { prepareTimeoutMs: 1000, retryMs: 100, coordinators: COORDINATORS };
+
+/** Three coordinators with one log, and two participants. */
+async function open(): Promise<{
+  cluster: Cluster;
+  coordinators: Record<NodeId, CommitNode>;
+  crash(id: NodeId): Promise<void>;
+}> {
+  const cluster = new Cluster();
+  const coordinators: Record<NodeId, CommitNode> = {};
+  const logs: Record<NodeId, RaftNode<DecisionAnswer>> = {};
+  const members = Object.fromEntries(COORDINATORS.map((id) => [`${id}-log`, null]));
+  for (const [i, id] of COORDINATORS.entries()) {
+    const table = new DecisionTable();
+    const transport = cluster.network.transport(`${id}-log`);
+    const journal = new MemoryJournal();
+    const options = { transport, journal, members, stateMachine: table, clock: cluster.clock, seed: i + 1 };
+    const log = (logs[id] = await RaftNode.open({ ...options, newCluster: true }));
+    const protocol = twoPhaseCommit({ ...timing, decisions: replicatedDecisions(log, table) });
+    coordinators[id] = await cluster.open(id, { protocol });
+  }
+  for (const id of ['a', 'b']) await cluster.open(id, { protocol: twoPhaseCommit(timing) });
+  await cluster.clock.run(5000);
+  const crash = async (id: NodeId): Promise<void> => {
+    await logs[id]!.close();
+    await cluster.crash(coordinators[id]!);
+  };
+  return { cluster, coordinators, crash };
+}
+
+describe('two-phase commit with its decisions on a replicated log', () => {
+  it('commits', async () => {
+    const { cluster, coordinators } = await open();
+    expect(await cluster.within(100, coordinators.c!.commit('t', ['a', 'b']))).toBe('committed');
+  });
+
+  it('does not block when the coordinator crashes before its decision', async () => {
+    const { cluster, coordinators, crash } = await open();
+    coordinators.c!.commit('t', ['a', 'b']).catch(() => {});
+    await cluster.clock.run(1.5);
+    await crash('c');
+    await cluster.clock.run(20_000);
+    expect([cluster.ledgers.a!.calls.at(-1), cluster.ledgers.b!.calls.at(-1)]).toEqual(['abort t', 'abort t']);
+  });
+
+  it('goes on with the decision when the coordinator crashes after it', async () => {
+    const { cluster, coordinators, crash } = await open();
+    cluster.network.disconnect('b', 'c');
+    const call = coordinators.c!.commit('t', ['a', 'b']);
+    cluster.network.connect('b', 'c');
+    await cluster.clock.run(150);
+    cluster.network.disconnect('b', 'c');
+    expect(await cluster.within(100, call)).toBe('committed');
+    await crash('c');
+    await cluster.clock.run(20_000);
+    expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
+  });
+
+  it('answers a program that asks another coordinator again', async () => {
+    const { cluster, coordinators, crash } = await open();
+    expect(await cluster.within(100, coordinators.c!.commit('t', ['a', 'b']))).toBe('committed');
+    await crash('c');
+    expect(await cluster.within(20_000, coordinators.d!.commit('t', ['a', 'b']))).toBe('committed');
+  });
+});
+
+describe('a table of decisions', () => {
+  const committed: DecisionRecord = { transaction: 't', attempt: 1, decision: 'committed', participants: ['a'] };
+  const aborted: DecisionRecord = { transaction: 't', attempt: 2, decision: 'aborted', participants: [] };
+
+  /** A log of one member that applies at once. */
+  function alone(table: DecisionTable): ReturnType<typeof replicatedDecisions> {
+    const propose = async (data: Uint8Array): Promise<DecisionAnswer> => table.apply([{ index: 1, data }])[0]!;
+    return replicatedDecisions({ propose, read: async () => {} } as never, table);
+  }
+
+  it('keeps the first decision on a transaction', async () => {
+    const decisions = alone(new DecisionTable());
+    await decisions.record(committed);
+    expect(await decisions.record(aborted)).toEqual(committed);
+  });
+
+  it('brings all decisions back from a snapshot', async () => {
+    const table = new DecisionTable();
+    const decisions = alone(table);
+    await decisions.record(committed);
+    await decisions.record({ ...aborted, transaction: 'u' });
+    await decisions.record({ ...committed, transaction: 'v' });
+    await decisions.forget('t');
+    const restored = new DecisionTable();
+    await restored.restore(table.snapshot());
+    expect(restored.unfinished.map(({ transaction }) => transaction)).toEqual(['v']);
+    expect(await alone(restored).record(aborted)).toEqual(committed);
+    expect((await alone(restored).record({ ...committed, transaction: 'u' })).decision).toBe('aborted');
+  });
+});

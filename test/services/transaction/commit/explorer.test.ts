@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { explore, exploreMachines } from '../../../../src/entries/testing.js';
+import { twoPhaseCommit } from '../../../../src/entries/transaction/commit.js';
+import { budget, isThorough } from '../../../budget.js';
+import { atomicCommitment } from '../../../models/atomic-commitment.js';
+import { commitMachines, type CommitModelOptions } from '../../../models/commit-machines.js';
+
+/** One timer starts a round, the next one gives up: the fewest states in which everything can happen. */
+const protocol = twoPhaseCommit({ retryMs: 1, prepareTimeoutMs: 1 });
+const three = ['n1', 'n2', 'n3'];
+
+it.each<[string, CommitModelOptions]>([
+  ['work that is lost, and two crashes', { losses: 1, crashes: 2 }],
+  ['a caller that asks again after a crash', { attempts: 2, crashes: 1 }],
+  ['one participant alone', { participants: ['n2'], attempts: 2, crashes: 1 }],
+  ['the coordinator alone', { participants: ['n1'], attempts: 2, crashes: 1 }],
+  ['a participant that only reads', { nodes: three, participants: ['n2', 'n3'], readers: ['n3'], crashes: 1 }],
+  ['two participants and a coordinator that only reads', { nodes: three, readers: ['n1'], crashes: 1 }],
+  ['a crash of each of three nodes', { nodes: three, participants: ['n2', 'n3'], crashes: 1 }],
+])('two-phase commit ends alike everywhere, in every order of events: %s', (_, options) => {
+  const { violation, complete } = exploreMachines(commitMachines(protocol, options), budget({ maxStates: 600 }, {}));
+  expect(violation).toBeNull();
+  if (isThorough) expect(complete).toBe(true);
+});
+
+it.each<[string, CommitModelOptions]>([
+  ['two participants', {}],
+  ['the coordinator alone', { participants: ['n1'] }],
+])('two-phase commit ends alike when a crash takes writes that were not durable: %s', (_, options) => {
+  const model = commitMachines(protocol, { ...options, crashes: 1, storage: 'later', network: { maxInFlight: 3 } });
+  expect(exploreMachines(model, budget({ maxStates: 600 }, { maxStates: 100_000 })).violation).toBeNull();
+});
+
+it('participants that follow a decision before they pass it on end differently', () => {
+  expect(explore(atomicCommitment(2, 'afterwards')).violation?.name).toBe('all who decide agree');
+});

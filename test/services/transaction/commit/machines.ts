@@ -1,0 +1,76 @@
+import { NOTHING, type Machine, type NodeId } from '../../../../src/entries/core.js';
+import type {
+  AnyCommitProtocol,
+  CommitCommand,
+  CommitOutput,
+  Vote,
+} from '../../../../src/entries/transaction/commit.js';
+
+interface Sent {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly message: { readonly type: string };
+}
+
+/** Machines of a protocol without faults and time, to count what they do. Their resources vote, commit and abort at once. */
+export class Machines {
+  readonly sent: Sent[] = [];
+  /** The writes that a message or an answer waited for, by node. */
+  readonly forced = new Set<string>();
+  readonly answers: string[] = [];
+  readonly #machines = new Map<NodeId, Machine<unknown, CommitCommand, CommitOutput, unknown, unknown>>();
+  readonly #votes: Readonly<Record<NodeId, Vote>>;
+
+  /** @param votes - of each participant */
+  constructor(protocol: AnyCommitProtocol, coordinator: NodeId, votes: Readonly<Record<NodeId, Vote>>) {
+    this.#votes = votes;
+    for (const id of [coordinator, ...Object.keys(votes)]) {
+      const machine = protocol.create(id, protocol.initialState(id));
+      machine.step({ type: 'wake' }, 0);
+      this.#machines.set(id, machine);
+    }
+  }
+
+  /** Gives a node a command, and lets all run until nothing is under way. */
+  run(id: NodeId, command: CommitCommand): void {
+    this.#machines.get(id)!.step({ type: 'command', command }, 0);
+    let delivered = this.sent.length;
+    this.#take(id);
+    for (; delivered < this.sent.length; delivered++) {
+      const { from, to, message } = this.sent[delivered]!;
+      this.#machines.get(to)!.step({ type: 'message', from, message }, 0);
+      this.#take(to);
+    }
+  }
+
+  /** Lets the timer of a node come. */
+  wake(id: NodeId): void {
+    const machine = this.#machines.get(id)!;
+    machine.step({ type: 'wake' }, machine.wakeAt);
+    this.#take(id);
+  }
+
+  #take(id: NodeId): void {
+    const machine = this.#machines.get(id)!;
+    for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
+      for (const { to, message, after } of effects.messages) {
+        if (after > 0) this.forced.add(`${id} ${after}`);
+        this.sent.push({ from: id, to, message: message as Sent['message'] });
+      }
+      for (const { output, after } of effects.outputs) {
+        if (after > 0) this.forced.add(`${id} ${after}`);
+        this.#carryOut(id, output);
+      }
+    }
+  }
+
+  #carryOut(id: NodeId, output: CommitOutput): void {
+    const machine = this.#machines.get(id)!;
+    const answer = (command: CommitCommand): void => machine.step({ type: 'command', command }, 0);
+    if (output.type === 'decided') this.answers.push(output.decision);
+    if (output.type === 'prepare') {
+      answer({ type: 'voted', transaction: output.transaction, vote: this.#votes[id]! });
+    }
+    if (output.type === 'end') answer({ type: 'ended', transaction: output.transaction, heuristic: null });
+  }
+}

@@ -1,0 +1,132 @@
+import type { Mutant } from '../../../mutants.js';
+
+const folder = 'services/transaction/commit';
+const explorer = 'test/services/transaction/commit/explorer.test.ts';
+const traps = 'test/services/transaction/commit/traps.test.ts';
+const threePhase = 'test/services/transaction/commit/three-phase.test.ts';
+const machine = 'test/services/transaction/commit/machine.test.ts';
+const cost = 'test/services/transaction/commit/cost.test.ts';
+const decisions = 'test/services/transaction/commit/decisions.test.ts';
+
+/** Bugs that commit protocols have had. */
+export const commitMutants: readonly Mutant[] = [
+  {
+    name: 'a participant votes yes before it has written that down',
+    suite: traps,
+    file: `${folder}/two-phase/participation.ts`,
+    find: "      this.effects.write({ type: 'prepared', transaction, attempt, coordinator, participants });\n",
+    replace: '',
+  },
+  {
+    name: 'a coordinator commits though not all have voted',
+    suite: explorer,
+    file: `${folder}/two-phase/coordination.ts`,
+    find: 'if (open.waiting.length === 0) this.#commit(transaction, open);',
+    replace: 'this.#commit(transaction, open);',
+  },
+  {
+    name: 'a coordinator forgets a commit after the first acknowledgement',
+    suite: traps,
+    file: `${folder}/two-phase/coordination.ts`,
+    find: '    if (open.waiting.length > 0) return;\n',
+    replace: '',
+  },
+  {
+    name: 'a coordinator does not write down that it commits',
+    suite: explorer,
+    file: `${folder}/two-phase/coordination.ts`,
+    find: "      this.effects.write({ type: 'decided', transaction, attempt, participants: prepared });\n",
+    replace: '',
+  },
+  {
+    name: 'a coordinator that takes part commits before its decision is durable',
+    suite: machine,
+    file: `${folder}/two-phase/participation.ts`,
+    find: "if (isOwn && decision === 'committed') this.effects.output(output);",
+    replace: "if (isOwn && decision === 'aborted') this.effects.output(output);",
+  },
+  {
+    name: 'a participant that may have voted read-only refuses for others',
+    suite: traps,
+    file: `${folder}/two-phase/participation.ts`,
+    find: '!this.state.votesReadOnly && decisions === null',
+    replace: 'decisions === null',
+  },
+  {
+    name: 'a participant refuses while the coordinator is only slow',
+    suite: traps,
+    file: `${folder}/two-phase/participation.ts`,
+    find: 'rounds < maxRounds ? [] : ',
+    replace: '',
+  },
+  {
+    name: 'a participant takes a decision on another attempt for its own',
+    suite: machine,
+    file: `${folder}/two-phase/participation.ts`,
+    find: '    if (joined.attempt !== attempt) return;\n',
+    replace: '',
+  },
+  {
+    name: 'a heuristic outcome is not reported',
+    suite: traps,
+    file: `${folder}/two-phase/coordination.ts`,
+    find: 'if (heuristic !== null) {',
+    replace: 'if (heuristic === decision) {',
+  },
+  {
+    name: 'a participant that only read is told the decision',
+    suite: cost,
+    file: `${folder}/two-phase/coordination.ts`,
+    find: "if (vote === 'yes') open.prepared",
+    replace: "if (vote !== 'no') open.prepared",
+  },
+  {
+    name: 'a participant is told the decision after an operator ended its work in the other way',
+    suite: 'test/services/transaction/commit/settlements.test.ts',
+    file: `${folder}/resource.ts`,
+    find: 'byHand?.settled ?? decision',
+    replace: 'decision',
+  },
+  {
+    name: 'the last record of a decision counts, not the first',
+    suite: decisions,
+    file: `${folder}/replicated-decisions.ts`,
+    find: '    if (known !== undefined) return known;\n',
+    replace: '',
+  },
+  {
+    name: 'three-phase commit lets quorums be too small',
+    suite: threePhase,
+    file: `${folder}/three-phase/options.ts`,
+    find: 'commit + abort > participants && ',
+    replace: '',
+  },
+  {
+    name: 'a participant of three-phase commit helps towards both decisions',
+    suite: machine,
+    file: `${folder}/three-phase/participation.ts`,
+    find: "if (joined.phase !== 'prepared') return;",
+    replace: 'if (isDecided(joined.phase)) return;',
+  },
+  {
+    name: 'a checkpoint leaves out what is prepared',
+    suite: 'test/services/transaction/commit/journal.test.ts',
+    file: 'services/transaction/commit/two-phase/state.ts',
+    find: "if (phase === 'prepared') yield { type: 'prepared',",
+    replace: "if (phase === 'preparing') yield { type: 'prepared',",
+  },
+  {
+    name: 'a checkpoint leaves out what operators did',
+    suite: 'test/services/transaction/commit/journal.test.ts',
+    file: 'services/transaction/commit/journal.ts',
+    find: 'of this.settlements.all)',
+    replace: 'of this.settlements.all.slice(1))',
+  },
+  {
+    name: 'a participant that is closed is not told again',
+    suite: 'test/services/transaction/commit/node.test.ts',
+    file: 'services/transaction/commit/repeated-calls.ts',
+    find: 'throw problemOf(what, cause);',
+    replace: 'throw cause;',
+  },
+];

@@ -1,0 +1,157 @@
+import { describe, expect, it, vi } from 'vitest';
+import { ClosedError } from '../../../../src/entries/core.js';
+import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
+import {
+  CommitNode,
+  CommitOperator,
+  paxosCommit,
+  threePhaseCommit,
+  twoPhaseCommit,
+  type AnyCommitProtocol,
+} from '../../../../src/entries/transaction/commit.js';
+import { Cluster } from './cluster.js';
+
+describe('a node of two-phase commit', () => {
+  it('commits on all participants when all vote yes', async () => {
+    const cluster = new Cluster();
+    const [a] = await Promise.all([cluster.open('a'), cluster.open('b'), cluster.open('c')]);
+    expect(await cluster.within(100, a.commit('t', ['a', 'b', 'c']))).toBe('committed');
+    for (const id of ['a', 'b', 'c']) expect(cluster.ledgers[id]!.calls).toEqual(['prepare t', 'commit t']);
+  });
+
+  it('aborts on all participants when one votes no', async () => {
+    const cluster = new Cluster();
+    const [a] = await Promise.all([cluster.open('a'), cluster.open('b'), cluster.open('c')]);
+    cluster.ledgers.c!.vote = 'no';
+    expect(await cluster.within(100, a.commit('t', ['b', 'c']))).toBe('aborted');
+    for (const id of ['b', 'c']) expect(cluster.ledgers[id]!.calls).toEqual(['prepare t', 'abort t']);
+  });
+});
+
+const protocols: [string, (options?: { maxTransactions: number }) => AnyCommitProtocol][] = [
+  ['two-phase commit', twoPhaseCommit],
+  ['three-phase commit', threePhaseCommit],
+  ['Paxos Commit', (options) => paxosCommit({ acceptors: ['a'], ...options })],
+];
+const slow = { prepare: () => new Promise<never>(() => {}), commit() {}, abort() {} };
+
+describe.each(protocols)('a node of %s', (_, protocolOf) => {
+  it('refuses a name that is under way, and more transactions than its limit', async () => {
+    const [cluster, protocol] = [new Cluster(), protocolOf({ maxTransactions: 1 })];
+    const [a] = await Promise.all([
+      cluster.open('a', { protocol }),
+      cluster.open('b', { protocol, participant: slow }),
+    ]);
+    expect(await cluster.within(10, a.commit('t1', ['b']))).toBe('open');
+    await expect(a.commit('t1', ['b'])).rejects.toMatchObject({ code: 'commit-pending' });
+    await expect(cluster.within(10, a.commit('t2', ['b']))).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it('does not commit at a participant that is at its limit', async () => {
+    const [cluster, protocol] = [new Cluster(), protocolOf()];
+    const a = await cluster.open('a', { protocol });
+    await cluster.open('b', { protocol: protocolOf({ maxTransactions: 1 }) });
+    await cluster.open('c', { protocol, participant: slow });
+    expect(await cluster.within(10, a.commit('t1', ['b', 'c']))).toBe('open');
+    await cluster.within(100, a.commit('t2', ['b']));
+    expect(cluster.ledgers.b!.calls).not.toContain('prepare t2');
+  });
+
+  it('aborts where it has no participant', async () => {
+    const [{ clock, network }, protocol] = [new Cluster(), protocolOf()];
+    const a = await CommitNode.open({
+      transport: network.transport('a'),
+      journal: new MemoryJournal(),
+      clock,
+      protocol,
+    });
+    const [decision] = await Promise.all([a.commit('t', ['a']), clock.run(1000)]);
+    expect(decision).toBe('aborted');
+  });
+
+  it('reports a participant that did not do what was decided', async () => {
+    const [cluster, protocol, onError] = [new Cluster(), protocolOf(), vi.fn()];
+    const [a] = await Promise.all(['a', 'b'].map((id) => cluster.open(id, { protocol, onError })));
+    cluster.ledgers.b!.ending = 'aborted';
+    await cluster.within(1000, a!.commit('t', ['a', 'b']));
+    expect(onError.mock.lastCall).toMatchObject([{ code: 'needs-attention', message: expect.stringMatching(/at b/) }]);
+  });
+});
+
+it.each([
+  ['constructor', ['a']],
+  ['two words', ['a']],
+  ['t', []],
+  ['t', Array.from({ length: 65 }, (_, i) => `n${i}`)],
+])('refuses the transaction %j with wrong names or participants', async (name, participants) => {
+  const a = await new Cluster().open('a');
+  await expect(a.commit(name, participants)).rejects.toMatchObject({ code: 'invalid-option' });
+});
+
+it.each([[[]], [['a', 'b']], [['a', 'a', 'b']]])('Paxos Commit refuses the acceptors %j', (acceptors) => {
+  expect(() => paxosCommit({ acceptors })).toThrow(/odd number/);
+});
+
+it('a node that stops takes no more calls, and lets those end that are open', async () => {
+  const cluster = new Cluster();
+  const [a] = await Promise.all([cluster.open('a'), cluster.open('b')]);
+  const ends = Promise.all([a.commit('t1', ['b']), a.stop()]);
+  await expect(a.commit('t2', ['b'])).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+  expect(await cluster.within(100, ends)).toEqual(['committed', undefined]);
+});
+
+it('tells a participant again at uneven times, also one that is closed, until the node closes', async () => {
+  const [cluster, times] = [new Cluster(), [] as number[]];
+  const commit = () => (times.push(cluster.clock.now()), Promise.reject(new ClosedError('the pool')));
+  const a = await cluster.open('a', { participant: { ...slow, prepare: () => 'yes', commit }, onError() {} });
+  await cluster.within(120_000, a.commit('t', ['a']));
+  expect(a.status().stuck).toMatchObject([{ transaction: 't', attempts: times.length, reason: 'the pool is closed' }]);
+  const pauses = times.slice(9).map((time, i) => time - times[i + 8]!);
+  expect([Math.min(...pauses) >= 5000, Math.max(...pauses) <= 10_000]).toEqual([true, true]);
+  expect(new Set(pauses).size).toBeGreaterThan(5);
+  await a.close();
+  times.length = 0;
+  await cluster.clock.run(60_000);
+  expect(times).toEqual([]);
+});
+
+it('a node goes on with the commits that the log of decisions has left unfinished', async () => {
+  const cluster = new Cluster();
+  await cluster.open('b');
+  const record = { transaction: 'left', attempt: 1, decision: 'committed', participants: ['b'] } as const;
+  const forget = vi.fn(async () => {});
+  const unfinished = vi.fn().mockRejectedValueOnce(new Error('no leader')).mockResolvedValue([record]);
+  await cluster.open('c', {
+    protocol: twoPhaseCommit({ decisions: { record: async () => record, forget, unfinished } }),
+  });
+  await cluster.clock.run(2000);
+  expect(forget.mock.calls).toEqual([['left']]);
+});
+
+it('a node that cannot open gives its channel free', async () => {
+  const { clock, network } = new Cluster();
+  const options = { transport: network.transport('a'), journal: new MemoryJournal(), clock };
+  const operator = new CommitOperator(options.transport, { clock });
+  await expect(CommitNode.open(options)).rejects.toMatchObject({ code: 'channel-in-use' });
+  await operator.close();
+  await (await CommitNode.open(options)).close();
+});
+
+it('an operator asks until a node is connected, and gives up after timeoutMs', async () => {
+  const cluster = new Cluster();
+  const { clock, network } = cluster;
+  await using operator = new CommitOperator(network.transport('ann'), { clock, timeoutMs: 1000 });
+  await expect(cluster.within(1500, operator.report('a'))).rejects.toMatchObject({ code: 'unreachable' });
+  clock.after(500, () => void cluster.open('a'));
+  expect(await cluster.within(1500, operator.report('a'))).toMatchObject({ inDoubt: [], settlements: [] });
+  const settling = operator.settle('a', 't', 'aborted', 'ann');
+  await expect(cluster.within(100, settling)).rejects.toMatchObject({ code: 'not-in-doubt' });
+});
+
+it('a node whose journal fails gives the error to onError, and ends its calls', async () => {
+  const [cluster, onError, error] = [new Cluster(), vi.fn(), new Error('the disk is gone')];
+  const a = await cluster.open('a', { onError });
+  vi.spyOn(cluster.journals.a!, 'append').mockRejectedValue(error);
+  await expect(cluster.within(100, a.commit('t', ['a']))).rejects.toMatchObject({ code: 'node-failed' });
+  expect(onError.mock.calls).toEqual([[error]]);
+});

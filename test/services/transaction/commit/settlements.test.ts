@@ -1,0 +1,124 @@
+import { beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  paxosCommit,
+  threePhaseCommit,
+  twoPhaseCommit,
+  type AnyCommitProtocol,
+  type CommitNode,
+  type Settlement,
+} from '../../../../src/entries/transaction/commit.js';
+import { Settlements } from '../../../../src/services/transaction/commit/settlements.js';
+import { Cluster } from './cluster.js';
+
+const reason = 'ann: the shop will not come back';
+let cluster: Cluster;
+beforeEach(() => {
+  cluster = new Cluster();
+});
+
+/** Two participants have voted yes, and their coordinator has crashed before they heard of its decision. */
+async function doubt(protocol: AnyCommitProtocol = twoPhaseCommit()): Promise<[a: CommitNode, b: CommitNode]> {
+  const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((id) => cluster.open(id, { protocol })));
+  c!.commit('t', ['a', 'b']).catch(() => {});
+  await cluster.clock.run(1.5); // they have prepared, and their votes are on the way
+  for (const id of ['a', 'b']) cluster.network.disconnect('c', id);
+  await cluster.crash(c!);
+  await cluster.clock.run(1000);
+  return [a!, b!];
+}
+
+describe('a transaction in doubt', () => {
+  it.each<[string, AnyCommitProtocol, string[]]>([
+    ['two-phase commit', twoPhaseCommit(), ['c']],
+    ['three-phase commit', threePhaseCommit(), ['b']],
+    ['Paxos Commit', paxosCommit({ acceptors: ['c', 'd', 'e'] }), ['c', 'd', 'e']],
+  ])('shows for whom it waits: %s', async (_, protocol, waitsFor) => {
+    const [a] = await doubt(protocol);
+    expect(a.status()).toMatchObject({
+      inDoubt: ['t'],
+      waiting: [{ transaction: 't', role: 'participant', waitsFor }],
+    });
+  });
+
+  it('can be ended by hand, which frees its locks and is written down', async () => {
+    const [a] = await doubt();
+    await a.settle('t', 'aborted', reason);
+    expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
+    const record = { transaction: 't', settled: 'aborted', reason, at: expect.any(Number) as number, decided: null };
+    expect(a.settlements()).toEqual([record]);
+    await cluster.crash(a);
+    expect((await cluster.open('a')).settlements()).toEqual([record]);
+  });
+
+  it('that was ended by hand against the decision is reported when that arrives', async () => {
+    const [a, b] = await doubt();
+    await a.settle('t', 'committed', reason);
+    const heuristic = vi.fn();
+    a.on('heuristic', heuristic);
+    for (const id of ['a', 'b']) cluster.network.connect('c', id);
+    await cluster.open('c'); // it knows nothing of the transaction, so that is aborted
+    await cluster.clock.run(10_000);
+    expect(heuristic).toHaveBeenCalledWith({
+      transaction: 't',
+      participant: 'a',
+      decision: 'aborted',
+      outcome: 'committed',
+    });
+    expect(cluster.ledgers.a!.calls).not.toContain('abort t');
+    expect(a.settlements()).toMatchObject([{ settled: 'committed', decided: 'aborted' }]);
+    expect([a.status().inDoubt, b.status().inDoubt]).toEqual([[], []]);
+  });
+
+  it('that was ended by hand as it was decided is over without a word', async () => {
+    const [a] = await doubt();
+    await a.settle('t', 'aborted', reason);
+    const heuristic = vi.fn();
+    a.on('heuristic', heuristic);
+    for (const id of ['a', 'b']) cluster.network.connect('c', id);
+    await cluster.open('c');
+    await cluster.clock.run(10_000);
+    expect(heuristic).not.toHaveBeenCalled();
+    expect(a.settlements()).toMatchObject([{ settled: 'aborted', decided: 'aborted' }]);
+  });
+
+  it('can be ended by hand again after its participant threw, and only in the same way', async () => {
+    const [a] = await doubt();
+    const abort = vi.spyOn(cluster.ledgers.a!, 'abort').mockImplementationOnce(() => {
+      throw new Error('the disk is full');
+    });
+    await expect(a.settle('t', 'aborted', reason)).rejects.toThrow('the disk is full');
+    await expect(a.settle('t', 'committed', reason)).rejects.toMatchObject({ code: 'settled' });
+    await a.settle('t', 'aborted', reason);
+    expect(abort).toHaveBeenCalledTimes(2);
+    expect(a.settlements()).toHaveLength(1);
+  });
+
+  it('is the only one that can be ended by hand, with a reason', async () => {
+    const [a] = await doubt();
+    await expect(a.settle('other', 'aborted', reason)).rejects.toThrow(/other is not in doubt .*these are: t/);
+    await expect(a.settle('t', 'aborted', ' ')).rejects.toMatchObject({ code: 'invalid-option' });
+    await expect(a.settle('t', 'abort' as 'aborted', reason)).rejects.toMatchObject({ code: 'invalid-option' });
+    expect(a.settlements()).toEqual([]);
+  });
+});
+
+describe('the list of what was ended by hand', () => {
+  const fill = (decided: Settlement['decided']): Settlements => {
+    const settlements = new Settlements();
+    for (let i = 0; i < 1000; i++)
+      settlements.set({ transaction: `t${i}`, settled: 'aborted', reason, at: 0, decided });
+    return settlements;
+  };
+
+  it('forgets the oldest that is over when there are more than a thousand', () => {
+    const settlements = fill('aborted');
+    settlements.check('next', 'aborted');
+    settlements.set({ transaction: 'next', settled: 'aborted', reason, at: 0, decided: null });
+    expect(settlements.all).toHaveLength(1000);
+    expect(settlements.get('t0')).toBeUndefined();
+  });
+
+  it('refuses another one while a thousand wait for their decisions', () => {
+    expect(() => fill(null).check('next', 'aborted')).toThrow(/limit of 1000/);
+  });
+});

@@ -1,0 +1,127 @@
+import { seededRandom, type NodeId } from '../../../../src/entries/core.js';
+import { InvariantViolation, simulate, type SimulatedHost } from '../../../../src/entries/testing.js';
+import type {
+  AnyCommitProtocol,
+  CommitCommand,
+  CommitDecision,
+  CommitOutput,
+} from '../../../../src/entries/transaction/commit.js';
+import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+
+type Host = SimulatedHost<CommitCommand, unknown, unknown, null, unknown>;
+type Work = 'open' | 'prepared' | CommitDecision;
+
+const NODES = ['n1', 'n2', 'n3', 'n4'];
+
+/** What a run of {@link simulateCommits} did. */
+export interface CommitRun extends RunResult {
+  readonly committed: number;
+  readonly aborted: number;
+}
+
+/**
+ * Runs a commit protocol with a seed. Each node has a resource that survives crashes, except for what was not prepared. In the end
+ * every transaction must have ended alike everywhere, as its caller was told.
+ *
+ * @param mayBlock - whether participants may be in doubt in the end
+ */
+export function simulateCommits(
+  protocol: AnyCommitProtocol,
+  { seed, faultyMs = 3000 }: SeededRun,
+  mayBlock = false,
+): CommitRun {
+  let resources = new Resources(seed);
+  const settleMs = 20_000;
+  const result = simulate(
+    {
+      nodes: NODES,
+      seed,
+      seeds: 1,
+      durationMs: faultyMs,
+      settleMs,
+      commandEveryMs: 30,
+      weights: { lostDiskEveryMs: Infinity }, // a participant that is gone for good keeps its transactions open
+    },
+    () => {
+      resources = new Resources(seed);
+      const made = resources;
+      return {
+        start: (id, disk) => {
+          const state = protocol.initialState(id);
+          for (const record of disk.records) protocol.replay(state, record);
+          const machine = protocol.create(id, state);
+          for (const transaction of made.restart(id)) {
+            machine.step({ type: 'command', command: { type: 'found', transaction } }, 0);
+          }
+          return machine;
+        },
+        command: (_: Host, random: () => number) => made.next(random),
+        deliver: (host: Host, output: CommitOutput) => made.carryOut(host, output),
+        healed: () => made.check(mayBlock),
+      };
+    },
+  );
+  return { ...resources.count(), steps: result.steps, trace: result.trace, simulatedMs: faultyMs + settleMs };
+}
+
+/** The resources of all nodes, and what callers were told. */
+class Resources {
+  readonly #works = new Map<string, Map<NodeId, Work>>();
+  readonly #answers = new Map<string, CommitDecision>();
+  readonly #random: () => number;
+
+  constructor(seed: number) {
+    this.#random = seededRandom(seed, 3);
+  }
+
+  next(random: () => number): CommitCommand {
+    const transaction = `t${this.#works.size}`;
+    const first = Math.floor(random() * NODES.length);
+    const participants = NODES.slice(first, first + 1 + Math.floor(random() * 3));
+    this.#works.set(transaction, new Map(participants.map((id) => [id, 'open'])));
+    return { type: 'commit', transaction, attempt: this.#works.size, participants };
+  }
+
+  /** What a node has prepared when it starts. All other work that it had begun is gone. */
+  restart(id: NodeId): string[] {
+    const prepared: string[] = [];
+    for (const [transaction, works] of this.#works) {
+      if (works.get(id) === 'prepared') prepared.push(transaction);
+      if (works.get(id) === 'open') works.set(id, 'aborted');
+    }
+    return prepared;
+  }
+
+  carryOut(host: Host, output: CommitOutput): void {
+    if (output.type === 'decided') return void this.#answers.set(output.transaction, output.decision);
+    if (output.type !== 'prepare' && output.type !== 'end') return;
+    const { transaction } = output;
+    const works = this.#works.get(transaction)!;
+    const work = works.get(host.id);
+    const isUndecided = work === 'open' || work === 'prepared';
+    if (output.type === 'end') {
+      if (isUndecided) works.set(host.id, output.decision);
+      return host.command({ type: 'ended', transaction, heuristic: null }, this.#random());
+    }
+    const canPrepare = isUndecided && this.#random() < 0.95;
+    if (isUndecided) works.set(host.id, canPrepare ? 'prepared' : 'aborted');
+    host.command({ type: 'voted', transaction, vote: canPrepare ? 'yes' : 'no' }, 5 * this.#random());
+  }
+
+  check(mayBlock: boolean): void {
+    for (const [transaction, works] of this.#works) {
+      const ends = new Set(works.values());
+      const answer = this.#answers.get(transaction);
+      if (answer !== undefined) ends.add(answer);
+      if (ends.delete('prepared') && !mayBlock) throw new InvariantViolation(`${transaction} is still in doubt`);
+      if (ends.has('committed') && ends.size > 1)
+        throw new InvariantViolation(`${transaction} ended differently: ${JSON.stringify([...works, answer])}`);
+    }
+  }
+
+  count(): { committed: number; aborted: number } {
+    const answers = [...this.#answers.values()];
+    const committed = answers.filter((answer) => answer === 'committed').length;
+    return { committed, aborted: answers.length - committed };
+  }
+}

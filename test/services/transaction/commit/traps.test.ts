@@ -1,0 +1,151 @@
+import { describe, expect, it } from 'vitest';
+import { twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.js';
+import { Cluster } from './cluster.js';
+
+const quick = { protocol: twoPhaseCommit({ prepareTimeoutMs: 1000, retryMs: 100 }) };
+
+/** Three nodes; `c` coordinates `a` and `b`. */
+async function open(): Promise<{ cluster: Cluster; a: CommitNode; b: CommitNode; c: CommitNode }> {
+  const cluster = new Cluster();
+  const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((id) => cluster.open(id, quick)));
+  return { cluster, a: a!, b: b!, c: c! };
+}
+
+/** Brings `a` and `b` to where they have voted yes and wait, and the coordinator is gone. */
+async function inDoubt(): Promise<Awaited<ReturnType<typeof open>>> {
+  const nodes = await open();
+  const { cluster, a, b, c } = nodes;
+  const call = c.commit('t', ['a', 'b']);
+  call.catch(() => {});
+  await cluster.clock.run(1.5); // the prepares have arrived, the votes have not
+  await cluster.crash(c);
+  await cluster.clock.run(5);
+  expect([a.status().inDoubt, b.status().inDoubt]).toEqual([['t'], ['t']]);
+  return nodes;
+}
+
+describe('two-phase commit', () => {
+  it('a participant that voted yes remembers it after a crash', async () => {
+    const { cluster, a } = await inDoubt();
+    await cluster.crash(a);
+    expect((await cluster.open('a', quick)).status().inDoubt).toEqual(['t']);
+  });
+
+  it('work that was prepared, and for which the node did not vote, is aborted after a crash', async () => {
+    const cluster = new Cluster();
+    const a = await cluster.open('a', quick);
+    await cluster.crash(a);
+    cluster.ledgers.a!.prepare('t');
+    await cluster.open('a', quick);
+    await cluster.clock.run(10);
+    expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
+  });
+
+  it('a coordinator that crashed before its decision has aborted', async () => {
+    const { cluster } = await inDoubt();
+    await cluster.open('c', quick);
+    await cluster.clock.run(500);
+    expect([cluster.ledgers.a!.calls.at(-1), cluster.ledgers.b!.calls.at(-1)]).toEqual(['abort t', 'abort t']);
+  });
+
+  it('a coordinator that crashed after its decision goes on with it', async () => {
+    const { cluster, c } = await open();
+    const call = c.commit('t', ['a', 'b']);
+    await cluster.clock.run(2.5);
+    cluster.network.disconnect('b', 'c');
+    expect(await cluster.within(5, call)).toBe('committed');
+    await cluster.crash(c);
+    cluster.network.connect('b', 'c');
+    await cluster.open('c', quick);
+    await cluster.clock.run(500);
+    expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
+  });
+
+  it('participants in doubt never decide by themselves', async () => {
+    const { cluster, a, b } = await inDoubt();
+    await cluster.clock.run(60_000);
+    expect([a.status().inDoubt, b.status().inDoubt]).toEqual([['t'], ['t']]);
+  });
+
+  it('a participant in doubt learns a commit from another one', async () => {
+    const { cluster, c } = await open();
+    const call = c.commit('t', ['a', 'b']);
+    await cluster.clock.run(2.5);
+    cluster.network.disconnect('b', 'c');
+    expect(await cluster.within(5, call)).toBe('committed');
+    await cluster.crash(c);
+    await cluster.clock.run(3000);
+    expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
+  });
+
+  it('a participant that has not voted refuses for the sake of one that is in doubt', async () => {
+    const { cluster, a, c } = await open();
+    cluster.network.disconnect('b', 'c');
+    const call = c.commit('t', ['a', 'b']);
+    call.catch(() => {});
+    await cluster.clock.run(5);
+    await cluster.crash(c);
+    await cluster.clock.run(3000);
+    expect(a.status().inDoubt).toEqual([]);
+    expect(cluster.ledgers.a!.calls).toEqual(['prepare t', 'abort t']);
+  });
+
+  it('a participant does not refuse while the coordinator may only be slow', async () => {
+    const { cluster, c } = await open();
+    let vote = (): void => {};
+    cluster.ledgers.b!.prepare = () => new Promise((resolve) => (vote = () => resolve('yes'))) as never;
+    const call = c.commit('t', ['a', 'b']);
+    await cluster.clock.run(900);
+    vote();
+    expect(await cluster.within(10, call)).toBe('committed');
+  });
+
+  it('decisions that come again change nothing', async () => {
+    const { cluster, c } = await open();
+    cluster.network.disconnect('a', 'c');
+    const call = c.commit('t', ['a', 'b']);
+    cluster.network.connect('a', 'c');
+    expect(await cluster.within(500, call)).toBe('committed');
+    await cluster.clock.run(5000);
+    expect(cluster.ledgers.a!.calls.filter((called) => called === 'commit t')).toHaveLength(1);
+  });
+
+  it('a participant that decided by other means is reported', async () => {
+    const { cluster, c } = await open();
+    cluster.ledgers.a!.ending = 'aborted';
+    const reports: unknown[] = [];
+    c.on('heuristic', (report) => reports.push(report));
+    expect(await cluster.within(100, c.commit('t', ['a', 'b']))).toBe('committed');
+    expect(reports).toEqual([{ transaction: 't', participant: 'a', decision: 'committed', outcome: 'aborted' }]);
+  });
+
+  it('a participant that only read hears nothing of the decision', async () => {
+    const { cluster, c } = await open();
+    cluster.ledgers.a!.vote = 'read-only';
+    expect(await cluster.within(100, c.commit('t', ['a', 'b']))).toBe('committed');
+    expect(cluster.ledgers.a!.calls).toEqual(['prepare t']);
+  });
+
+  it('a participant that voted read-only does not refuse for others, who may have committed', async () => {
+    const { cluster, b, c } = await open();
+    cluster.ledgers.a!.vote = 'read-only';
+    const call = c.commit('t', ['a', 'b']);
+    call.catch(() => {});
+    await cluster.clock.run(1.5);
+    await cluster.crash(c);
+    await cluster.clock.run(5000);
+    expect(b.status().inDoubt).toEqual(['t']);
+  });
+
+  it('a coordinator keeps a commit until all have acknowledged it', async () => {
+    const { cluster, c } = await open();
+    const call = c.commit('t', ['a', 'b']);
+    await cluster.clock.run(2.5);
+    cluster.network.disconnect('b', 'c');
+    expect(await cluster.within(5000, call)).toBe('committed');
+    expect(c.status().coordinating).toBe(1);
+    cluster.network.connect('b', 'c');
+    await cluster.clock.run(500);
+    expect(c.status().coordinating).toBe(0);
+  });
+});

@@ -1,0 +1,249 @@
+import { beforeEach, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
+import { dyingStore, Scene } from './scene.js';
+
+let scene: Scene;
+beforeEach(() => {
+  scene = new Scene();
+});
+
+/** Two steps with undo, of which the second can be made to fail. */
+const transfer = (credit: () => unknown = () => scene.note('credit')()) =>
+  saga('transfer', async (step: Step, amount: number) => {
+    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
+    await step('credit', credit, { undo: scene.note('undo credit') });
+    return amount;
+  });
+
+it('another process goes on after a crash, and repeats no step that was stored', async () => {
+  const kind = transfer();
+  const dying = scene.openDying([kind], 2); // the beginning, and the result of the first step
+  void dying.run(kind, 't1', 5).catch(() => {});
+  await scene.clock.run(100);
+  expect(scene.log).toEqual(['debit']);
+  const next = scene.open([kind]);
+  expect(await scene.settle(next.result('t1'))).toBe(5);
+  expect(scene.log).toEqual(['debit', 'credit']);
+  await scene.settle(next.close());
+});
+
+it('a coordinator that stops undoes nothing, and the next one goes on at once', async () => {
+  const hang = ({ signal }: { signal: AbortSignal }) =>
+    new Promise((_, reject) => signal.addEventListener('abort', () => reject(new FinalError('given up'))));
+  let credit: unknown = hang;
+  const kind = saga('transfer', async (step: Step) => {
+    await step('debit', scene.note('debit'), { undo: scene.note('undo debit') });
+    await step('credit', credit as () => unknown, { undo: scene.note('undo credit') });
+  });
+  const first = scene.open([kind]);
+  const call = scene.settle(first.run(kind, 't1', null));
+  const closed = expect(call).rejects.toMatchObject({ code: 'closed', outcome: 'unknown' });
+  await scene.clock.run(100);
+  await scene.settle(first.close());
+  await closed;
+  expect(await scene.store.get('t1')).toMatchObject({ state: 'open', owner: null });
+  credit = scene.note('credit');
+  const stoppedAt = scene.clock.now();
+  const second = scene.open([kind]);
+  await scene.settle(second.result('t1'));
+  expect(scene.clock.now() - stoppedAt).toBeLessThan(1000);
+  expect(scene.log).toEqual(['debit', 'credit']);
+  await scene.settle(second.close());
+});
+
+it('gives each call with the same id the same result', async () => {
+  const kind = transfer();
+  const [a, b] = [scene.open([kind]), scene.open([kind])];
+  const calls = [a.run(kind, 't1', 5), a.run(kind, 't1', 5), b.run(kind, 't1', 5)];
+  expect(await scene.settle(Promise.all(calls))).toEqual([5, 5, 5]);
+  expect(await scene.settle(b.run(kind, 't1', 5))).toBe(5);
+  expect(scene.log).toEqual(['debit', 'credit']);
+  await expect(b.run(kind, 't1', 6)).rejects.toMatchObject({ code: 'id-reused' });
+  await scene.settle(Promise.all([a.close(), b.close()]));
+});
+
+it('runs no more than its limit at once, and the others after them', async () => {
+  let [running, most] = [0, 0];
+  const kind = saga('slow', (step: Step) =>
+    step('work', async () => {
+      most = Math.max(most, ++running);
+      await new Promise<void>((resolve) => scene.clock.after(200, resolve));
+      running--;
+    }),
+  );
+  const coordinator = scene.open([kind], { maxRunning: 3 });
+  await scene.settle(Promise.all(Array.from({ length: 20 }, (_, i) => coordinator.run(kind, `t${i}`, null))));
+  expect(most).toBe(3);
+  await scene.settle(coordinator.close());
+});
+
+it('refuses more waiting calls than its limit, and calls after its end', async () => {
+  const kind = transfer(() => new Promise((resolve) => scene.clock.after(200, () => resolve(null))));
+  const coordinator = scene.open([kind], { maxWaiting: 1 });
+  const first = coordinator.run(kind, 't1', 5);
+  await scene.clock.run(0);
+  await expect(coordinator.run(kind, 't2', 5)).rejects.toMatchObject({ code: 'overloaded' });
+  expect(await scene.store.get('t2')).toBeNull();
+  expect(coordinator.status()).toMatchObject({ running: 1, waiting: 1 });
+  await scene.settle(first);
+  await scene.settle(coordinator.close());
+  await expect(coordinator.start(kind, 't3', 5)).rejects.toMatchObject({ code: 'closed' });
+});
+
+it('leaves transactions that it does not have to others, and reports them', async () => {
+  const kind = transfer();
+  await scene.store.create({ id: 'old', name: 'removed', input: '{}', dueInMs: 0 });
+  const coordinator = scene.open([kind]);
+  await scene.clock.run(120_000);
+  expect(coordinator.status().missing).toEqual(['removed']);
+  expect(scene.problems).toEqual([expect.stringMatching(/"removed" wait/)]);
+  expect(await scene.store.get('old')).toMatchObject({ state: 'open', token: 1 });
+  await scene.settle(coordinator.close());
+});
+
+it('keeps its claims for as long as a step takes', async () => {
+  const kind = transfer(async () => {
+    await new Promise<void>((resolve) => scene.clock.after(60_000, resolve));
+    scene.note('credit')();
+  });
+  const [a, b] = [scene.open([kind]), scene.open([kind])];
+  await scene.settle(a.run(kind, 't1', 5));
+  expect(scene.log).toEqual(['debit', 'credit']);
+  await scene.settle(Promise.all([a.close(), b.close()]));
+});
+
+it('an operator aborts a transaction that does not come to an end', async () => {
+  const kind = transfer(() => {
+    throw new Error('down');
+  });
+  const coordinator = scene.open([kind]);
+  await expect(scene.settle(coordinator.run(kind, 't1', 5))).rejects.toMatchObject({
+    code: 'needs-attention',
+    message: expect.stringContaining('credit fails: down') as string,
+  });
+  expect(await coordinator.operator.count()).toMatchObject([{ name: 'transfer', open: 1, stuck: 1 }]);
+  await coordinator.operator.abort('t1', 'the bank is closed');
+  await expect(scene.settle(coordinator.result('t1'))).rejects.toThrow(
+    'transaction t1 was aborted: the bank is closed',
+  );
+  expect(scene.log).toEqual(['debit', 'undo credit', 'undo debit']);
+  await scene.settle(coordinator.close());
+});
+
+it('an operator lets a waiting transaction go on at once, and settles what was undone by hand', async () => {
+  const kind = saga('transfer', async (step: Step) => {
+    await step('debit', scene.note('debit'), {
+      undo: () => {
+        throw new FinalError('the account is gone');
+      },
+    });
+    throw new Error('no');
+  });
+  const { operator } = scene.open([kind]);
+  await scene.store.create({ id: 't1', name: 'transfer', input: '{}', dueInMs: 3_600_000 });
+  await operator.retry('t1');
+  await expect(operator.settle('t1')).rejects.toMatchObject({ code: 'undecided' });
+  await scene.clock.run(3000);
+  expect(await operator.list({ stuck: true })).toMatchObject([{ problem: 'undoing debit fails: the account is gone' }]);
+  await operator.settle('t1');
+  expect(await operator.get('t1')).toMatchObject({ state: 'aborted', problem: null });
+  await operator.retry('t1'); // it has ended, so nothing is left to do
+  await expect(operator.abort('other')).rejects.toMatchObject({ code: 'unknown-transaction' });
+});
+
+it('reports steps that were done and that the function does not have now, and undoes the others', async () => {
+  const before = transfer(() => new Promise(() => {}));
+  const dying = scene.openDying([before], 2);
+  void dying.run(before, 't1', 5).catch(() => {});
+  await scene.clock.run(100);
+  const after = saga('transfer', async (step: Step) => {
+    await step('check', scene.note('check'), { undo: scene.note('undo check') });
+  });
+  const next = scene.open([after]);
+  await next.operator.abort('t1');
+  await expect(scene.settle(next.result('t1'))).rejects.toThrow(/debit was done.*undo it yourself/);
+  await scene.settle(next.close());
+});
+
+it('goes on when the store does not answer for a while', async () => {
+  let isDown = false;
+  const { store } = scene;
+  const flaky = new Proxy(store, {
+    get:
+      (target, name: keyof typeof store) =>
+      (...given: never[]) => {
+        if (isDown) return Promise.reject(new Error('the store is down'));
+        return (target[name] as (...all: never[]) => unknown).apply(target, given);
+      },
+  });
+  const kind = transfer(() => {
+    isDown = true;
+    scene.clock.after(3000, () => (isDown = false));
+    return scene.note('credit')();
+  });
+  const coordinator = scene.open([kind], { store: flaky });
+  await scene.settle(coordinator.run(kind, 't1', 5));
+  expect(scene.log).toEqual(['debit', 'credit']);
+  expect(scene.problems).toEqual([expect.stringContaining('the store is down')]);
+  await scene.settle(coordinator.close());
+});
+
+it.each([
+  [{ store: null as never }, 'store'],
+  [{ transactions: [transfer(), transfer()] }, 'transactions'],
+  [{ transactions: [(() => null) as never] }, 'transactions'],
+  [{ maxRunning: 0 }, 'maxRunning'],
+])('refuses wrong options', (options, option) => {
+  expect(() => scene.open([], options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
+});
+
+it('reports at once that it cannot find out whether a step was done, and why', async () => {
+  let isMissing = true;
+  const branch = {
+    run: () => pauseInBackground(scene.clock, 60_000),
+    recall: () =>
+      isMissing ? Promise.reject(new QuorateError('missing-table', 'the table is missing')) : Promise.resolve(null),
+  };
+  const kind = saga('test', (step: Step) => step('debit', branch), { timeoutMs: 5000 });
+  void scene.openDying([kind], 1).start(kind, 't1');
+  await scene.clock.run(20_000);
+  const coordinator = scene.open([kind]);
+  await expect(scene.settle(coordinator.result('t1'))).rejects.toThrow(/whether debit was done: the table is missing/);
+  isMissing = false;
+  await expect(scene.settle(coordinator.result('t1'))).rejects.toMatchObject({ cause: { code: 'time-limit' } });
+  await scene.settle(coordinator.close());
+});
+
+it('keeps its claims while it asks a slow store for the many transactions that calls wait for', async () => {
+  const kind = saga('slow', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 60_000)));
+  const get = (id: string) => pauseInBackground(scene.clock, 200).then(() => scene.store.get(id));
+  const asking = scene.open([kind], { store: { ...dyingStore(scene.store, Infinity), get } });
+  const other = scene.open([kind]);
+  const ids = Array.from({ length: 100 }, (_, at) => `t${at}`);
+  await scene.settle(Promise.all(ids.map((id) => other.start(kind, id))));
+  await scene.settle(Promise.all([...ids, 'own'].map((id) => asking.run(kind, id))));
+  expect(await scene.store.get('own')).toMatchObject({ token: 1 });
+  await scene.settle(Promise.all([asking.close(), other.close()]));
+});
+
+it('does not leave a transaction to the next poll when room has come while it was stored', async () => {
+  const kind = saga('short', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 10)));
+  const store = dyingStore(scene.store, Infinity);
+  const create: typeof store.create = async (transaction) => {
+    if (transaction.id === 'second') await pauseInBackground(scene.clock, 100);
+    return store.create(transaction);
+  };
+  const coordinator = scene.open([kind], {
+    store: { ...store, create },
+    maxRunning: 1,
+    pollMs: 60_000,
+    leaseMs: 600_000,
+  });
+  await scene.clock.run(1);
+  const both = Promise.all(['first', 'second'].map((id) => coordinator.run(kind, id)));
+  await scene.clock.run(1000);
+  expect(await scene.store.get('second')).toMatchObject({ state: 'committed' });
+  await scene.settle(both.then(() => coordinator.close()));
+});

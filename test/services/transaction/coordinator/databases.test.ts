@@ -1,0 +1,195 @@
+import { beforeAll, expect, it } from 'vitest';
+import {
+  BranchFence,
+  FinalError,
+  inDatabase,
+  openCoordinator,
+  saga,
+  TransactionTable,
+  type Coordinator,
+  type Query,
+  type Step,
+  type TransactionStore,
+} from '../../../../src/entries/transaction.js';
+import { onEachDatabase } from '../databases.js';
+
+onEachDatabase('sagas', (here) => {
+  let fence: BranchFence;
+  let store: TransactionTable;
+  let count = 0;
+  beforeAll(async () => {
+    fence = new BranchFence(here.database);
+    store = new TransactionTable(here.database);
+    await fence.createTable();
+    await store.createTables();
+    await here.database.connection((query) =>
+      query('CREATE TABLE accounts (owner varchar(40) PRIMARY KEY, money integer)'),
+    );
+  });
+  const open = async (): Promise<string> => {
+    const owner = `owner ${++count}`;
+    await here.database.transaction((query) => query(`INSERT INTO accounts VALUES ('${owner}', 10)`));
+    return owner;
+  };
+  const moneyOf = async (owner: string) => {
+    const rows = await here.database.connection((query) =>
+      query(`SELECT money FROM accounts WHERE owner = '${owner}'`),
+    );
+    return Number(rows[0]!['money']);
+  };
+  const add = (owner: string, amount: number) => (query: Query) =>
+    query(`UPDATE accounts SET money = money + ${amount} WHERE owner = '${owner}'`);
+
+  const transfer = saga('transfer', async (step: Step, [from, to, isRefused]: [string, string, boolean]) => {
+    await step('debit', inDatabase(fence, { run: add(from, -3), cancel: add(from, 3) }));
+    await step('credit', inDatabase(fence, { run: add(to, 3), cancel: add(to, -3) }));
+    if (isRefused) throw new FinalError('no');
+    return 'done';
+  });
+  const change = saga('change', (step: Step, statement: string) =>
+    step('change', inDatabase(fence, { run: (query) => query(statement) })),
+  );
+  const withCoordinator = async <Result>(
+    work: (coordinator: Coordinator) => Promise<Result>,
+    over: TransactionStore = store,
+  ) => {
+    const coordinator = openCoordinator({ store: over, transactions: [transfer, change], pollMs: 20 });
+    try {
+      return await work(coordinator);
+    } finally {
+      await coordinator.close();
+    }
+  };
+
+  it('moves money once, however often it is called', async () => {
+    const [from, to] = [await open(), await open()];
+    const call = () => withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]));
+    expect(await Promise.all([call(), call()])).toEqual(['done', 'done']);
+    expect(await call()).toBe('done');
+    expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
+  });
+
+  it('moves it back when the transaction aborts', async () => {
+    const [from, to] = [await open(), await open()];
+    const call = withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, true]));
+    await expect(call).rejects.toMatchObject({ code: 'transaction-aborted' });
+    expect([await moneyOf(from), await moneyOf(to)]).toEqual([10, 10]);
+  });
+
+  it.each([
+    ['a CHECK', "UPDATE purses SET money = money - 11 WHERE owner = 'ann'"],
+    ['a key', "INSERT INTO purses VALUES ('ann', 1)"],
+    ['NOT NULL', "UPDATE purses SET money = NULL WHERE owner = 'ann'"],
+    ['a missing table', 'UPDATE nowhere SET money = 1'],
+    ['a missing column', 'UPDATE purses SET age = 1'],
+    ['wrong SQL', 'UPDATE SET purses'],
+  ])('aborts at once when %s keeps a statement from succeeding', async (rule, statement) => {
+    await here.database.transaction(async (query) => {
+      await query('DROP TABLE IF EXISTS purses');
+      await query(
+        'CREATE TABLE purses (owner varchar(40) PRIMARY KEY, money integer NOT NULL, CONSTRAINT enough CHECK (money >= 0))',
+      );
+      await query("INSERT INTO purses VALUES ('ann', 10)");
+    });
+    const call = withCoordinator((coordinator) => coordinator.run(change, `break ${rule}`, statement));
+    await expect(call).rejects.toMatchObject({ code: 'transaction-aborted', step: 'change' });
+  });
+
+  it('aborts at once without the table of the fence, and says how to create it', async () => {
+    const without = new BranchFence(here.database, { table: 'no_fence' });
+    const kind = saga('without', (step: Step) => step('debit', inDatabase(without, { run: () => null })));
+    await using coordinator = openCoordinator({ store, transactions: [kind] });
+    const message = /step debit failed: .*no_fence.*createTable\(\)/s;
+    await expect(coordinator.run(kind, 'w1')).rejects.toThrow(message);
+  });
+
+  it('reports at once an undo that lacks the table of the fence, and goes on when it is there', async () => {
+    const late = new BranchFence(here.database, { table: 'late_fence' });
+    const undone: string[] = [];
+    const cancel = () => void undone.push('debit');
+    const kind = saga('late', async (step: Step) => {
+      await step('debit', {
+        run: () => null,
+        cancel: inDatabase(late, { run: () => null, cancel, alwaysCancel: true }).cancel!,
+      });
+      throw new FinalError('no');
+    });
+    await using coordinator = openCoordinator({ store, transactions: [kind], pollMs: 20 });
+    await expect(coordinator.run(kind, 'l1')).rejects.toThrow(
+      /needs attention: undoing debit fails: .*createTable\(\)/s,
+    );
+    await late.createTable();
+    await coordinator.operator.retry('l1');
+    await expect(coordinator.result('l1')).rejects.toMatchObject({ code: 'transaction-aborted' });
+    expect(undone).toEqual(['debit']);
+  });
+
+  it('writes twice beside the transactions of its steps: n + 2 forced writes for n steps', async () => {
+    const writes: string[] = [];
+    const counting: TransactionStore = {
+      create: (transaction) => (writes.push('create'), store.create(transaction)),
+      update: (id, token, change) => (writes.push(change.state ?? 'other'), store.update(id, token, change)),
+      get: (id) => store.get(id),
+      claim: (options) => store.claim(options),
+      renew: (...given) => store.renew(...given),
+      count: () => store.count(),
+      list: (options) => store.list(options),
+      clean: (...given) => store.clean(...given),
+    };
+    const [from, to] = [await open(), await open()];
+    await withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]), counting);
+    expect(writes).toEqual(['create', 'committed']);
+  });
+
+  it('shows what needs attention also when its error quotes bytes that databases refuse', async () => {
+    const failing = saga('failing', (step: Step) => step('call', () => Promise.reject(new Error('unexpected \0'))), {
+      ...{ attentionAfter: 1, firstPauseMs: 60_000 },
+    });
+    await using coordinator = openCoordinator({ store, transactions: [failing] });
+    await expect(coordinator.run(failing, 'f1', null)).rejects.toMatchObject({ code: 'needs-attention' });
+    expect(await coordinator.operator.list({ stuck: true })).toMatchObject([{ id: 'f1' }]);
+  });
+
+  it('goes on after a crash between the steps, and finds what was done by the fence', async () => {
+    const [from, to] = [await open(), await open()];
+    const id = `pay ${from}`;
+    await fence.run({ transaction: id, branch: 'debit', operation: 'run' }, add(from, -3));
+    const input = JSON.stringify({ value: [from, to, false] });
+    await store.create({ id, name: 'transfer', input, dueInMs: 0 });
+    expect(await withCoordinator((coordinator) => coordinator.result(id))).toBe('done');
+    expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
+  });
+
+  it('after an abort undoes what was done, and keeps the rest from being done later', async () => {
+    const [from, to] = [await open(), await open()];
+    const id = `pay ${from}`;
+    await fence.run({ transaction: id, branch: 'debit', operation: 'run' }, add(from, -3));
+    const input = JSON.stringify({ value: [from, to, false] });
+    await store.create({ id, name: 'transfer', input, state: 'aborting', dueInMs: 0 });
+    const call = withCoordinator((coordinator) => coordinator.result(id));
+    await expect(call).rejects.toMatchObject({ code: 'transaction-aborted' });
+    const context = { transaction: id, branch: 'credit', signal: new AbortController().signal };
+    const late = inDatabase(fence, { run: add(to, 3) }).run(context);
+    await expect(late).rejects.toThrow('it was undone before it came');
+    expect([await moneyOf(from), await moneyOf(to)]).toEqual([10, 10]);
+  });
+
+  it('cancels once when many cancel at the same time what was never tried', async () => {
+    const owner = await open();
+    const branch = inDatabase(fence, { run: add(owner, 1), cancel: add(owner, -1) });
+    const context = { transaction: `t ${owner}`, branch: 'debit', signal: new AbortController().signal };
+    await Promise.all(Array.from({ length: 6 }, () => branch.cancel!(context)));
+    expect(await moneyOf(owner)).toBe(10);
+  });
+
+  it('can cancel what left no trace in the database', async () => {
+    const owner = await open();
+    const cancelled: string[] = [];
+    const context = { transaction: `t ${owner}`, branch: 'debit', signal: new AbortController().signal };
+    const work = { run: () => null, cancel: () => cancelled.push('outside') };
+    await inDatabase(fence, { ...work, alwaysCancel: true }).cancel!(context);
+    await inDatabase(fence, { ...work, alwaysCancel: true }).cancel!(context);
+    await inDatabase(fence, work).cancel!({ ...context, branch: 'other' });
+    expect(cancelled).toEqual(['outside']);
+  });
+});

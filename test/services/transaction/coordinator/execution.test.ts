@@ -1,0 +1,214 @@
+import { beforeEach, expect, it, vi } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { QuorateError } from '../../../../src/entries/core.js';
+import { RequestError } from '../../../../src/entries/host.js';
+import { FinalError, saga, type Step, type TransactionStore } from '../../../../src/entries/transaction.js';
+import { catchWarnings } from '../../../warnings.js';
+import { dyingStore, Scene } from './scene.js';
+
+let scene: Scene;
+beforeEach(() => {
+  scene = new Scene();
+});
+
+const answer = (code: string, outcome: 'failed' | 'unknown' = 'failed') => new RequestError(code, code, { outcome });
+const wrapped = (cause: unknown) => new Error('Failed query: UPDATE accounts', { cause });
+const check = Object.assign(new Error('violates check constraint'), { code: '23514' });
+const unavailable = (cause: unknown) => new QuorateError('database-unavailable', 'no database', { cause });
+const storeWith = (methods: Partial<TransactionStore>) => ({ ...dyingStore(scene.store, Infinity), ...methods });
+const never = () => new Promise<never>(() => {});
+
+/** How a transaction ends whose step throws once. */
+async function endAfter(error: unknown): Promise<unknown> {
+  const work = vi.fn().mockRejectedValueOnce(error).mockResolvedValue('done');
+  const kind = saga('test', (step: Step) => step('pay', work));
+  await using coordinator = scene.open([kind]);
+  return await scene.settle(coordinator.run(kind, 't1')).catch(String);
+}
+
+it.each<[string, unknown]>([
+  ...['not-leader', 'transferring', 'no-node', 'overloaded', 'closed', 'unauthenticated', 'journal-full'].map(
+    (code): [string, unknown] => [`the answer ${code}`, answer(code)],
+  ),
+  ['an answer whose outcome is unknown', answer('sold-out', 'unknown')],
+  ['a code that nobody has sorted', new QuorateError('mine', 'mine')],
+  ['a wrapped deadlock', wrapped(Object.assign(new Error('deadlock'), { code: '40P01' }))],
+  ['a database that is away', unavailable(new Error('refused'))],
+  ['something that is not an error', null],
+])('repeats a step after %s', async (_, error) => {
+  expect(await endAfter(error)).toBe('done');
+});
+
+it.each<[string, unknown]>([
+  ['sold-out', answer('sold-out')],
+  ['conflict', answer('conflict')],
+  ['invalid-input', answer('invalid-input')],
+  ['UPDATE accounts: violates check constraint', wrapped(check)],
+  ['UPDATE accounts: sold-out', wrapped(answer('sold-out'))],
+  ['no database', unavailable(Object.assign(new Error('no such database'), { code: '3D000' }))],
+])('aborts after "%s"', async (words, error) => {
+  expect(await endAfter(error)).toMatch(new RegExp(`was aborted: step pay failed: .*${words}$`));
+});
+
+it('warns of a misspelt undo', async () => {
+  const warnings = catchWarnings();
+  const kind = saga('test', (step: Step) => step('pay', () => 1, { undoo: () => {} } as object));
+  await using coordinator = scene.open([kind]);
+  await coordinator.run(kind, 't1');
+  expect(warnings).toMatchObject([{ message: 'undoo is not an option of step; did you mean undo?' }]);
+});
+
+it('needs attention when the store refuses a result, and does not repeat the step at once', async () => {
+  const refusal = Object.assign(new Error('no equivalent in encoding "LATIN1"'), { code: '22P05' });
+  const store = storeWith({
+    update: (id, token, change) =>
+      change.steps?.length ? Promise.reject(refusal) : scene.store.update(id, token, change),
+  });
+  const kind = saga('test', (step: Step) => step('pay', scene.note('5 €')));
+  await using coordinator = scene.open([kind], { store });
+  await expect(scene.settle(coordinator.run(kind, 't1'))).rejects.toThrow(/needs attention.*LATIN1/);
+  await scene.clock.run(20_000);
+  expect([scene.log.length, scene.problems.length]).toEqual([1, 1]);
+  expect(await coordinator.operator.list({ stuck: true })).toMatchObject([{ id: 't1', owner: null }]);
+});
+
+it('reports a write that it gives up while the store answers other calls', async () => {
+  const update = vi.fn(() => Promise.reject(new Error('the disk is full')));
+  const kind = saga('test', (step: Step) => step('pay', () => 1));
+  await scene.open([kind], { store: storeWith({ update }) }).start(kind, 't1');
+  await scene.clock.run(12_000);
+  expect(scene.problems).toEqual(['the progress of transaction t1 was not stored: the disk is full']);
+  expect(update.mock.calls.length).toBeLessThan(30);
+});
+
+it('follows the signal of a call while the store does not answer', async () => {
+  const kind = saga('test', () => 1);
+  await using coordinator = scene.open([kind], { store: storeWith({ create: never, get: never }) });
+  const [controller, reason] = [new AbortController(), new Error('given up')];
+  const { signal } = controller;
+  const run = () => coordinator.run(kind, 't1', null, { signal });
+  const calls = Promise.allSettled([run(), run(), coordinator.result('t1', { signal })]);
+  controller.abort(reason);
+  expect(await calls).toEqual(Array(3).fill({ status: 'rejected', reason }));
+});
+
+it('makes room when a call gives up, and goes on with its transaction', async () => {
+  const kind = saga('test', (step: Step) => step('wait', () => pauseInBackground(scene.clock, 500).then(() => 5)));
+  await using coordinator = scene.open([kind], { maxWaiting: 1 });
+  const controller = new AbortController();
+  scene.clock.after(100, () => controller.abort(new Error('given up')));
+  await expect(scene.settle(coordinator.run(kind, 't1', null, { signal: controller.signal }))).rejects.toThrow('given');
+  expect(await scene.settle(coordinator.result('t1'))).toBe(5);
+});
+
+it('rejects calls that wait for the store when it closes', async () => {
+  const slowly = () => pauseInBackground(scene.clock, 100);
+  const store = storeWith({
+    create: (transaction) => slowly().then(() => scene.store.create(transaction)),
+    get: (id) => slowly().then(() => scene.store.get(id)),
+  });
+  const kind = saga('test', (step: Step) => step('pay', scene.note('pay')));
+  const coordinator = scene.open([kind], { store });
+  await scene.store.create({ id: 't2', name: 'other', input: '{}', dueInMs: 0 });
+  const calls = Promise.allSettled([coordinator.run(kind, 't1'), coordinator.result('t2')]);
+  await scene.settle(coordinator.close());
+  expect(await scene.settle(calls, 1000)).toMatchObject(
+    Array(2).fill({ reason: { code: 'closed', outcome: 'unknown' } }),
+  );
+  await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });
+});
+
+it('refuses a saga that it was not given, an unknown id, and a step that is none', async () => {
+  const kind = saga('test', (step: Step) => step('pay', {} as never));
+  await using coordinator = scene.open([kind]);
+  await expect(
+    coordinator.run(
+      saga('test', () => 1),
+      't1',
+    ),
+  ).rejects.toMatchObject({ code: 'invalid-option' });
+  await expect(coordinator.result('t1')).rejects.toMatchObject({ code: 'unknown-transaction' });
+  await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
+});
+
+it('gives a resumed function the details of an error, and twelve results of one name in their order', async () => {
+  const kind = saga('test', async (step: Step) => {
+    const refusal = new RequestError('sold-out', 'no', { details: { left: 0 } });
+    const details = await step('book', () => Promise.reject(refusal)).catch((error: RequestError) => error.details);
+    const results = [];
+    for (let i = 0; i < 12; i++) results.push(await step('count', () => scene.log.push('count')));
+    return [details, results];
+  });
+  void scene.openDying([kind], 14).start(kind, 't1');
+  await scene.clock.run(100);
+  await using next = scene.open([kind]);
+  expect(await scene.settle(next.result('t1'))).toEqual([{ left: 0 }, Array.from({ length: 12 }, (_, i) => i + 1)]);
+});
+
+it('finishes a pivot that may have happened, though the time ran out during a crash', async () => {
+  const kind = saga(
+    'test',
+    async (step: Step) => {
+      await step('hotel', scene.note('hotel'), { undo: scene.note('undo hotel') });
+      await step('pay', scene.note('pay'), { pivot: true });
+    },
+    { timeoutMs: 5000 },
+  );
+  void scene.open([kind], { store: dyingStore(scene.store, 2, true) }).start(kind, 't1');
+  await scene.clock.run(20_000);
+  await using next = scene.open([kind]);
+  await scene.settle(next.result('t1'));
+  expect(scene.log).toEqual(['hotel', 'pay', 'pay']);
+});
+
+it('does not call a transaction undone whose pivot may have happened', async () => {
+  const lost = new FinalError('no answer', { outcome: 'unknown' });
+  const kind = saga('test', (step: Step) => step('pay', () => Promise.reject(lost), { pivot: true }), {
+    attentionAfter: 1,
+  });
+  await using coordinator = scene.open([kind]);
+  await expect(scene.settle(coordinator.run(kind, 't1'))).rejects.toThrow(/needs attention.*it may have happened/);
+});
+
+it('leaves the rest of an undo to the next coordinator when it closes, which repeats none that was done', async () => {
+  const kind = saga('test', async (step: Step) => {
+    for (const name of ['a', 'b'])
+      await step(name, () => 1, { undo: () => pauseInBackground(scene.clock, 500).then(scene.note(`undo ${name}`)) });
+    throw new Error('no');
+  });
+  const first = scene.open([kind]);
+  await first.start(kind, 't1');
+  await scene.settle(pauseInBackground(scene.clock, 300));
+  await scene.settle(first.close());
+  expect([scene.log, await scene.store.get('t1')]).toMatchObject([['undo b'], { state: 'aborting' }]);
+  await using next = scene.open([kind]);
+  await expect(scene.settle(next.result('t1'))).rejects.toMatchObject({ code: 'transaction-aborted' });
+  expect(scene.log).toEqual(['undo b', 'undo a']);
+});
+
+it('asks three times whether a step was done before it pauses, and undoes it if it was', async () => {
+  const recall = vi.fn().mockRejectedValue(new Error('down'));
+  const branch = { run: never, recall, cancel: scene.note('cancel') };
+  const kind = saga('test', (step: Step) => step('pay', branch));
+  await scene.store.create({ id: 't1', name: 'test', input: '{}', state: 'aborting', dueInMs: 0 });
+  const update = vi.spyOn(scene.store, 'update');
+  await using coordinator = scene.open([kind]);
+  while (update.mock.calls.length === 0) await scene.clock.run(10);
+  expect([recall.mock.calls.length, scene.log]).toEqual([3, []]);
+  recall.mockResolvedValue([5]);
+  await expect(scene.settle(coordinator.result('t1'))).rejects.toMatchObject({ code: 'transaction-aborted' });
+  expect(scene.log).toEqual(['cancel']);
+});
+
+it('an operator settles as was decided, keeps the first reason to abort, and gives up on endless changes', async () => {
+  const { operator } = scene.open([]);
+  await scene.store.create({ id: 'yes', name: 'other', input: '{}', state: 'committing', dueInMs: 0 });
+  for (let i = 0; i < 2; i++) await operator.settle('yes');
+  expect(await operator.get('yes')).toMatchObject({ state: 'committed' });
+  await expect(operator.abort('yes')).rejects.toMatchObject({ code: 'decided' });
+  await scene.store.create({ id: 'no', name: 'other', input: '{}', dueInMs: 0 });
+  for (const reason of ['first', 'second']) await operator.abort('no', reason);
+  expect((await operator.get('no'))!.output).toContain('first');
+  vi.spyOn(scene.store, 'update').mockResolvedValue(false);
+  await expect(operator.settle('no')).rejects.toMatchObject({ code: 'conflict' });
+});

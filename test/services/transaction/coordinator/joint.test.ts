@@ -1,0 +1,177 @@
+import { beforeAll, beforeEach, expect, it } from 'vitest';
+import {
+  BranchFence,
+  inDatabase,
+  openCoordinator,
+  saga,
+  TransactionTable,
+  type AnySaga,
+  type Coordinator,
+  type Database,
+  type Query,
+  type Row,
+  type Step,
+} from '../../../../src/entries/transaction.js';
+import { budget } from '../../../budget.js';
+import { cutConnection } from '../cut.js';
+import { onEachDatabase, serversHere } from '../databases.js';
+import { intercept, type Interceptor } from '../intercept.js';
+
+/** Sagas whose store is in the database that their steps change. */
+onEachDatabase('sagas with their store beside them', (here) => {
+  let count = 0;
+  let id: string;
+  beforeAll(async () => {
+    await new BranchFence(here.database).createTable();
+    await new TransactionTable(here.database).createTables();
+    await here.database.connection((query) => query('CREATE TABLE moves (id varchar(40), amount integer)'));
+  });
+  beforeEach(() => {
+    id = `move ${++count}`;
+  });
+
+  const move = (amount: number) => (query: Query) => query(`INSERT INTO moves VALUES ('${id}', ${amount})`);
+  const moves = async (): Promise<number[]> => {
+    const rows = await here.database.connection((query) =>
+      query(`SELECT amount FROM moves WHERE id = '${id}' ORDER BY amount`),
+    );
+    return rows.map((row: Row) => Number(row['amount']));
+  };
+  const transferBy = (database: Database) => {
+    const fence = new BranchFence(database);
+    return saga('transfer', async (step: Step, result: string) => {
+      await step('debit', inDatabase(fence, { run: move(-1), cancel: move(1) }));
+      await step('credit', inDatabase(fence, { run: move(1), cancel: move(-1) }));
+      return result;
+    });
+  };
+  const open = (database: Database, transactions: readonly AnySaga[] = [transferBy(database)]): Coordinator =>
+    openCoordinator({ store: new TransactionTable(database), transactions, pollMs: 20, leaseMs: 400 });
+
+  /** A coordinator that does nothing by itself for as long as the test takes. */
+  const openQuiet = async (makeSaga: (database: Database) => AnySaga, interceptor: Interceptor) => {
+    let rest = (): void => {};
+    const isAtRest = new Promise<void>((resolve) => (rest = resolve));
+    const database = intercept(here.database, async (text, run) => {
+      const result = await interceptor(text, run);
+      if (text.includes('GROUP BY name')) rest(); // the last thing that it looks for when it is opened
+      return result;
+    });
+    const [store, kind] = [new TransactionTable(database), makeSaga(database)];
+    const coordinator = openCoordinator({ store, transactions: [kind], leaseMs: 3_600_000, pollMs: 3_600_000 });
+    await isAtRest;
+    return { coordinator, kind };
+  };
+
+  it('take two commits and ten statements for two steps', async () => {
+    const statements: string[] = [];
+    const { coordinator, kind } = await openQuiet(transferBy, (text, run) => (statements.push(text), run()));
+    await coordinator.run(kind, `${id} before`, 'done');
+    statements.length = 0;
+    await coordinator.run(kind, id, 'done');
+    expect([statements.filter((text) => text === 'COMMIT').length, statements.length]).toEqual([2, 10]);
+    await coordinator.close();
+  });
+
+  it('give their function what was committed, when a COMMIT fails after it went on', async () => {
+    let [runs, failures] = [0, 0];
+    const count = (database: Database) =>
+      saga('count', async (step: Step) => {
+        return (await step('count', inDatabase(new BranchFence(database), { run: () => ++runs }))) * 10;
+      });
+    const { coordinator, kind } = await openQuiet(count, async (text, run) => {
+      if (text !== 'COMMIT' || runs === 0 || failures++ > 0) return run();
+      throw Object.assign(new Error('could not serialize access'), { code: '40001' });
+    });
+    expect([await coordinator.run(kind, id, null), runs]).toEqual([30, 3]);
+    await coordinator.close();
+  });
+
+  it('abort when COMMIT finds that a key forbids the change', async () => {
+    if (here.dialect === 'mysql') return; // it has no keys that wait for COMMIT
+    await here.database.connection(async (query) => {
+      if (here.dialect === 'sqlite') await query('PRAGMA foreign_keys = ON');
+      await query('CREATE TABLE parents (id integer PRIMARY KEY)');
+      await query('CREATE TABLE children (parent integer REFERENCES parents (id) DEFERRABLE INITIALLY DEFERRED)');
+    });
+    const insert = inDatabase(new BranchFence(here.database), {
+      run: (query) => query('INSERT INTO children VALUES (1)'),
+    });
+    const kind = saga('insert', (step: Step) => step('insert', insert));
+    await using coordinator = open(here.database, [kind]);
+    await expect(coordinator.run(kind, id)).rejects.toMatchObject({ code: 'transaction-aborted' });
+  });
+
+  it('refuse another input with the same id, also when both calls come at once', async () => {
+    const kind = transferBy(here.database);
+    await using coordinator = open(here.database, [kind]);
+    const calls = ['a', 'b', 'a'].map((input) => coordinator.run(kind, id, input));
+    const reused = expect.objectContaining({ code: 'id-reused' }) as unknown;
+    const ends = (await Promise.allSettled(calls)).map((end) =>
+      end.status === 'fulfilled' ? end.value : (end.reason as unknown),
+    );
+    expect([ends, await moves()]).toEqual([
+      ['a', reused, 'a'],
+      [-1, 1],
+    ]);
+  });
+
+  it('reject at once when the store refuses them', async () => {
+    const kind = transferBy(here.database);
+    await using coordinator = open(here.database, [kind]);
+    await expect(coordinator.run(kind, `${id} `, 'a')).rejects.toMatchObject({ code: 'invalid-option', option: 'id' });
+    const store = new TransactionTable(here.database, { table: 'nowhere' });
+    await using other = openCoordinator({ store, transactions: [kind] });
+    await expect(other.run(kind, id, 'a')).rejects.toMatchObject({ code: 'missing-table' });
+    expect(await moves()).toEqual([]);
+  });
+
+  it('reject when the coordinator closes before they are stored, and go on later', async () => {
+    const kind = transferBy(here.database);
+    const first = open(here.database, [kind]);
+    const closed = expect(first.run(kind, id, 'a')).rejects.toMatchObject({ code: 'closed', outcome: 'unknown' });
+    await first.close();
+    await closed;
+    await using second = open(here.database, [kind]);
+    expect([await second.result(id), await moves()]).toEqual(['a', [-1, 1]]);
+  });
+  it('are done once, whichever statement a connection ends at', async () => {
+    for (let at = 0, isOver = false; !isOver; at += budget(3, 1)) {
+      for (const when of ['before', 'after'] as const) {
+        id = `move ${++count}`;
+        const cut = cutConnection(here.database, at, when);
+        const kind = transferBy(cut.database);
+        const first = open(cut.database, [kind]);
+        const end = await first.run(kind, id, 'done').catch((error: { readonly outcome: string }) => error.outcome);
+        await first.close();
+        const second = open(here.database);
+        const known = await second.result(id).catch((error: { readonly code: string }) => error.code);
+        await second.close();
+        const expected = end === 'failed' ? ['unknown-transaction', []] : ['done', [-1, 1]];
+        expect([at, when, end, known, await moves()]).toEqual([at, when, end, ...expected]);
+        isOver = cut.statements <= at;
+      }
+    }
+  });
+});
+
+onEachDatabase(
+  'a saga with its store beside it',
+  (here) => {
+    it('is seen by operators while its first step takes long', async () => {
+      const [fence, store] = [new BranchFence(here.database), new TransactionTable(here.database)];
+      await fence.createTable();
+      await store.createTables();
+      let end = (): void => {};
+      const isOver = new Promise<void>((resolve) => (end = resolve));
+      const kind = saga('slow', (step: Step) => step('slow', inDatabase(fence, { run: () => isOver.then(() => 5) })));
+      await using coordinator = openCoordinator({ store, transactions: [kind], leaseMs: 100 });
+      const call = coordinator.run(kind, 's1');
+      await expect.poll(() => coordinator.operator.list()).toMatchObject([{ id: 's1', state: 'open' }]);
+      end();
+      expect(await call).toBe(5);
+      expect(await store.get('s1')).toMatchObject({ state: 'committed', token: 1 });
+    });
+  },
+  serversHere,
+);

@@ -1,0 +1,111 @@
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import {
+  FinalError,
+  saga,
+  type Branch,
+  type Step,
+  type TransactionStore,
+} from '../../../../src/entries/transaction.js';
+import { preparedBranches } from '../../../../src/services/transaction/branch.js';
+import { MAX_TOGETHER } from '../../../../src/services/transaction/coordinator/finish.js';
+import { dyingStore, Scene } from './scene.js';
+import { beforeEach, expect, it } from 'vitest';
+
+let scene: Scene;
+beforeEach(() => {
+  scene = new Scene();
+});
+
+const timing = { leaseMs: 400, pollMs: 50 };
+
+/** A branch that notes its calls. A confirmation takes 10 ms. */
+const reserved = (): Branch<unknown> => ({
+  run: ({ branch }) => scene.note(`run ${branch}`)(),
+  confirm: ({ branch }) => (
+    scene.note(`confirm ${branch} at ${scene.clock.now()}`)(),
+    pauseInBackground(scene.clock, 10)
+  ),
+  cancel: ({ branch }) => scene.note(`cancel ${branch}`)(),
+});
+
+function prepared(): Branch<unknown> {
+  const branch = reserved();
+  preparedBranches.add(branch);
+  return branch;
+}
+
+/** The store of the scene, which notes each change when it is made, 10 ms after the call. */
+function slowStore(): TransactionStore {
+  const update: TransactionStore['update'] = async (id, token, change) => {
+    await pauseInBackground(scene.clock, 10);
+    const { state = [], steps = [] } = change;
+    scene.log.push(['store', state, steps.map(({ name }) => name)].flat().join(' '));
+    return scene.store.update(id, token, change);
+  };
+  return { ...dyingStore(scene.store, Infinity), update };
+}
+
+async function run(steps: (step: Step) => Promise<unknown>, store = scene.store): Promise<void> {
+  const kind = saga('test', steps);
+  const coordinator = scene.open([kind], { store });
+  await scene.settle(coordinator.run(kind, 't1')).finally(() => scene.settle(coordinator.close()));
+}
+
+const inTurn = (branches: readonly Branch<unknown>[]) => async (step: Step) => {
+  for (const [i, branch] of branches.entries()) await step(`${i}`, branch);
+};
+
+/** When each branch was confirmed, from the first one. */
+function confirmations(): number[] {
+  const times = scene.log.filter((line) => line.startsWith('confirm')).map((line) => Number(line.split(' at ')[1]));
+  return times.map((time) => time - times[0]!);
+}
+
+it('stores the result of a prepared branch before the next step, and that of the last one with the decision', async () => {
+  await run(inTurn([prepared(), prepared()]), slowStore());
+  expect(scene.log.slice(0, 4)).toEqual(['run 0', 'store 0', 'run 1', 'store committing 1']);
+});
+
+it('stores the result of a prepared branch at once while another step is under way', async () => {
+  const slow = () => pauseInBackground(scene.clock, 100).then(scene.note('slow ends'));
+  await run((step) => Promise.all([step('fast', prepared()), step('slow', slow)]), slowStore());
+  expect(scene.log.slice(0, 3)).toEqual(['run fast', 'store fast', 'slow ends']);
+});
+
+it('stores the result of a prepared branch after the pivot before it is confirmed', async () => {
+  await run(async (step) => {
+    await step('pay', () => null, { pivot: true });
+    await step('last', prepared());
+  }, slowStore());
+  expect(scene.log.slice(0, 3)).toEqual(['store committing pay', 'run last', 'store last']);
+});
+
+it.each([
+  ['result', prepared],
+  ['error', () => ({ run: () => Promise.reject(new FinalError('no')) })],
+])('begins none of several steps before the %s that the function got is stored', async (_, first) => {
+  await run(async (step) => {
+    await step('first', first()).catch(() => {});
+    await Promise.all([step('a', scene.note('a')), step('b', scene.note('b'))]);
+  }, slowStore());
+  expect(scene.log.indexOf('store first')).toBeLessThan(Math.min(scene.log.indexOf('a'), scene.log.indexOf('b')));
+});
+
+it('confirms prepared branches together, and others in their place', async () => {
+  await run(inTurn([prepared(), prepared(), reserved(), reserved(), prepared()]));
+  expect(confirmations()).toEqual([0, 0, 10, 20, 30]);
+});
+
+it('confirms only so many at the same time', async () => {
+  await run(inTurn(Array.from({ length: MAX_TOGETHER + 1 }, prepared)));
+  expect(confirmations()).toEqual([...Array<number>(MAX_TOGETHER).fill(0), 10]);
+});
+
+it('ends with the result that was decided, when its end was lost', async () => {
+  let runs = 0;
+  const kind = saga('test', async (step: Step) => (await step('only', prepared()), ++runs));
+  const first = scene.open([kind], { ...timing, store: dyingStore(scene.store, 2, true) });
+  await scene.settle(first.start(kind, 't1'));
+  const second = scene.open([kind], timing);
+  expect([await scene.settle(second.result('t1')), runs]).toEqual([1, 2]);
+});

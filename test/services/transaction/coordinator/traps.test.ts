@@ -1,0 +1,162 @@
+import { beforeEach, expect, it, vi } from 'vitest';
+import { RequestError } from '../../../../src/entries/host.js';
+import { FinalError, saga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
+import { Scene } from './scene.js';
+
+/** What went wrong in other projects, and cases that dtm tests, by their names there. */
+let scene: Scene;
+beforeEach(() => {
+  scene = new Scene();
+});
+
+const fail = (error: Error) => () => Promise.reject(error);
+
+/** Runs a transaction in a process that lives on, and resolves with how it ended. */
+async function endOf(run: (step: Step) => unknown, options?: SagaOptions): Promise<string> {
+  const kind = saga('test', run, options);
+  const coordinator = scene.open([kind]);
+  const end = await scene.settle(coordinator.run(kind, 't1', null)).then(
+    () => 'committed',
+    (error: { readonly code: string }) => error.code,
+  );
+  await scene.settle(coordinator.close());
+  return end;
+}
+
+const seat = (confirm: () => unknown = scene.note('confirm')) => ({
+  run: scene.note('reserve'),
+  confirm,
+  cancel: scene.note('cancel'),
+});
+
+it('a confirmation that fails is repeated, and cancels nothing', async () => {
+  const errors = [new FinalError('the seat is gone')];
+  const confirm = () => (errors.length > 0 ? fail(errors.shift()!)() : scene.note('confirm')());
+  const kind = saga('test', (step: Step) => step('seat', seat(confirm)));
+  const coordinator = scene.open([kind]);
+  await expect(scene.settle(coordinator.run(kind, 't1', null))).rejects.toMatchObject({
+    code: 'needs-attention',
+    message: expect.stringContaining('confirming seat fails: the seat is gone') as string,
+  });
+  await expect(coordinator.operator.abort('t1', 'a customer asks')).rejects.toThrow();
+  await scene.settle(coordinator.result('t1'));
+  expect(scene.log).toEqual(['reserve', 'confirm']);
+  await scene.settle(coordinator.close());
+});
+
+it.each(['committing', 'committed'])('goes on when the store fails as "%s" is written', async (state) => {
+  let failures = 3;
+  const update = scene.store.update.bind(scene.store);
+  vi.spyOn(scene.store, 'update').mockImplementation((id, token, change) =>
+    change.state === state && failures-- > 0 ? fail(new Error('down'))() : update(id, token, change),
+  );
+  const kind = saga('test', (step: Step) => step('seat', seat()));
+  const coordinator = scene.open([kind]);
+  await scene.settle(coordinator.run(kind, 't1', null));
+  expect([failures < 0, scene.log[0], scene.log.includes('cancel')]).toEqual([true, 'reserve', false]);
+  expect(scene.log).toContain('confirm');
+  await scene.settle(coordinator.close());
+});
+
+it('a run that is asked for again after a crash in its rollback goes on with the rollback', async () => {
+  let isRefused = true;
+  const kind = saga('test', async (step: Step) => {
+    for (const name of ['first', 'second']) await step(name, scene.note(name), { undo: scene.note(`undo ${name}`) });
+    await step('third', () => (isRefused ? fail(new FinalError('no'))() : scene.note('third')()));
+  });
+  const dying = scene.openDying([kind], 4); // the beginning, two results, and the decision to abort
+  void dying.run(kind, 't1', null).catch(() => {});
+  await scene.clock.run(1000);
+  expect(await scene.store.get('t1')).toMatchObject({ state: 'aborting' });
+  isRefused = false;
+  const next = scene.open([kind]);
+  await expect(scene.settle(next.run(kind, 't1', null))).rejects.toMatchObject({ code: 'transaction-aborted' });
+  expect(scene.log.slice(-2)).toEqual(['undo second', 'undo first']);
+  expect(scene.log).not.toContain('third');
+  await scene.settle(next.close());
+});
+
+it('an undo is not told to give up, though its transaction was', async () => {
+  const run = async (step: Step): Promise<void> => {
+    await step('first', scene.note('first'), {
+      undo: (_, { signal }) => scene.note(`undo, ${signal.aborted ? 'told' : 'not told'} to give up`)(),
+    });
+    await step('second', ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject)));
+  };
+  expect(await endOf(run, { timeoutMs: 1000 })).toBe('transaction-aborted');
+  expect(scene.log).toEqual(['first', 'undo, not told to give up']);
+});
+
+it('parallel steps of one name get their own results and errors after a crash, whichever ended first', async () => {
+  const kind = saga('test', async (step: Step) => {
+    const book = (ms: number) => async () => {
+      await new Promise<void>((resolve) => scene.clock.after(ms, resolve));
+      if (ms === 20) throw new RequestError('sold-out', 'no seat is left', { outcome: 'failed' });
+      return scene.note(`seat after ${ms}`)();
+    };
+    const seats = await Promise.allSettled([30, 20, 10].map((ms) => step('book', book(ms))));
+    const found = seats.map((end) => (end.status === 'fulfilled' ? end.value : (end.reason as RequestError).code));
+    return step('print', () => found);
+  });
+  const dying = scene.openDying([kind], 4);
+  void dying.run(kind, 't1', null).catch(() => {});
+  await scene.clock.run(1000);
+  const next = scene.open([kind]);
+  expect(await scene.settle(next.result('t1'))).toEqual(['seat after 30', 'sold-out', 'seat after 10']);
+  await scene.settle(next.close());
+});
+
+it('old transactions are deleted as fast as new ones end, and no more than a thousand at once', async () => {
+  const { store } = scene;
+  const clean = vi.spyOn(store, 'clean');
+  for (let i = 0; i < 5000; i++) {
+    await store.create({ id: `t${i}`, name: 'test', input: '{}', dueInMs: 0 });
+    await store.update(`t${i}`, 1, { state: 'committed', output: '{}' });
+  }
+  const coordinator = scene.open([], { keepMs: 0 });
+  await scene.clock.run(60_000);
+  const deleted = clean.mock.settledResults.map(({ value }) => value as number);
+  expect([deleted.reduce((sum, count) => sum + count, 0), Math.max(...deleted)]).toEqual([5000, 1000]);
+  await scene.settle(coordinator.close());
+});
+
+it('SagaOptionsTimeout: undoes a step that is still going on, and not the next one', async () => {
+  const run = async (step: Step): Promise<void> => {
+    for (const name of ['first', 'second'])
+      await step(name, fail(new Error('ongoing')), { undo: scene.note(`undo ${name}`) });
+  };
+  expect(await endOf(run, { timeoutMs: 3000 })).toBe('transaction-aborted');
+  expect(scene.log).toEqual(['undo first']);
+});
+
+it('SagaConRollbackOrder2: undoes parallel steps in reverse order when the second one fails', async () => {
+  const refused = fail(new FinalError('no', { outcome: 'unknown' }));
+  const run = (step: Step): unknown =>
+    Promise.all([
+      step('first', scene.note('first'), { undo: scene.note('undo first') }),
+      step('second', refused, { undo: scene.note('undo second') }),
+    ]);
+  expect(await endOf(run)).toBe('transaction-aborted');
+  expect(scene.log).toEqual(['first', 'undo second', 'undo first']);
+});
+
+it('XaTimeout: a transaction whose time is up before its first branch aborts, and has none', async () => {
+  await scene.store.create({ id: 't1', name: 'test', input: '{}', dueInMs: 0 });
+  await scene.clock.run(35_000);
+  const branch = { ...seat(), recall: () => Promise.resolve(null) }; // it finds no trace, as one in a database
+  const kind = saga('test', (step: Step) => step('first', branch), { timeoutMs: 35_000 });
+  const coordinator = scene.open([kind]);
+  await expect(scene.settle(coordinator.result('t1'))).rejects.toMatchObject({ cause: { code: 'time-limit' } });
+  expect([scene.log, (await scene.store.get('t1'))!.steps]).toEqual([[], []]);
+  await scene.settle(coordinator.close());
+});
+
+it('WorkflowResumeSkip: a step runs once though the next one goes on for long', async () => {
+  let left = 5;
+  const run = async (step: Step): Promise<void> => {
+    await step('first', scene.note('first'));
+    await step('second', () => (left-- > 0 ? fail(new Error('ongoing'))() : scene.note('second')()));
+  };
+  expect(await endOf(run)).toBe('committed');
+  expect(scene.log).toEqual(['first', 'second']);
+});

@@ -1,0 +1,135 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import Sqlite from 'libsql';
+import { createPool } from 'mysql2/promise';
+import pg from 'pg';
+import { afterAll, beforeAll, describe } from 'vitest';
+import {
+  mysqlDatabase,
+  postgresDatabase,
+  sqliteDatabase,
+  type Database,
+  type SqlDialect,
+} from '../../../src/entries/transaction.js';
+import { isInstalled } from '../../engines/installed.js';
+import { startMariadb } from '../../engines/mariadb.js';
+import { startPostgres } from '../../engines/postgres.js';
+import type { EngineServer } from '../../engines/server.js';
+
+const drivers = { mysqlDatabase, postgresDatabase, sqliteDatabase };
+
+/** A database server, or a file of SQLite, for the tests of a file. */
+export interface DatabaseHost {
+  readonly dialect: SqlDialect;
+  /**
+   * Opens connections of their own to it, as another process would have.
+   *
+   * @param by - the functions of the package as it is built, for programs that use that
+   */
+  open(by?: typeof drivers): Database;
+  /** Where it is, as command lines name it. */
+  readonly address: string;
+  /** The server; `null` for SQLite. */
+  readonly server: (EngineServer & { readonly port: number }) | null;
+  /** Closes all that was opened, and ends the server. */
+  stop(): Promise<void>;
+}
+
+/** What the tests of {@link onEachDatabase} get: filled in before the first of them. */
+export type DatabasesHere = DatabaseHost & { readonly database: Database };
+
+function sqliteHost(isDurable: boolean): DatabaseHost {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-sqlite-'));
+  const handles: { close(): void }[] = [];
+  return {
+    dialect: 'sqlite',
+    address: `sqlite:${join(folder, 'test.db')}`,
+    server: null,
+    open(by = drivers) {
+      const handle = new Sqlite(join(folder, 'test.db'));
+      handle.exec('PRAGMA journal_mode = WAL');
+      if (isDurable) handle.exec('PRAGMA synchronous = FULL');
+      handles.push(handle);
+      return by.sqliteDatabase(handle);
+    },
+    async stop() {
+      for (const handle of handles) handle.close();
+      rmSync(folder, { recursive: true });
+    },
+  };
+}
+
+async function postgresHost(isDurable: boolean): Promise<DatabaseHost> {
+  const server = await startPostgres(isDurable);
+  const pools: pg.Pool[] = [];
+  return {
+    dialect: 'postgres',
+    address: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
+    server,
+    open(by = drivers) {
+      const pool = new pg.Pool({ host: '127.0.0.1', port: server.port, user: 'postgres', max: 8 });
+      pool.on('error', () => {}); // connections end with the server
+      pools.push(pool);
+      return by.postgresDatabase(pool);
+    },
+    async stop() {
+      await Promise.all(pools.map((pool) => pool.end()));
+      await server.stop();
+    },
+  };
+}
+
+async function mysqlHost(isDurable: boolean): Promise<DatabaseHost> {
+  const server = await startMariadb(isDurable);
+  const pools: ReturnType<typeof createPool>[] = [];
+  return {
+    dialect: 'mysql',
+    address: `mysql://root@127.0.0.1:${server.port}/test`,
+    server,
+    open(by = drivers) {
+      const options = { host: '127.0.0.1', port: server.port, user: 'root', database: 'test', connectionLimit: 8 };
+      const pool = createPool(options);
+      pools.push(pool);
+      return by.mysqlDatabase(pool);
+    },
+    async stop() {
+      await Promise.all(pools.map((pool) => pool.end()));
+      await server.stop();
+    },
+  };
+}
+
+const hosts: Readonly<Record<SqlDialect, (isDurable: boolean) => DatabaseHost | Promise<DatabaseHost>>> = {
+  sqlite: sqliteHost,
+  postgres: postgresHost,
+  mysql: mysqlHost,
+};
+
+/** The databases that tests can have on this machine: SQLite always, servers where they are installed. */
+export const dialectsHere: readonly SqlDialect[] = [
+  'sqlite',
+  ...(isInstalled('postgres') ? (['postgres'] as const) : []),
+  ...(isInstalled('mariadb') ? (['mysql'] as const) : []),
+];
+
+/** Starts a database for a test or a program. Commits of a server wait for the disk only with `isDurable`. */
+export async function startDatabase(dialect: SqlDialect, { isDurable = false } = {}): Promise<DatabaseHost> {
+  return hosts[dialect](isDurable);
+}
+
+/** Those of them that are servers. */
+export const serversHere = dialectsHere.filter((dialect) => dialect !== 'sqlite');
+
+/** Runs the same tests on each database that this machine has; one server for the tests of the file. */
+export function onEachDatabase(title: string, tests: (here: DatabasesHere) => void, dialects = dialectsHere): void {
+  describe.each(dialects)(`${title} on %s`, (dialect) => {
+    const here = {} as DatabasesHere;
+    beforeAll(async () => {
+      const host = await startDatabase(dialect);
+      Object.assign(here, host, { database: host.open() });
+    });
+    afterAll(() => here.stop());
+    tests(here);
+  });
+}

@@ -1,0 +1,140 @@
+import { beforeAll, expect, it } from 'vitest';
+import { BranchFence, type FencedOperation, type Query } from '../../../src/entries/transaction.js';
+import { onEachDatabase } from './databases.js';
+import { cut, intercept } from './intercept.js';
+
+onEachDatabase('a fence', (here) => {
+  let fence: BranchFence;
+  let transactions = 0;
+  const tried = (): FencedOperation => ({ transaction: `t${++transactions}`, branch: 'debit', operation: 'try' });
+  const cancelOf = (operation: FencedOperation): FencedOperation => ({
+    ...operation,
+    operation: 'cancel',
+    undoes: 'try',
+  });
+
+  beforeAll(async () => {
+    fence = new BranchFence(here.database);
+    await fence.createTable();
+    await here.database.connection((query) => query('CREATE TABLE notes (note varchar(40))'));
+  });
+  const write = (note: string) => async (query: Query) => {
+    await query(`INSERT INTO notes VALUES ('${note}')`);
+    return { note };
+  };
+  const count = async (note: string): Promise<number> =>
+    (await here.database.connection((query) => query(`SELECT note FROM notes WHERE note = '${note}'`))).length;
+
+  it('does an operation once, and repeats its result', async () => {
+    const operation = tried();
+    expect(await fence.run(operation, write('once'))).toEqual({ verdict: 'first', result: { note: 'once' } });
+    expect(await fence.run(operation, write('once'))).toEqual({ verdict: 'repeated', result: { note: 'once' } });
+    expect(await count('once')).toBe(1);
+  });
+
+  it('does an operation once when many call it at the same time', async () => {
+    const operation = tried();
+    const others = new BranchFence(here.open());
+    const calls = Array.from({ length: 12 }, (_, i) => (i % 2 === 0 ? fence : others).run(operation, write('many')));
+    const verdicts = (await Promise.all(calls)).map(({ verdict }) => verdict);
+    expect(verdicts.filter((verdict) => verdict === 'first')).toHaveLength(1);
+    expect(await count('many')).toBe(1);
+  });
+
+  it('forgets an operation whose work failed', async () => {
+    const operation = tried();
+    const failure = new Error('no money');
+    const failing = fence.run(operation, async (query) => {
+      await write('failed')(query);
+      throw failure;
+    });
+    await expect(failing).rejects.toBe(failure);
+    expect(await count('failed')).toBe(0);
+    expect((await fence.run(operation, write('failed'))).verdict).toBe('first');
+  });
+
+  it('undoes what was done', async () => {
+    const operation = tried();
+    await fence.run(operation, write('undone'));
+    expect((await fence.run(cancelOf(operation), write('undo'))).verdict).toBe('first');
+    expect((await fence.run(cancelOf(operation), write('undo'))).verdict).toBe('repeated');
+    expect(await count('undo')).toBe(1);
+  });
+
+  it('undoes nothing when nothing was done, without an error, and keeps it from being done later', async () => {
+    const operation = tried();
+    expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('empty');
+    expect((await fence.run(cancelOf(operation), write('empty'))).verdict).toBe('repeated');
+    expect(await fence.run(operation, write('late'))).toEqual({ verdict: 'late', result: undefined });
+    expect([await count('empty'), await count('late')]).toEqual([0, 0]);
+  });
+
+  it('TccBarrierDisorder: two cancels that come before their try change nothing, and none of the three fails', async () => {
+    const operation = tried();
+    const cancel = () => fence.run(cancelOf(operation), write('disorder'));
+    await Promise.all([cancel(), cancel()]);
+    expect((await fence.run(operation, write('disorder'))).verdict).toBe('late');
+    expect(await count('disorder')).toBe(0);
+  });
+
+  it('says after a lost answer whether an operation was done, and keeps it from being done later', async () => {
+    const [done, missing] = [tried(), tried()];
+    await fence.run(done, write('done'));
+    expect([await fence.settle(done), await fence.settle(missing)]).toEqual([true, false]);
+    expect((await fence.run(missing, write('missing'))).verdict).toBe('late');
+    expect((await fence.run(cancelOf(missing), write('missing'))).verdict).toBe('empty');
+    expect(await fence.settle(missing)).toBe(false);
+  });
+
+  it('ends its transaction, whatever it finds', async () => {
+    const texts: string[] = [];
+    const watched = new BranchFence(intercept(here.database, (text, run) => (texts.push(text), run())));
+    const [operation, missing] = [tried(), tried()];
+    for (const next of [operation, operation, cancelOf(missing), missing]) {
+      const { verdict } = await watched.run(next, () => null);
+      expect([verdict, texts.at(-1)]).toEqual([verdict, 'COMMIT']);
+    }
+  });
+
+  it('does not call an operation failed that may have been done', async () => {
+    const operation = tried();
+    let isAway = false;
+    const database = intercept(here.database, async (text, run) => {
+      const rows = isAway ? [] : await run();
+      isAway ||= text === 'COMMIT';
+      if (isAway) throw cut();
+      return rows;
+    });
+    const failing = new BranchFence(database).run(operation, write('unknown'));
+    await expect(failing).rejects.toMatchObject({ code: 'commit-unknown', outcome: 'unknown' });
+    expect(await count('unknown')).toBe(1);
+  });
+
+  it('tells names apart that differ only in case or accents', async () => {
+    const operation = tried();
+    for (const branch of ['Debit', 'DEBIT', 'débit', 'debit', 'x'.repeat(128)]) {
+      expect((await fence.run({ ...operation, branch }, () => branch)).verdict).toBe('first');
+    }
+  });
+
+  it.each(['', 'debit ', 'x'.repeat(129), 7 as never])('refuses the name %j', async (branch) => {
+    await expect(fence.run({ ...tried(), branch }, () => null)).rejects.toMatchObject({ code: 'invalid-option' });
+  });
+
+  it('deletes old rows, also those of what was never done, a limited number at once', async () => {
+    const aside = new BranchFence(here.database, { table: 'old_fence' });
+    await aside.createTable();
+    for (let i = 0; i < 3; i++) await aside.run(tried(), () => null);
+    await aside.run(cancelOf(tried()), () => null); // two rows
+    expect(await aside.clean(3_600_000)).toBe(0);
+    expect([await aside.clean(0, 3), await aside.clean(0, 3), await aside.clean(0, 3)]).toEqual([3, 2, 0]);
+  });
+
+  it('says how to create a table that is missing', async () => {
+    const without = new BranchFence(here.database, { table: 'nowhere' });
+    await expect(without.run(tried(), () => null)).rejects.toMatchObject({
+      code: 'missing-table',
+      message: expect.stringMatching(/nowhere.*createTable\(\)/s) as string,
+    });
+  });
+});

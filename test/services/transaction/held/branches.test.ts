@@ -1,0 +1,101 @@
+import Sqlite from 'libsql';
+import { beforeEach, expect, it } from 'vitest';
+import {
+  HeldBranches,
+  sqliteDatabase,
+  type HeldOptions,
+  type TransactionState,
+} from '../../../../src/entries/transaction.js';
+import { cut } from '../intercept.js';
+import { MockServer } from '../mock-server.js';
+import { Moment } from '../moment.js';
+
+const of = (transaction: string) => ({ transaction, branch: 'credit', signal: new AbortController().signal });
+const knowing = (state: TransactionState) => ({ get: () => Promise.resolve({ state }) });
+
+let server: MockServer;
+let errors: unknown[];
+beforeEach(() => {
+  [server, errors] = [new MockServer('postgres'), []];
+});
+
+const open = (options: Partial<HeldOptions> = {}) =>
+  new HeldBranches(server.database, { store: knowing('open'), onError: (error) => errors.push(error), ...options });
+
+it.each([
+  ['confirm', ['a'], 'cancel', 'branch-committed'],
+  ['cancel', [], 'confirm', 'branch-lost'],
+] as const)(
+  'a held branch ends once by %s, and refuses more work and the other end',
+  async (end, notes, other, code) => {
+    const branch = open().branch(server.note('a'));
+    expect([await branch.run(of('a')), await branch.run(of('a')), server.notes]).toEqual(['a', 'a', []]);
+    for (let i = 0; i < 2; i++) await branch[end](of('a'));
+    await expect(branch.run(of('a'))).rejects.toMatchObject({ code: 'branch-ended' });
+    await expect(branch[other](of('a'))).rejects.toMatchObject({ code });
+    await server.clock.run(100_000);
+    expect([server.notes, errors]).toEqual([notes, []]);
+  },
+);
+
+it('a held branch that is cancelled during its work leaves nothing', async () => {
+  const done = new Moment();
+  const branch = open().branch((query) => done.comes.then(() => server.note('a')(query)));
+  const running = expect(branch.run(of('a'))).rejects.toMatchObject({ code: 'branch-ended' });
+  server.clock.after(100, () => done.come());
+  await server.settle(Promise.all([branch.cancel(of('a')), running]));
+  expect(server.notes).toEqual([]);
+});
+
+it.each([
+  ['committing', ['a']],
+  ['aborting', []],
+] as const)('a held branch that is not told asks the store, and follows "%s"', async (state, notes) => {
+  const held = open({ store: knowing(state) });
+  await held.branch(server.note('a')).run(of('a'));
+  await server.clock.run(7999);
+  expect(held.size).toBe(1);
+  await server.clock.run(2);
+  expect([held.size, server.notes, errors]).toEqual([0, notes, []]);
+});
+
+it.each([
+  ['does not answer', { get: () => new Promise<null>(() => {}) }, 16_000, /store of decisions had no answer/],
+  ['cannot be reached', { get: () => Promise.reject(new Error('down')) }, 8000, /down/],
+  ['has no decision', knowing('open'), 64_000, /coordinator had no answer within 60000/],
+])('a held branch rolls back and says why when the store %s', async (_, store, ms, reason) => {
+  const held = open({ store });
+  await held.branch(server.note('a')).run(of('a'));
+  await server.clock.run(ms - 1);
+  expect(held.size).toBe(1);
+  await server.clock.run(2);
+  expect([held.size, server.notes, errors.map(String)]).toEqual([0, [], [expect.stringMatching(reason)]]);
+});
+
+it.each([
+  ['branch-lost', Object.assign(new Error('could not serialize access'), { code: '40001' })],
+  ['commit-unknown', cut()],
+])('a held branch whose COMMIT fails reports %s, and does not work again', async (code, error) => {
+  let runs = 0;
+  await open({ store: knowing('committing') })
+    .branch(() => runs++)
+    .run(of('a'));
+  server.before = (text) => {
+    if (text === 'COMMIT') throw error;
+  };
+  await server.clock.run(20_000);
+  expect([errors, runs]).toMatchObject([[{ code }], 1]);
+});
+
+it('no more than maxOpen branches are held', async () => {
+  const branch = open({ maxOpen: 1 }).branch(() => null);
+  await branch.run(of('a'));
+  await expect(branch.run(of('b'))).rejects.toMatchObject({ code: 'overloaded' });
+  await branch.cancel(of('a'));
+  await branch.run(of('b'));
+});
+
+it('held branches refuse SQLite, which has one writer', () => {
+  const database = sqliteDatabase(new Sqlite(':memory:'));
+  expect(() => new HeldBranches(database, { store: knowing('open') })).toThrow(/use AtBranches/);
+});

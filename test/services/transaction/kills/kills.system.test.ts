@@ -1,0 +1,75 @@
+import { fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { beforeAll, expect, it } from 'vitest';
+import { AtBranches, TransactionTable, XaBranches } from '../../../../src/entries/transaction.js';
+import { budget } from '../../../budget.js';
+import { bundledForTests } from '../../../process/bundle.js';
+import { onEachDatabase } from '../databases.js';
+import type { Orders, Transfer } from './teller.js';
+
+/** The last write at which a process is killed: by then each does what several before it have left. */
+const LAST_WRITE = 45;
+
+/** One in so many writes has a kill. */
+const STEP = budget(9, 3);
+
+const BALANCE = 20;
+
+const program = bundledForTests(['test/services/transaction/kills/teller.ts']);
+
+/** Runs a process until it is done, and resolves with what it says; `null` if it was killed. */
+function live(address: string, orders: Orders): Promise<readonly boolean[] | null> {
+  const child = fork(program('teller'), [address, JSON.stringify(orders)], {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  });
+  return new Promise((resolve, reject) => {
+    child.once('message', (ends: readonly boolean[]) => {
+      resolve(ends);
+      child.kill('SIGKILL');
+    });
+    child.once('exit', (code, signal) => {
+      if (signal === 'SIGKILL') resolve(null);
+      else reject(new Error(`the process ended with ${code}`));
+    });
+  });
+}
+
+onEachDatabase('money is counted after a kill at each write', (here) => {
+  beforeAll(async () => {
+    const { database } = here;
+    await new TransactionTable(database).createTables();
+    await database.connection((query) =>
+      query('CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL CHECK (balance >= 0))'),
+    );
+    await new AtBranches(database).install('accounts');
+  });
+
+  it.each(['saga', 'AT', 'XA'] as const)('by %s', { timeout: 3_600_000 }, async (kind) => {
+    if (kind === 'XA' && here.dialect === 'sqlite') return;
+    const accounts = [0, 1, 2];
+    await here.database.transaction(async (query) => {
+      await query('DELETE FROM accounts');
+      for (const id of accounts) await query(`INSERT INTO accounts VALUES (${id}, ${BALANCE})`);
+    });
+    const coordinator = randomUUID();
+    const orders = { kind, coordinator };
+    const transfers: Transfer[] = [];
+    for (let diesAt = 1; diesAt <= LAST_WRITE; diesAt += STEP) {
+      const count = transfers.length;
+      transfers.push({ id: `${kind} ${count}`, from: count % 3, to: (count + 1) % 3, amount: 1 + ((count * 7) % 15) });
+      const life = live(here.address, { ...orders, transfers: transfers.slice(-2), diesAt });
+      if (count % 4 === 3) await here.server?.restart(); // it loses its database, too
+      await life;
+    }
+    const ends = (await live(here.address, { ...orders, transfers, diesAt: null }))!;
+    const done = transfers.filter((_, at) => ends[at]);
+    const expected = accounts.map((id) =>
+      done.reduce((sum, { from, to, amount }) => sum + (to === id ? amount : 0) - (from === id ? amount : 0), BALANCE),
+    );
+    const rows = await here.database.connection((query) => query('SELECT balance FROM accounts ORDER BY id'));
+    expect(rows.map(({ balance }) => Number(balance))).toEqual(expected);
+    const last = { id: `${kind} last`, from: 0, to: 1, amount: 0 }; // those before may all have been aborted, since each lost its process
+    expect(await live(here.address, { ...orders, transfers: [last], diesAt: null })).toEqual([true]);
+    if (kind === 'XA') expect(await new XaBranches(here.database, { coordinator }).prepared()).toEqual([]);
+  });
+});

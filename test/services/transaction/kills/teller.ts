@@ -1,0 +1,96 @@
+/*
+ * A process that moves money between accounts of a database, and kills itself in the middle: `teller.ts ADDRESS ORDERS`. It tells its parent how the
+ * transfers ended, and ends with it.
+ */
+import Sqlite from 'libsql';
+import { createPool } from 'mysql2/promise';
+import postgres from 'postgres';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { isQuorateError, systemClock } from '../../../../src/entries/core.js';
+import {
+  AtBranches,
+  BranchFence,
+  inDatabase,
+  mysqlDatabase,
+  openCoordinator,
+  postgresDatabase,
+  saga,
+  sqliteDatabase,
+  TransactionTable,
+  XaBranches,
+  type Branch,
+  type Database,
+  type Query,
+  type Step,
+} from '../../../../src/entries/transaction.js';
+import { intercept } from '../intercept.js';
+
+export interface Transfer {
+  readonly id: string;
+  readonly from: number;
+  readonly to: number;
+  readonly amount: number;
+}
+
+/** What a process is started for. */
+export interface Orders {
+  readonly kind: 'saga' | 'AT' | 'XA';
+  /** The UUID of the coordinator. */
+  readonly coordinator: string;
+  readonly transfers: readonly Transfer[];
+  /** The number of the write at which it is killed, from 1; `null` to let it live. Every other kill comes when the write is sent. */
+  readonly diesAt: number | null;
+}
+
+function open(address: string): Database {
+  if (address.startsWith('sqlite:')) return sqliteDatabase(new Sqlite(address.slice('sqlite:'.length)));
+  if (address.startsWith('mysql:')) return mysqlDatabase(createPool({ uri: address, connectionLimit: 8 }));
+  return postgresDatabase(postgres(address, { max: 8, onnotice() {} }));
+}
+
+const WRITE = /^\s*(INSERT|UPDATE|DELETE|WITH|COMMIT|PREPARE|ROLLBACK PREPARED|XA (PREPARE|COMMIT|ROLLBACK))/i;
+
+process.once('disconnect', () => process.exit());
+const [address, text] = process.argv.slice(2) as [string, string];
+const { kind, coordinator: id, transfers, diesAt } = JSON.parse(text) as Orders;
+let writes = 0;
+const database = intercept(open(address), async (statement, run) => {
+  if (diesAt === null || !WRITE.test(statement) || ++writes < diesAt) return run();
+  if (diesAt % 2 === 0) run().catch(() => {});
+  setImmediate(() => process.kill(process.pid, 'SIGKILL'));
+  return new Promise(() => {});
+});
+
+const add = (account: number, amount: number) => (query: Query) =>
+  query(`UPDATE accounts SET balance = balance + ${amount} WHERE id = ${account}`);
+const [fence, at] = [new BranchFence(database), new AtBranches(database)];
+const change = (account: number, amount: number): Branch<unknown> => {
+  const run = add(account, amount);
+  if (kind === 'saga') return inDatabase(fence, { run, cancel: add(account, -amount) });
+  return (kind === 'AT' ? at : new XaBranches(database, { coordinator: id })).branch(run);
+};
+const transfer = saga('transfer', async (step: Step, { from, to, amount }: Transfer) => {
+  await step('debit', change(from, -amount));
+  await step('credit', change(to, amount));
+});
+const coordinator = openCoordinator({
+  store: new TransactionTable(database),
+  transactions: [transfer],
+  leaseMs: 500,
+  onProblem: () => {},
+});
+
+/** Asks until it is known whether money has moved. */
+async function isDone(order: Transfer): Promise<boolean> {
+  for (;;) {
+    try {
+      await coordinator.run(transfer, order.id, order);
+      return true;
+    } catch (error) {
+      if (isQuorateError(error, 'transaction-aborted')) return false;
+      await pauseInBackground(systemClock, 50); // the database is away
+    }
+  }
+}
+
+process.send!(await Promise.all(transfers.map(isDone)));

@@ -1,0 +1,119 @@
+import {
+  AtBranches,
+  BranchFence,
+  HeldBranches,
+  inDatabase,
+  XaBranches,
+  type Branch,
+  type Database,
+  type DecisionStore,
+  type Query,
+} from '../../../../src/entries/transaction.js';
+import type { ListOperation } from './checker.js';
+
+/** What is done with a list: a value is appended, or the list is read. */
+export type ListStep = readonly [list: string, what: number | 'read' | 'locked read'];
+
+/** Makes the branch that does this in its database, one step after the other. It resolves with what was done. */
+export type MakeListBranch = (steps: readonly ListStep[]) => Branch<readonly ListOperation[]>;
+
+/** The kinds of branches. */
+export type Kind = 'saga' | 'TCC' | 'AT' | 'XA' | 'held';
+
+/** How a transaction asks for a list that nobody else is changing. */
+type Lock = 'row' | 'trigger';
+
+/** The lists that a database has for one kind of branches. */
+export class Lists {
+  readonly #database: Database;
+  readonly #table: string;
+  readonly #kind: Kind;
+
+  constructor(database: Database, kind: Kind) {
+    this.#database = database;
+    this.#table = `lists_${kind.toLowerCase()}`;
+    this.#kind = kind;
+  }
+
+  async create(): Promise<void> {
+    const columns = 'name varchar(9) PRIMARY KEY, items text NOT NULL';
+    await this.#database.connection((query) => query(`CREATE TABLE ${this.#table} (${columns})`));
+    await new BranchFence(this.#database).createTable();
+    if (this.#kind === 'AT') await new AtBranches(this.#database).install(this.#table);
+  }
+
+  /** Empties all lists. */
+  async clear(names: readonly string[]): Promise<void> {
+    const rows = names.map((name) => `('${name}', ',')`);
+    await this.#database.transaction(async (query) => {
+      await query(`DELETE FROM ${this.#table}`);
+      await query(`INSERT INTO ${this.#table} VALUES ${rows.join()}`);
+    });
+  }
+
+  /** @param coordinator - the UUID of the coordinator, and where its decisions are */
+  branches(coordinator: { readonly id: string; readonly store: DecisionStore }): MakeListBranch {
+    const database = this.#database;
+    const work = (steps: readonly ListStep[]) => (query: Query) => this.#run(query, steps, 'row');
+    switch (this.#kind) {
+      case 'saga':
+        return (steps) =>
+          inDatabase(new BranchFence(database), { run: work(steps), cancel: (query) => this.#remove(query, steps) });
+      case 'TCC': {
+        const isAppend = ([, what]: ListStep): boolean => typeof what === 'number';
+        return (steps) =>
+          inDatabase(new BranchFence(database), {
+            run: async (query) => [
+              ...(await work(steps.filter((step) => !isAppend(step)))(query)),
+              ...appendsOf(steps),
+            ],
+            confirm: work(steps.filter(isAppend)),
+          });
+      }
+      case 'AT': {
+        const branches = new AtBranches(database);
+        return (steps) => branches.branch((query) => this.#run(query, steps, 'trigger'));
+      }
+      case 'XA': {
+        const branches = new XaBranches(database, { coordinator: coordinator.id, lockTimeoutMs: 1000 });
+        return (steps) => branches.branch(work(steps));
+      }
+      case 'held': {
+        const branches = new HeldBranches(database, { store: coordinator.store, lockTimeoutMs: 1000 });
+        return (steps) => branches.branch(work(steps));
+      }
+    }
+  }
+
+  async #run(query: Query, steps: readonly ListStep[], lock: Lock): Promise<ListOperation[]> {
+    const done: ListOperation[] = [];
+    for (const [list, what] of steps) {
+      if (typeof what === 'number') {
+        const longer = this.#database.dialect === 'mysql' ? `CONCAT(items, '${what},')` : `items || '${what},'`;
+        await query(`UPDATE ${this.#table} SET items = ${longer} WHERE name = '${list}'`);
+        done.push({ list, append: what });
+      } else {
+        done.push({ list, read: await this.#read(query, list, what === 'locked read' ? lock : null) });
+      }
+    }
+    return done;
+  }
+
+  async #read(query: Query, list: string, lock: Lock | null): Promise<number[]> {
+    if (lock === 'trigger') await query(`UPDATE ${this.#table} SET name = name WHERE name = '${list}'`);
+    // A plain SELECT of MySQL shows what was there at the first read of the transaction.
+    const how = lock === 'row' || (lock === 'trigger' && this.#database.dialect === 'mysql') ? 'FOR UPDATE' : '';
+    const [row] = await query(`SELECT items FROM ${this.#table} WHERE name = '${list}' ${how}`);
+    return String(row!['items']).split(',').filter(Boolean).map(Number);
+  }
+
+  async #remove(query: Query, steps: readonly ListStep[]): Promise<void> {
+    for (const { list, append } of appendsOf(steps)) {
+      await query(`UPDATE ${this.#table} SET items = REPLACE(items, ',${append},', ',') WHERE name = '${list}'`);
+    }
+  }
+}
+
+function appendsOf(steps: readonly ListStep[]): readonly { readonly list: string; readonly append: number }[] {
+  return steps.flatMap(([list, what]) => (typeof what === 'number' ? [{ list, append: what }] : []));
+}

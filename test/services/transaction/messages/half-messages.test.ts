@@ -1,0 +1,126 @@
+import { beforeEach, expect, it } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import {
+  BranchFence,
+  HalfMessages,
+  Outbox,
+  type Database,
+  type FailingMessage,
+} from '../../../../src/entries/transaction.js';
+import { onEachDatabase } from '../databases.js';
+import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
+
+onEachDatabase('half messages', (here) => {
+  let clock: VirtualClock;
+  let local: Database;
+  let outbox: Outbox;
+  let number = 0;
+  beforeEach(async () => {
+    clock = new VirtualClock(0, 1e12);
+    number++;
+    local = withClock(here.database, clock);
+    outbox = new Outbox(local, { table: `half_outbox_${number}` });
+    await outbox.createTable();
+    await new BranchFence(local).createTable();
+    await here.database.connection((query) => query('CREATE TABLE IF NOT EXISTS orders (id varchar(40))'));
+    await producer().createTable();
+  });
+  const producer = (interceptor: Interceptor = (_, run) => run(), database = local): HalfMessages => {
+    const fence = new BranchFence(intercept(database, interceptor, clock));
+    return new HalfMessages({ producer: `p${number}`, outbox, fence });
+  };
+  const order = (halfMessages: HalfMessages, id = `order-${number}`): Promise<string> =>
+    halfMessages.send({ id, key: id, body: 'paid' }, async (query) => {
+      await query(`INSERT INTO orders VALUES ('${id}')`);
+      return 'done';
+    });
+
+  /** How many orders and messages there are after all checks that are due. */
+  const outcome = async (): Promise<{ orders: number; sent: string[] }> => {
+    clock.advance(6000);
+    await using check = producer().check();
+    await check.idle();
+    const sent: string[] = [];
+    await using relay = outbox.relay(({ id }) => void sent.push(id));
+    await relay.idle();
+    const orders = await here.database.connection((query) =>
+      query(`SELECT id FROM orders WHERE id = 'order-${number}'`),
+    );
+    return { orders: orders.length, sent };
+  };
+
+  it('sends the message of a transaction that committed, once', async () => {
+    expect(await order(producer())).toBe('done');
+    expect(await order(producer())).toBe('done');
+    expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
+  });
+
+  it('sends nothing when the local transaction fails, which can be repeated', async () => {
+    const failing = producer().send({ id: `order-${number}`, key: 'a', body: 1 }, () => {
+      throw new Error('sold out');
+    });
+    await expect(failing).rejects.toThrow('sold out');
+    expect(await outcome()).toEqual({ orders: 0, sent: [] });
+    expect(await order(producer())).toBe('done');
+  });
+
+  it('runs no transaction when the message cannot be stored', async () => {
+    const away = new Outbox(
+      intercept(local, () => Promise.reject(cut())),
+      { table: `half_outbox_${number}` },
+    );
+    const halfMessages = new HalfMessages({ producer: `p${number}`, outbox: away, fence: new BranchFence(local) });
+    await expect(order(halfMessages)).rejects.toMatchObject({ code: 'database-unavailable', outcome: 'failed' });
+    expect(await outcome()).toEqual({ orders: 0, sent: [] });
+  });
+
+  it('MsgDoAndSubmitBusiLater: refuses a transaction that begins after its check', async () => {
+    let hasWaited = false;
+    const wait: Interceptor = async (_, run) => {
+      if (!hasWaited) {
+        hasWaited = true;
+        expect(await outcome()).toEqual({ orders: 0, sent: [] });
+      }
+      return run();
+    };
+    const late = producer(wait, withClock(here.open(), clock));
+    await expect(order(late)).rejects.toMatchObject({ code: 'checked-too-early', outcome: 'failed' });
+    expect(await outcome()).toEqual({ orders: 0, sent: [] });
+  });
+
+  it('MsgDoAndSubmitCommitAfterFailed: sends the message when COMMIT works and reports an error', async () => {
+    let hasCommitted = false;
+    const halfMessages = producer(async (text, run) => {
+      const result = await run();
+      if (text !== 'COMMIT' || hasCommitted) return result;
+      hasCommitted = true;
+      throw new Error('something else is wrong');
+    });
+    await expect(order(halfMessages)).rejects.toThrow('something else');
+    expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
+  });
+
+  it('keeps a message whose checks fail, and says so', async () => {
+    const halfMessages = producer(() => Promise.reject(cut())); // the database of the orders is away
+    await expect(order(halfMessages)).rejects.toMatchObject({ code: 'database-unavailable' });
+    const alarms: FailingMessage[] = [];
+    await using check = halfMessages.check({ pausesMs: [1000], alarmAfter: 3, onAlarm: (half) => alarms.push(half) });
+    for (const ms of [6000, 1000, 1000, 1000]) {
+      clock.advance(ms);
+      await check.idle();
+    }
+    const id = `order-${number}`;
+    expect(alarms).toMatchObject([
+      { id, attempts: 3 },
+      { id, attempts: 4 },
+    ]);
+    expect(await halfMessages.failing()).toMatchObject([{ id, key: id, attempts: 4 }]);
+    expect(await halfMessages.submit(id)).toBe(true);
+    expect((await outcome()).sent).toEqual([id]);
+  });
+
+  it('refuses a producer without a name of its own', () => {
+    const options = { outbox, fence: new BranchFence(local) };
+    expect(() => new HalfMessages({ ...options } as never)).toThrow('producer is undefined');
+  });
+});

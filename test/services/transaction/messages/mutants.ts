@@ -1,0 +1,67 @@
+import type { Mutant } from '../../../mutants.js';
+
+const folder = 'services/transaction/messages';
+const outbox = 'test/services/transaction/messages/outbox.test.ts';
+
+/** Bugs that outboxes, half messages and notifications of others have had. */
+export const messagesMutants: readonly Mutant[] = [
+  {
+    name: 'an outbox sends later messages of a key whose first one waits',
+    suite: outbox,
+    file: `${folder}/message-table.ts`,
+    find: ' AND message_key NOT IN (${isHeldBack})',
+    replace: '',
+  },
+  {
+    name: 'an outbox reads on from the highest id that it has seen',
+    suite: outbox,
+    file: `${folder}/message-table.ts`,
+    find: 'return this.#select(text, now, ...busy);',
+    replace: `const cursor = this as unknown as { seen?: number };
+    const found = (await this.#select(text, now, ...busy)).filter(({ place }) => place > (cursor.seen ?? 0));
+    cursor.seen = Math.max(cursor.seen ?? 0, ...found.map(({ place }) => place));
+    return found;`,
+  },
+  {
+    name: 'a relay takes keys that another one has',
+    suite: outbox,
+    file: `${folder}/range-leases.ts`,
+    find: 'else if (isDue && !this.#isAlive(lease, now)) {',
+    replace: 'else if (isDue) {',
+  },
+  {
+    name: 'a relay sends as many messages at once as it finds',
+    suite: outbox,
+    file: `${folder}/relay.ts`,
+    find: 'while (this.#sending < this.#concurrency && this.#queue.length > 0) {',
+    replace: 'while (this.#queue.length > 0) {',
+  },
+  {
+    name: 'a relay takes the answer 503 for a success',
+    suite: outbox,
+    file: `${folder}/message.ts`,
+    find: 'if (ok === false)',
+    replace: 'if (ok === null)',
+  },
+  {
+    name: 'a half message is removed when COMMIT works and reports an error',
+    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    file: `${folder}/half-messages.ts`,
+    find: '(hasFailed ? this.discard(id) : this.#settle(id))',
+    replace: 'this.discard(id)',
+  },
+  {
+    name: 'a transaction begins after its half message was given up',
+    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    file: `${folder}/half-messages.ts`,
+    find: "if (answer.verdict === 'late') {",
+    replace: "if (answer.verdict === 'empty') {",
+  },
+  {
+    name: 'a notice whose last attempt failed is given up without a word',
+    suite: 'test/services/transaction/messages/notifications.test.ts',
+    file: `${folder}/notifications.ts`,
+    find: 'if (pauseMs === null) tell(() => onAlarm(failed));',
+    replace: 'void failed;',
+  },
+];

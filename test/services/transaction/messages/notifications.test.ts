@@ -1,0 +1,125 @@
+import { createHmac } from 'node:crypto';
+import { beforeEach, expect, it } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import {
+  Notifications,
+  publishedPauses,
+  type Database,
+  type FailingMessage,
+  type Notice,
+} from '../../../../src/entries/transaction.js';
+import { onEachDatabase } from '../databases.js';
+import { withClock } from '../intercept.js';
+
+const DAY = 86_400_000;
+
+onEachDatabase('notifications', (here) => {
+  let clock: VirtualClock;
+  let database: Database;
+  let notifications: Notifications;
+  let number = 0;
+  beforeEach(async () => {
+    clock = new VirtualClock(0, 1_700_000_000_000);
+    database = withClock(here.database, clock);
+    notifications = new Notifications(database, { table: `notices_${++number}` });
+    await notifications.createTable();
+  });
+  const add = (id: string, about = 'order-7'): Promise<string> =>
+    database.transaction((query) => notifications.add(query, { id, about, to: 'https://shop.example', body: { id } }));
+
+  it('sends a notice with the same id until it is received, for days', async () => {
+    await add('paid');
+    const attempts: [days: number, id: string][] = [];
+    await using relay = notifications.relay(({ id }) => {
+      attempts.push([Math.floor(clock.now() / DAY), id]);
+      return { ok: clock.now() > 2 * DAY, status: 502 }; // the receiver is away for two days
+    });
+    for (let hours = 0; hours <= 72; hours++) {
+      await relay.idle();
+      clock.advance(DAY / 24);
+    }
+    const days = attempts.map(([day]) => day);
+    expect([days[0], days.at(-1), new Set(attempts.map(([, id]) => id)).size]).toEqual([0, 2, 1]);
+    expect(attempts.length).toBeLessThan(16);
+    expect(await notifications.about('order-7')).toMatchObject([{ id: 'paid', state: 'received', reason: null }]);
+  });
+
+  it('says when the last attempt was in vain, and begins again when told to', async () => {
+    await add('paid');
+    let isUp = false;
+    const alarms: FailingMessage[] = [];
+    const options = { pausesMs: [10, 20], onAlarm: (notice: FailingMessage) => alarms.push(notice) };
+    await using relay = notifications.relay(() => ({ ok: isUp, status: 404 }), options);
+    for (const ms of [0, 10, 20, DAY]) {
+      clock.advance(ms);
+      await relay.idle();
+    }
+    expect(alarms).toEqual([
+      { id: 'paid', key: 'order-7', attempts: 3, reason: 'the receiver answered with status 404', nextAt: null },
+    ]);
+    expect(await notifications.failing()).toEqual(alarms);
+    expect(await notifications.about('order-7')).toMatchObject([{ state: 'failed' }]);
+    isUp = true;
+    expect([await notifications.retry('paid'), await notifications.retry('unknown')]).toEqual([true, false]);
+    await relay.idle();
+    expect(await notifications.about('order-7')).toMatchObject([{ state: 'received' }]);
+  });
+
+  it('a notice that fails holds back no other, and the sequence tells which is older', async () => {
+    await add('created');
+    await add('paid');
+    const received: Notice[] = [];
+    await using relay = notifications.relay(
+      (notice) => {
+        if (notice.id === 'created' && notice.attempt === 1) throw new Error('no answer');
+        received.push(notice);
+      },
+      { pausesMs: [1000] },
+    );
+    await relay.idle();
+    clock.advance(1000);
+    await relay.idle();
+    expect(received.map(({ id }) => id)).toEqual(['paid', 'created']);
+    expect(received[0]!.sequence).toBeGreaterThan(received[1]!.sequence);
+  });
+
+  it('adds a notice once, and none of a transaction that was rolled back', async () => {
+    await add('paid');
+    await add('paid');
+    const failing = database.transaction(async (query) => {
+      await notifications.add(query, { about: 'order-7', to: 'x', body: 1 });
+      throw new Error('no');
+    });
+    await expect(failing).rejects.toThrow('no');
+    expect(await notifications.about('order-7')).toHaveLength(1);
+  });
+
+  it('signs what it sends, as Standard Webhooks says', async () => {
+    await add('paid');
+    const notices: Notice[] = [];
+    const sign = (content: string): string => `v1,${createHmac('sha256', 'key').update(content).digest('base64')}`;
+    await using relay = notifications.relay((notice) => void notices.push(notice), { sign });
+    await relay.idle();
+    const expected = sign('paid.1700000000.{"id":"paid"}');
+    expect(notices[0]).toMatchObject({
+      text: '{"id":"paid"}',
+      headers: { 'webhook-id': 'paid', 'webhook-timestamp': '1700000000', 'webhook-signature': expected },
+    });
+  });
+
+  it('deletes old notices that were received, a limited number at once', async () => {
+    for (const id of ['a', 'b', 'c']) await add(id);
+    const relay = notifications.relay(() => {});
+    await relay.idle();
+    await relay.close();
+    await add('d', 'order-8');
+    expect(await notifications.clean(3_600_000)).toBe(0);
+    expect([await notifications.clean(0, 2), await notifications.clean(0, 2)]).toEqual([2, 1]);
+  });
+
+  it('has the pauses that others publish', () => {
+    const hours = (pauses: readonly number[]): number => pauses.reduce((sum, ms) => sum + ms, 0) / 3_600_000;
+    expect([publishedPauses.weChatPay.length, hours(publishedPauses.weChatPay)]).toEqual([15, 24 + 4 / 60]);
+    expect(hours(publishedPauses.svix)).toBeCloseTo(27.58, 1);
+  });
+});

@@ -1,0 +1,282 @@
+import pg from 'pg';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Outbox, type Database, type FailingMessage, type Message } from '../../../../src/entries/transaction.js';
+import { onEachDatabase } from '../databases.js';
+import { cut, intercept, withClock } from '../intercept.js';
+import { Moment } from '../moment.js';
+
+onEachDatabase('an outbox', (here) => {
+  let clock: VirtualClock;
+  let database: Database;
+  let table: string;
+  let outbox: Outbox;
+  let sent: string[];
+  let tables = 0;
+  beforeEach(async () => {
+    clock = new VirtualClock(0, 1e12);
+    database = withClock(here.database, clock);
+    table = `outbox_${++tables}`;
+    outbox = new Outbox(database, { table });
+    await outbox.createTable();
+    sent = [];
+  });
+  const add = (...messages: readonly string[]): Promise<void> =>
+    database.transaction(async (query) => {
+      for (const body of messages) await outbox.add(query, { key: body[0]!, body });
+    });
+  const send = ({ body }: Message<string>): void => void sent.push(body);
+  const sentOf = (key: string): string[] => sent.filter((body) => body.startsWith(key));
+
+  it('sends what was added, in order for each key, and only once', async () => {
+    await add('a1', 'b1', 'a2', 'b2', 'a3');
+    await using relay = outbox.relay(send);
+    await relay.idle();
+    await relay.idle();
+    expect([sentOf('a'), sentOf('b')]).toEqual([
+      ['a1', 'a2', 'a3'],
+      ['b1', 'b2'],
+    ]);
+    expect(await outbox.status()).toEqual({ waiting: 0, failing: 0, oldestMs: 0 });
+  });
+
+  it('sends nothing of a transaction that was rolled back', async () => {
+    const failure = new Error('no money');
+    const failing = database.transaction(async (query) => {
+      await outbox.add(query, { key: 'a', body: 'a1' });
+      throw failure;
+    });
+    await expect(failing).rejects.toBe(failure);
+    await using relay = outbox.relay(send);
+    await relay.idle();
+    expect(sent).toEqual([]);
+  });
+
+  it('sends at once what this process commits', async () => {
+    const arrival = new Moment<unknown>();
+    await using relay = outbox.relay(({ body }) => arrival.come(body));
+    await relay.idle();
+    await add('a1'); // time stands still, so nothing but the commit wakes the relay
+    expect(await arrival.comes).toBe('a1');
+  });
+
+  it('finds what other processes added when it looks again', async () => {
+    const arrival = new Moment<unknown>();
+    await using relay = outbox.relay(({ body }) => arrival.come(body), { pollMs: 500 });
+    await relay.idle();
+    const elsewhere = new Outbox(here.database, { table });
+    await here.database.transaction((query) => elsewhere.add(query, { key: 'a', body: 'a1' }));
+    clock.advance(500);
+    expect(await arrival.comes).toBe('a1');
+  });
+
+  it('holds back only the key of a message that fails, for longer each time', async () => {
+    await add('a1', 'a2', 'b1');
+    let failures = 0;
+    const options = { pausesMs: [1000, 5000] };
+    await using relay = outbox.relay((message: Message<string>) => {
+      if (message.body === 'a1' && failures++ < 3) throw new Error('no answer');
+      send(message);
+    }, options);
+    for (const [ms, expected] of [
+      [0, 1],
+      [999, 1],
+      [1, 2],
+      [4999, 2],
+      [1, 3],
+      [4999, 3],
+    ] as const) {
+      clock.advance(ms);
+      await relay.idle();
+      expect([failures, sent]).toEqual([expected, ['b1']]);
+    }
+    await add('a3', 'b2');
+    await relay.idle();
+    expect(sent).toEqual(['b1', 'b2']);
+    clock.advance(1);
+    await relay.idle();
+    expect(sentOf('a')).toEqual(['a1', 'a2', 'a3']);
+  });
+
+  it('reports a message that fails too often, and sends it again or drops it as told', async () => {
+    await add('a1', 'a2');
+    let isUp = false;
+    const alarms: FailingMessage[] = [];
+    const options = { pausesMs: [1000], alarmAfter: 2, onAlarm: (message: FailingMessage) => alarms.push(message) };
+    const answer = (message: Message<string>): { ok: boolean; status: number } => {
+      if (isUp) send(message);
+      return { ok: isUp, status: 503 }; // as fetch does
+    };
+    await using relay = outbox.relay(answer, options);
+    await relay.idle();
+    expect(alarms).toEqual([]);
+    clock.advance(1000);
+    await relay.idle();
+    expect(alarms).toMatchObject([{ key: 'a', attempts: 2, reason: 'the receiver answered with status 503' }]);
+    expect(await outbox.failing()).toEqual(alarms);
+    const [{ id }] = alarms as [FailingMessage];
+    expect(await outbox.drop('other')).toBe(false);
+    expect(await outbox.drop(id)).toBe(true);
+    await relay.idle();
+    const [next] = await outbox.failing();
+    isUp = true;
+    expect(await outbox.retry(next!.id)).toBe(true);
+    await relay.idle();
+    expect(sent).toEqual(['a2']);
+  });
+
+  it('keeps a message whose error quotes bytes that databases refuse', async () => {
+    await add('a1');
+    await using relay = outbox.relay(() => {
+      throw new Error('unexpected NUL \0 and half \ud83d');
+    });
+    await relay.idle();
+    expect(await outbox.failing()).toMatchObject([{ reason: 'unexpected NUL \ufffd and half \ufffd' }]);
+  });
+
+  it('gives up a message that takes too long, and sends it again', async () => {
+    await add('a1');
+    const begun = new Moment<AbortSignal>();
+    await using relay = outbox.relay(
+      (message: Message<string>, { signal }) => {
+        if (message.attempt === 2) return send(message);
+        begun.come(signal);
+        return new Promise(() => {});
+      },
+      { timeoutMs: 2000, pausesMs: [0] },
+    );
+    const signal = await begun.comes;
+    clock.advance(2000);
+    await relay.idle();
+    expect([signal.aborted, sent]).toEqual([true, ['a1']]);
+  });
+
+  it('never sends more at the same time than it may', async () => {
+    await add(...'abcdefghijklmnopqrstuvwxyz');
+    let [underWay, most] = [0, 0];
+    const options = { concurrency: 3 };
+    await using relay = outbox.relay(async (message: Message<string>) => {
+      most = Math.max(most, ++underWay);
+      await new Promise((resolve) => setImmediate(resolve));
+      underWay--;
+      send(message);
+    }, options);
+    await relay.idle();
+    expect([most, sent.length]).toEqual([3, 26]);
+  });
+
+  it('sends other keys while one with many messages is slow', async () => {
+    await add(...Array.from({ length: 250 }, (_, i) => `a${i}`), 'b');
+    const blocked = new Moment();
+    const other = new Moment();
+    await using relay = outbox.relay(async (message: Message<string>) => {
+      if (message.key === 'b') other.come();
+      else await blocked.comes;
+      send(message);
+    });
+    await other.comes;
+    blocked.come();
+    await relay.idle();
+    expect(sentOf('a')).toEqual(Array.from({ length: 250 }, (_, i) => `a${i}`));
+  });
+
+  it('closes when what is under way has ended, and leaves the rest to the next relay', async () => {
+    await add('a1', 'a2');
+    const begun = new Moment();
+    const end = new Moment();
+    const first = outbox.relay(async (message: Message<string>) => {
+      begun.come();
+      await end.comes;
+      send(message);
+    });
+    await begun.comes;
+    const closed = first.close();
+    end.come();
+    await closed;
+    expect(sent).toEqual(['a1']);
+    await using second = outbox.relay(send);
+    await second.idle();
+    expect(sent).toEqual(['a1', 'a2']);
+  });
+
+  describe('with several relays', () => {
+    const keys = [...'abcdefghijklmnopqrstuvwxyz'];
+
+    it('divides the keys, so that none is sent twice or out of order', async () => {
+      const counts = [0, 0];
+      const count = (relay: 0 | 1) => (message: Message<string>) => {
+        counts[relay]!++;
+        send(message);
+      };
+      await using first = outbox.relay(count(0), { ttlMs: 3000 });
+      await first.idle();
+      await using second = outbox.relay(count(1), { ttlMs: 3000 });
+      for (const relay of [second, first, second]) {
+        clock.advance(1000);
+        await relay.idle();
+      }
+      for (const n of [1, 2, 3]) await add(...keys.map((key) => `${key}${n}`));
+      await Promise.all([first.idle(), second.idle()]);
+      expect(sent).toHaveLength(3 * keys.length);
+      for (const key of keys) expect(sentOf(key)).toEqual([1, 2, 3].map((n) => `${key}${n}`));
+      expect(Math.min(...counts)).toBeGreaterThan(0);
+    });
+
+    it('takes over from a process that died', async () => {
+      let isDead = false;
+      const dying = intercept(here.database, (_, run) => (isDead ? Promise.reject(cut()) : run()), clock);
+      await using first = new Outbox(dying, { table }).relay(send);
+      await first.idle();
+      isDead = true;
+      await add(...keys);
+      await using second = outbox.relay(send, { ttlMs: 10_000 });
+      await second.idle();
+      clock.advance(6667);
+      await second.idle();
+      expect(sent).toEqual([]);
+      clock.advance(3334);
+      await second.idle();
+      expect(sent).toEqual(keys);
+    });
+  });
+
+  it('tells other processes by NOTIFY of PostgreSQL, and refuses to elsewhere', async () => {
+    const make = (): Outbox => new Outbox(database, { table, notify: true });
+    if (here.dialect !== 'postgres') return expect(make).toThrow('only PostgreSQL has NOTIFY');
+    const client = new pg.Client({ host: '127.0.0.1', port: here.server!.port, user: 'postgres' });
+    await client.connect();
+    const told = new Moment<string>();
+    client.on('notification', ({ channel }) => told.come(channel));
+    await client.query('LISTEN quorate_outbox');
+    await database.transaction((query) => make().add(query, { key: 'a', body: 'a1' }));
+    expect(await told.comes).toBe('quorate_outbox');
+    await client.end();
+  });
+
+  it('refuses a body of more than a million characters', async () => {
+    const adding = add('a'.repeat(1_000_000)); // and two quotation marks
+    await expect(adding).rejects.toMatchObject({ code: 'too-large' });
+    await add('a'.repeat(999_998));
+    expect((await outbox.status()).waiting).toBe(1);
+  });
+
+  it('sends what was added early and committed late', async () => {
+    if (here.dialect === 'sqlite') return; // one transaction after another
+    await using relay = outbox.relay(send);
+    const late = new Moment();
+    const added = new Moment();
+    const slow = database.transaction(async (query) => {
+      await outbox.add(query, { key: 'a', body: 'a1' });
+      added.come();
+      await late.comes;
+    });
+    await added.comes;
+    await add('b1');
+    await relay.idle();
+    expect(sent).toEqual(['b1']);
+    late.come();
+    await slow;
+    await relay.idle();
+    expect(sent).toEqual(['b1', 'a1']);
+  });
+});

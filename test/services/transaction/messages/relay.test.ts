@@ -1,0 +1,109 @@
+import Sqlite from 'libsql';
+import { beforeEach, expect, it, vi } from 'vitest';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
+import { catchWarnings } from '../../../warnings.js';
+import { cut, intercept } from '../intercept.js';
+import { Moment } from '../moment.js';
+
+let clock: VirtualClock;
+let outbox: Outbox;
+/** The statements that fail. */
+let failing: RegExp | null;
+let sent: unknown[];
+beforeEach(async () => {
+  [clock, failing, sent] = [new VirtualClock(0, 1e12), null, []];
+  const database = sqliteDatabase(new Sqlite(':memory:'));
+  outbox = new Outbox(intercept(database, (text, run) => (failing?.test(text) ? Promise.reject(cut()) : run()), clock));
+  await outbox.createTable();
+});
+
+const add = (...bodies: unknown[]) =>
+  outbox.database.transaction(async (query) => {
+    for (const body of bodies) await outbox.add(query, { key: 'all', body });
+  });
+const send = ({ body }: { readonly body: unknown }): void => void sent.push(body);
+
+/** Lets time pass, and the statements of each tenth of a second come to their end. */
+async function pass(ms: number): Promise<void> {
+  for (let left = ms; left >= 0; left -= 100) {
+    await new Promise((resolve) => setImmediate(resolve));
+    if (left > 0) clock.advance(100);
+  }
+}
+
+it('a relay sends twelve messages of a key in order, with odd bodies, and is idle after it has closed', async () => {
+  const bodies = [null, 0, '', false, '\0\ud800€', { a: [] }, 6, 7, 8, 9, 10, 11];
+  await add(...bodies);
+  const relay = outbox.relay(send);
+  await relay.idle();
+  await relay.close();
+  await relay.idle();
+  expect(sent).toEqual(bodies);
+});
+
+it('a relay does not send a message again while it cannot delete it, and reports each attempt', async () => {
+  const onError = vi.fn();
+  await add('a');
+  failing = /^DELETE FROM quorate_outbox /;
+  await using _ = outbox.relay(send, { onError });
+  await pass(3000);
+  expect(onError.mock.calls.length).toSatisfy((count: number) => count >= 3 && count <= 7);
+  failing = null;
+  await pass(1000);
+  expect([sent, (await outbox.status()).waiting]).toEqual([['a'], 0]);
+});
+
+it('a relay closes though it cannot delete a message, which the next one sends again', async () => {
+  await add('a');
+  failing = /^DELETE FROM quorate_outbox /;
+  const first = outbox.relay(send, { onError() {} });
+  await pass(0);
+  await first.close();
+  failing = null;
+  await using second = outbox.relay(send);
+  await second.idle();
+  expect(sent).toEqual(['a', 'a']);
+});
+
+it('a relay stops sending a key when it could not renew its lease', async () => {
+  const received = new Moment();
+  await add('a', 'b');
+  await using _ = outbox.relay((message) => (send(message), received.comes), { ttlMs: 1000, onError() {} });
+  await pass(0);
+  failing = /_owners/;
+  await pass(1000);
+  received.come();
+  await pass(500);
+  expect(sent).toEqual(['a']);
+});
+
+it('relays whose database is away do not ask in step', async () => {
+  failing = /./;
+  const times = new Set<number>();
+  const relays = Array.from({ length: 10 }, () => outbox.relay(send, { onError: () => times.add(clock.now()) }));
+  await pass(1000);
+  expect(times.size).toBeGreaterThan(3);
+  await Promise.all(relays.map((relay) => relay.close()));
+});
+
+it('a message that fails waits half to all of a time that doubles, up to ten minutes', async () => {
+  await add('a');
+  await using relay = outbox.relay(() => Promise.reject(new Error('down')), { onError() {} });
+  for (const seconds of [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600]) {
+    await relay.idle();
+    const pauseMs = (await outbox.failing())[0]!.nextAt! - clock.wall();
+    expect(pauseMs).toSatisfy((ms: number) => ms >= seconds * 500 && ms <= seconds * 1000);
+    clock.advance(pauseMs);
+  }
+});
+
+it('refuses wrong messages and pauses, and warns of unknown options', async () => {
+  const [warnings, notifications] = [catchWarnings(), new Notifications(outbox.database)];
+  await expect(add(undefined)).rejects.toMatchObject({ option: 'body' });
+  await expect(notifications.add(vi.fn(), { to: '', about: 'a', body: 1 })).rejects.toMatchObject({ option: 'to' });
+  for (const pausesMs of [[], [-1], [NaN]]) expect(() => outbox.relay(send, { pausesMs })).toThrow('pausesMs');
+  await outbox.relay(send, { pollMss: 1 } as object).close();
+  await outbox.failing({ limitt: 1 } as object);
+  expect(warnings.map(({ message }) => message.split('mean ')[1])).toEqual(['pollMs?', 'limit?']);
+});

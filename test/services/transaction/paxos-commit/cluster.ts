@@ -1,0 +1,177 @@
+import { NOTHING, type NodeId } from '../../../../src/entries/core.js';
+import type {
+  CommitDecision,
+  HeuristicOutcome,
+  Vote,
+} from '../../../../src/services/transaction/commit/participant.js';
+import type {
+  CommitCommand,
+  CommitOutput,
+  HeuristicReport,
+} from '../../../../src/services/transaction/commit/protocol.js';
+import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.js';
+import type {
+  PaxosCommitMessage,
+  PaxosCommitRecord,
+} from '../../../../src/services/transaction/paxos-commit/messages.js';
+import type { PaxosCommitOptions } from '../../../../src/services/transaction/paxos-commit/options.js';
+import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
+import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
+
+/** A message on its way. */
+export interface Envelope {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly message: PaxosCommitMessage;
+  /** The write that it waited for; 0: none. */
+  readonly after: number;
+}
+
+interface Site {
+  machine: PaxosCommitMachine;
+  records: PaxosCommitRecord[];
+  written: number;
+  /** The writes that something has waited for: forced ones. */
+  readonly forced: Set<number>;
+}
+
+/**
+ * Nodes whose messages a test delivers, round by round: each round is one message delay. Disks are quick, and participants vote and
+ * end at once.
+ */
+export class Cluster {
+  readonly decided: CommitDecision[] = [];
+  readonly ends: Record<NodeId, CommitDecision> = {};
+  /** Those that are there vote otherwise than yes; `null` is no answer. */
+  readonly votes: Record<NodeId, Vote | null> = {};
+  /** What participants did instead of what they were told. */
+  readonly heuristics: Record<NodeId, HeuristicOutcome> = {};
+  readonly reports: HeuristicReport[] = [];
+  readonly refused: number[] = [];
+  /** Messages that are under way. */
+  sent: Envelope[] = [];
+  now = 0;
+  readonly #options: PaxosCommitOptions;
+  readonly #sites = new Map<NodeId, Site>();
+
+  constructor(nodes: readonly NodeId[], options: PaxosCommitOptions) {
+    this.#options = options;
+    for (const id of nodes) this.start(id);
+  }
+
+  /** Starts a node, or starts it again on what its disk holds. */
+  start(id: NodeId, records: readonly PaxosCommitRecord[] = this.#sites.get(id)?.records ?? []): void {
+    const protocol = paxosCommit(this.#options);
+    const state = protocol.initialState(id);
+    for (const record of records) protocol.replay(state, structuredClone(record));
+    const machine = protocol.create(id, state) as PaxosCommitMachine;
+    this.#sites.set(id, { machine, records: [...records], written: 0, forced: new Set() });
+    if (machine.wakeAt === -Infinity) this.#step(id, { type: 'wake' });
+  }
+
+  /** The nodes that are stopped: nothing reaches them. */
+  stop(id: NodeId): void {
+    this.#sites.delete(id);
+    this.sent = this.sent.filter(({ from }) => from !== id);
+  }
+
+  state(id: NodeId): PaxosCommitState {
+    return this.#sites.get(id)!.machine.state();
+  }
+
+  records(id: NodeId): readonly PaxosCommitRecord[] {
+    return this.#sites.get(id)!.records;
+  }
+
+  /** How many writes were forced, on all nodes. */
+  get forcedWrites(): number {
+    return [...this.#sites.values()].reduce((sum, { forced }) => sum + forced.size, 0);
+  }
+
+  command(id: NodeId, command: CommitCommand): void {
+    this.#step(id, { type: 'command', command });
+  }
+
+  commit(id: NodeId, participants: readonly NodeId[], transaction = 't'): void {
+    this.command(id, { type: 'commit', transaction, attempt: 0, participants });
+  }
+
+  /** A message arrives. */
+  receive(from: NodeId, to: NodeId, message: PaxosCommitMessage): void {
+    if (this.#sites.has(to)) this.#step(to, { type: 'message', from, message });
+  }
+
+  /** Everything that is under way arrives; returns it. */
+  round(passes: (envelope: Envelope) => boolean = () => true): readonly Envelope[] {
+    const arriving = this.sent;
+    this.sent = [];
+    for (const envelope of arriving) {
+      if (passes(envelope)) this.receive(envelope.from, envelope.to, envelope.message);
+    }
+    return arriving;
+  }
+
+  /** Rounds, until nothing is under way. */
+  settle(passes?: (envelope: Envelope) => boolean): void {
+    while (this.sent.length > 0) this.round(passes);
+  }
+
+  /** Time passes, and what is due happens; messages arrive at once. */
+  pass(ms: number, passes?: (envelope: Envelope) => boolean): void {
+    const end = this.now + ms;
+    this.settle(passes);
+    for (;;) {
+      const [id, site] = [...this.#sites].reduce((a, b) => (b[1].machine.wakeAt < a[1].machine.wakeAt ? b : a));
+      if (site.machine.wakeAt > end) break;
+      this.now = Math.max(this.now, site.machine.wakeAt);
+      this.#step(id, { type: 'wake' });
+      this.settle(passes);
+    }
+    this.now = end;
+  }
+
+  /** Time passes for one node, until it does something; its messages stay under way. */
+  wake(id: NodeId): void {
+    const { machine } = this.#sites.get(id)!;
+    while (this.sent.length === 0 && machine.wakeAt < Infinity) {
+      this.now = Math.max(this.now, machine.wakeAt);
+      this.#step(id, { type: 'wake' });
+    }
+  }
+
+  peer(id: NodeId, peer: NodeId, up: boolean): void {
+    this.#step(id, { type: 'peer', id: peer, up });
+  }
+
+  #step(id: NodeId, input: Parameters<PaxosCommitMachine['step']>[0]): void {
+    const site = this.#sites.get(id)!;
+    const { machine, records, forced } = site;
+    machine.step(input, this.now);
+    for (let effects = machine.take(); effects !== NOTHING; effects = machine.take()) {
+      const { writes, messages, outputs } = effects;
+      records.push(...structuredClone(writes));
+      site.written += writes.length;
+      for (const { to, message, after } of messages) {
+        if (after > 0) forced.add(after);
+        this.sent.push({ from: id, to, message, after });
+      }
+      for (const { after } of machine.state().toSelf) forced.add(after);
+      if (writes.length > 0) machine.step({ type: 'stored', upTo: site.written }, this.now);
+      for (const { output } of outputs) this.#deliver(id, output);
+    }
+  }
+
+  #deliver(id: NodeId, output: CommitOutput): void {
+    if (output.type === 'decided') this.decided.push(output.decision);
+    if (output.type === 'refused') this.refused.push(output.limit);
+    if (output.type === 'heuristic') this.reports.push(output.report);
+    if (output.type === 'prepare') {
+      const vote = this.votes[id] === undefined ? 'yes' : this.votes[id];
+      if (vote !== null) this.command(id, { type: 'voted', transaction: output.transaction, vote });
+    }
+    if (output.type === 'end') {
+      this.ends[id] = output.decision;
+      this.command(id, { type: 'ended', transaction: output.transaction, heuristic: this.heuristics[id] ?? null });
+    }
+  }
+}

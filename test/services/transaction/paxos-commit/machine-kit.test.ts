@@ -1,0 +1,102 @@
+import { describe, expect, it } from 'vitest';
+import type { Input } from '../../../../src/entries/core.js';
+import { machineCases, type MachineSetup } from '../../../../src/entries/testing.js';
+import type { CommitCommand, CommitOutput } from '../../../../src/services/transaction/commit/protocol.js';
+import type {
+  PaxosCommitMessage,
+  PaxosCommitRecord,
+} from '../../../../src/services/transaction/paxos-commit/messages.js';
+import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
+import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
+import { budget } from '../../../budget.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+
+const NODES = ['a', 'b', 'c'];
+const protocol = paxosCommit({
+  acceptors: NODES,
+  maxTransactions: 4,
+  retryMs: 10,
+  prepareTimeoutMs: 20,
+  leaderTimeoutMs: 20,
+});
+const outputs: Record<string, number> = {};
+
+/** What others may say, right, late and wrong. */
+class RandomInputs {
+  readonly #random: () => number;
+
+  constructor(random: () => number) {
+    this.#random = random;
+  }
+
+  next(): Input<PaxosCommitMessage, CommitCommand> {
+    const chance = this.#random();
+    if (chance < 0.7) return { type: 'message', from: this.#one(...NODES), message: this.#message() };
+    if (chance < 0.75) return { type: 'peer', id: this.#one(...NODES), up: chance < 0.72 };
+    return { type: 'command', command: this.#command() };
+  }
+
+  #one<Item>(...items: readonly Item[]): Item {
+    return items[Math.floor(this.#random() * items.length)]!;
+  }
+
+  #command(): CommitCommand {
+    const transaction = this.#one('t1', 't2', 't3', 't4', 't5');
+    return this.#one<CommitCommand>(
+      { type: 'commit', transaction, attempt: 0, participants: this.#participants() },
+      { type: 'voted', transaction, vote: this.#one('yes', 'no', 'read-only') },
+      { type: 'ended', transaction, heuristic: this.#one(null, null, 'mixed') },
+      { type: 'found', transaction },
+    );
+  }
+
+  #participants(): readonly string[] {
+    return this.#one(['a', 'b'], ['a', 'b'], ['a', 'b'], ['b']);
+  }
+
+  #message(): PaxosCommitMessage {
+    const transaction = this.#one('t1', 't2', 't3', 't4', 't5');
+    const roles = { leader: this.#one(...NODES), participants: this.#participants() };
+    const ballot = { round: this.#one(1, 2, 3), proposer: this.#one(...NODES) };
+    const votes = roles.participants.map(() => this.#one('yes', 'yes', 'no', 'read-only'));
+    const decision = this.#one('committed', 'aborted');
+    const accepted = { ballot: this.#one(null, ballot), votes };
+    return this.#one<PaxosCommitMessage>(
+      { type: 'prepare', transaction, roles, acceptors: NODES },
+      { type: 'vote', transaction, roles, vote: this.#one('yes', 'yes', 'no', 'read-only') },
+      { type: 'begin', transaction, roles, ballot },
+      { type: 'promise', transaction, ballot, accepted },
+      { type: 'propose', transaction, roles, ballot, votes },
+      { type: 'accepted', transaction, ballot: this.#one(null, ballot), votes },
+      { type: 'refused', transaction, ballot, promised: ballot },
+      { type: 'end', transaction, roles, decision },
+      { type: 'ended', transaction, heuristic: null },
+      { type: 'forget', transaction, decision },
+    );
+  }
+}
+
+const setup: MachineSetup<PaxosCommitMessage, CommitCommand, CommitOutput, PaxosCommitRecord, PaxosCommitState> = {
+  start: () => protocol.create('a', protocol.initialState('a')),
+  resume: (state) => protocol.create('a', state),
+  inputs(random) {
+    const drawn = new RandomInputs(random);
+    return {
+      next: () => drawn.next(),
+      did(effects) {
+        for (const { output } of effects.outputs) outputs[output.type] = (outputs[output.type] ?? 0) + 1;
+      },
+    };
+  },
+  parseMessage: protocol.parseMessage,
+  runs: budget(1, 30),
+};
+
+describe('the machine of Paxos Commit, at the mercy of any messages', () => {
+  runCases(machineCases(setup, { earlyWakesIdle: false }));
+
+  it('came to all that it may tell its host', () => {
+    const expected = ['decided', 'end', 'prepare', ...budget([], ['heuristic', 'refused'])];
+    expect(Object.keys(outputs)).toEqual(expect.arrayContaining(expected));
+  });
+});

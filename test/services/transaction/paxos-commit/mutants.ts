@@ -1,0 +1,159 @@
+import type { Mutant } from '../../../mutants.js';
+
+const folder = 'services/transaction/paxos-commit';
+const traps = 'test/services/transaction/paxos-commit/traps.test.ts';
+const machine = 'test/services/transaction/paxos-commit/machine.test.ts';
+const explorer = 'test/services/transaction/paxos-commit/explorer.test.ts';
+const simulation = 'test/services/transaction/paxos-commit/simulation.test.ts';
+const costs = 'test/services/transaction/paxos-commit/costs.test.ts';
+
+/** Bugs that implementations of Paxos and of commit protocols have had. The first three must be found by the explorer, not by luck. */
+export const paxosCommitMutants: readonly Mutant[] = [
+  {
+    name: 'Paxos Commit aborts for a silent participant though an acceptor has its vote',
+    suite: explorer,
+    file: `${folder}/leader.ts`,
+    find: "voted.find(({ votes }) => votes[i] !== null)?.votes[i] ?? 'no'",
+    replace: "'no' as Vote",
+  },
+  {
+    name: 'Paxos Commit decides by what one acceptor has accepted',
+    suite: explorer,
+    file: `${folder}/leader.ts`,
+    find: 'if (attempt.acceptors.length < majoritySize(pc.options.acceptors.length)) return;',
+    replace: '',
+  },
+  {
+    name: 'Paxos Commit takes votes after it has promised a ballot',
+    suite: explorer,
+    file: `${folder}/acceptor.ts`,
+    find: 'known === null || known.promised !== null || place === -1',
+    replace: 'known === null || known.accepted.ballot !== null || place === -1',
+  },
+  {
+    name: 'Paxos Commit forgets before all have ended',
+    suite: machine,
+    file: `${folder}/ending.ts`,
+    find: 'if (owing === null || owing.length > 0 || isBusy(known)) return;',
+    replace: 'if (owing === null || isBusy(known)) return;',
+  },
+  {
+    name: 'Paxos Commit proposes the votes of the lowest ballot',
+    suite: traps,
+    file: `${folder}/leader.ts`,
+    find: 'compareBallots(b.ballot, a.ballot) > 0 ? b : a',
+    replace: 'compareBallots(b.ballot, a.ballot) < 0 ? b : a',
+  },
+  {
+    name: 'Paxos Commit accepts without raising the promise',
+    suite: traps,
+    file: `${folder}/acceptor.ts`,
+    find: '  known.promised = ballot;\n  known.accepted = { ballot, votes };',
+    replace: '  known.accepted = { ballot, votes };',
+  },
+  {
+    name: 'Paxos Commit counts answers to another ballot',
+    suite: traps,
+    file: `${folder}/leader.ts`,
+    find: 'if (attempt === null || compareBallots(attempt.ballot, ballot) !== 0) return null;',
+    replace: 'if (attempt === null) return null;',
+  },
+  {
+    name: 'Paxos Commit counts an acceptor twice',
+    suite: traps,
+    file: `${folder}/leader.ts`,
+    find: 'attempt === null || attempt.acceptors.includes(from)',
+    replace: 'attempt === null',
+  },
+  {
+    name: 'Paxos Commit counts nodes that are no acceptors',
+    suite: traps,
+    file: `${folder}/leader.ts`,
+    find: 'return options.acceptors.includes(from) ? attempt : null;',
+    replace: 'return options.acceptors.length > 0 ? attempt : null;',
+  },
+  {
+    name: 'Paxos Commit uses a ballot again after a restart',
+    suite: traps,
+    file: `${folder}/leader.ts`,
+    find: '  promise(pc, known, ballot);\n',
+    replace: '',
+  },
+  {
+    name: 'Paxos Commit answers before it has written',
+    suite: traps,
+    file: `${folder}/context.ts`,
+    find: 'const after = pc.state.writeCount;',
+    replace: 'const after = 0;',
+  },
+  {
+    name: 'Paxos Commit says that it has ended what a crash may bring back',
+    suite: traps,
+    file: `${folder}/ending.ts`,
+    find: "return sendDurably(pc, from, { type: 'ended'",
+    replace: "return sendAtOnce(pc, from, { type: 'ended'",
+  },
+  {
+    name: 'Paxos Commit has a participant vote again after a restart',
+    suite: traps,
+    file: `${folder}/state.ts`,
+    find: '    known.vote = record.vote;\n',
+    replace: '',
+  },
+  {
+    name: 'Paxos Commit mixes two transactions of one name',
+    suite: traps,
+    file: `${folder}/context.ts`,
+    find: 'return haveSameParticipants(known.roles, roles) ? known : undefined;',
+    replace: 'return known;',
+  },
+  {
+    name: 'Paxos Commit has acceptors answer for each participant',
+    suite: costs,
+    file: `${folder}/acceptor.ts`,
+    find: 'return !votes.includes(null);',
+    replace: 'return votes.length > 0;',
+  },
+  {
+    name: 'Paxos Commit sends the votes to all acceptors at first',
+    suite: costs,
+    file: `${folder}/leader.ts`,
+    find: '.slice(0, majoritySize(acceptors.length))',
+    replace: '',
+  },
+  {
+    name: 'Paxos Commit does not remember after a crash what it was asked to commit',
+    suite: machine,
+    file: `${folder}/ending.ts`,
+    find: "if (vote !== 'yes' && (roles.leader !== pc.id || decision === 'aborted')) return;",
+    replace: "if (vote !== 'yes') return;",
+  },
+  {
+    name: 'Paxos Commit lets a transaction go whose leader has yet to hear the decision',
+    suite: simulation,
+    file: `${folder}/ending.ts`,
+    find: 'new Set([...participants.filter((id) => !done.includes(id)), leader])',
+    replace: 'new Set(participants.filter((id) => !done.includes(id)))',
+  },
+  {
+    name: 'Paxos Commit waits for a leader that is gone',
+    suite: machine,
+    file: `${folder}/machine.ts`,
+    find: 'else if (decision === null) begin(pc, known);',
+    replace: 'else if (decision === null) awaitLeader(pc, known);',
+  },
+  {
+    name: 'Paxos Commit opens more transactions than it may',
+    suite: machine,
+    file: `${folder}/context.ts`,
+    find: '  if (pc.state.openCount >= pc.options.maxTransactions) return undefined;\n',
+    replace: '',
+  },
+  {
+    name: 'Paxos Commit keeps what a participant prepared and never voted for',
+    suite: machine,
+    file: `${folder}/participant.ts`,
+    find: "if (known.vote === null) learn(pc, known, 'aborted');",
+    replace: "if (known.vote === 'no') learn(pc, known, 'aborted');",
+  },
+];

@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest';
+import { paxosCommit } from '../../../../src/entries/transaction/commit.js';
+import { Cluster } from '../commit/cluster.js';
+
+const protocol = paxosCommit({ acceptors: ['a', 'b', 'c'], leaderTimeoutMs: 1000 });
+const open = (cluster: Cluster, ...ids: readonly string[]) =>
+  Promise.all(ids.map((id) => cluster.open(id, { protocol })));
+
+it('a node commits by Paxos Commit when that is its protocol', async () => {
+  const cluster = new Cluster();
+  const [a] = await open(cluster, 'a', 'b', 'c');
+  expect(await cluster.within(100, a!.commit('t', ['a', 'b', 'c']))).toBe('committed');
+  for (const id of ['a', 'b', 'c']) expect(cluster.ledgers[id]!.calls).toEqual(['prepare t', 'commit t']);
+  expect(a!.status()).toMatchObject({ coordinating: 0, inDoubt: [] });
+});
+
+it('participants commit without the node that was asked to, when that is gone', async () => {
+  const cluster = new Cluster();
+  const [a, b] = await open(cluster, 'a', 'b', 'c');
+  const call = a!.commit('t', ['b', 'c']);
+  call.catch(() => {}); // its outcome is unknown
+  await cluster.clock.run(2.5); // the votes are on their way
+  await cluster.crash(a!);
+  expect(b!.status().inDoubt).toEqual(['t']);
+  await cluster.clock.run(5000);
+  for (const id of ['b', 'c']) expect([...cluster.ledgers[id]!.committed]).toEqual(['t']);
+  expect(b!.status().inDoubt).toEqual([]);
+});
+
+it('a node goes on after a restart with what its journal holds', async () => {
+  const cluster = new Cluster();
+  const [a, b] = await open(cluster, 'a', 'b', 'c');
+  const call = a!.commit('t', ['b']);
+  await cluster.clock.run(2.5);
+  await cluster.crash(b!);
+  const again = await cluster.open('b', { protocol });
+  expect(again.status().inDoubt).toEqual(['t']);
+  expect(await cluster.within(5000, call)).toBe('committed');
+  expect(cluster.ledgers.b!.calls).toEqual(['prepare t', 'commit t']);
+});

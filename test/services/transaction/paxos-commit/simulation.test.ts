@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { budget } from '../../../budget.js';
+import { simulatePaxosCommit } from './simulation.js';
+
+const SEEDS = Array.from({ length: budget(3, 50) }, (_, i) => i + 1);
+
+it.each(SEEDS)('all who decide agree, and nobody waits once faults end: seed %i', (seed) => {
+  const { committed, aborted } = simulatePaxosCommit({ seed });
+  expect(committed + aborted).toBeGreaterThan(0);
+});
+
+it('commits at least half of the transactions when few things go wrong: many others have a participant that votes no', () => {
+  const { committed, aborted } = simulatePaxosCommit({ seed: 1, nodes: 3, moderate: true });
+  expect(committed / (committed + aborted)).toBeGreaterThan(0.5);
+});
+
+it('does the same again with the same seed', () => {
+  expect(simulatePaxosCommit({ seed: 5 })).toEqual(simulatePaxosCommit({ seed: 5 }));
+});

@@ -1,0 +1,214 @@
+import { seededRandom, type NodeId } from '../../../../src/entries/core.js';
+import {
+  InvariantViolation,
+  simulate,
+  type Conditions,
+  type NemesisWeights,
+  type Scenario,
+  type SimulatedDisk,
+  type SimulatedHost,
+} from '../../../../src/entries/testing.js';
+import type { CommitDecision, Vote } from '../../../../src/services/transaction/commit/participant.js';
+import type { CommitCommand, CommitOutput } from '../../../../src/services/transaction/commit/protocol.js';
+import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.js';
+import type {
+  PaxosCommitMessage,
+  PaxosCommitRecord,
+} from '../../../../src/services/transaction/paxos-commit/messages.js';
+import type { PaxosCommitOptions } from '../../../../src/services/transaction/paxos-commit/options.js';
+import { paxosCommit } from '../../../../src/services/transaction/paxos-commit/protocol.js';
+import type { PaxosCommitState } from '../../../../src/services/transaction/paxos-commit/state.js';
+import type { RunResult, SeededRun } from '../../../commands/simulations.js';
+
+type Random = () => number;
+type Host = SimulatedHost<CommitCommand, PaxosCommitRecord, PaxosCommitState, null, null>;
+type PaxosCommitScenario = Scenario<
+  PaxosCommitMessage,
+  CommitCommand,
+  CommitOutput,
+  PaxosCommitRecord,
+  PaxosCommitState,
+  null
+>;
+
+const one = <T>(random: Random, ...choices: readonly T[]): T => choices[Math.floor(random() * choices.length)]!;
+
+/** What a run of {@link simulatePaxosCommit} did. */
+export interface PaxosCommitRun extends RunResult {
+  readonly committed: number;
+  readonly aborted: number;
+}
+
+/** Runs Paxos Commit with a seed: nodes of which some are acceptors, and transactions of a few participants each. */
+export function simulatePaxosCommit(run: SeededRun): PaxosCommitRun {
+  const { seed, nodes: count, moderate = false, faultyMs = 3000, entriesPerSecond = 40 } = run;
+  const random = seededRandom(seed, 2);
+  const size = count ?? one(random, 3, 4, 5, 6);
+  const nodes = Array.from({ length: size }, (_, i) => `n${i + 1}`);
+  const acceptors = nodes.slice(-(size < 5 ? 3 : one(random, 3, 5)));
+  // A node that is gone for good keeps the transactions of which it is a participant open.
+  const weights: Partial<NemesisWeights> = { lostDiskEveryMs: Infinity, ...(moderate ? {} : drawWeights(random)) };
+  const options = {
+    acceptors,
+    retryMs: one(random, 30, 60),
+    prepareTimeoutMs: moderate ? 1000 : one(random, 50, 200, 500),
+    leaderTimeoutMs: moderate ? 300 : one(random, 50, 200),
+  };
+  const settleMs = 10_000;
+  let transactions = new Transactions(nodes, options, seed);
+  const result = simulate(
+    {
+      nodes,
+      seed,
+      seeds: 1,
+      durationMs: faultyMs,
+      settleMs,
+      commandEveryMs: 1000 / entriesPerSecond,
+      conditions: moderate ? {} : drawConditions(random),
+      weights,
+    },
+    () => (transactions = new Transactions(nodes, options, seed)),
+  );
+  return { ...result, simulatedMs: faultyMs + settleMs, ...transactions.count() };
+}
+
+function drawWeights(random: Random): Partial<NemesisWeights> {
+  return {
+    cutEveryMs: one(random, 200, 1000, Infinity),
+    cutMs: one(random, [20, 100], [50, 800]),
+    crashEveryMs: one(random, 200, 1000, Infinity),
+    crashEverySteps: one(random, 50, 300, Infinity),
+    downMs: one(random, [1, 20], [5, 500]),
+    pauseEveryMs: one(random, 500, Infinity),
+    pauseMs: [10, 400],
+    stallEveryMs: one(random, 500, Infinity),
+    diskFailureEveryMs: one(random, 1000, Infinity),
+  };
+}
+
+function drawConditions(random: Random): Partial<Conditions> {
+  return {
+    latencyMs: one(random, [1, 10], [1, 3], [1, 60]),
+    delayed: one(random, 0, 0.1, 0.3),
+    loss: one(random, 0, 0.1, 0.3),
+    duplication: one(random, 0, 0.1, 0.3),
+    diskMs: one(random, [0.1, 2], [0.1, 10]),
+  };
+}
+
+/** Where the work of a participant is. */
+interface Work {
+  readonly vote: Vote;
+  at: 'open' | 'prepared' | CommitDecision;
+}
+
+/** All transactions of a run with the work of their participants, and everything that must hold of them. */
+class Transactions implements PaxosCommitScenario {
+  readonly #nodes: readonly NodeId[];
+  readonly #options: PaxosCommitOptions;
+  readonly #random: Random;
+  /** By transaction, then by participant. */
+  readonly #work = new Map<string, Map<NodeId, Work>>();
+  /** Where each transaction was begun. */
+  readonly #begun = new Map<string, { readonly at: NodeId; readonly participants: readonly NodeId[] }>();
+  readonly #decisions = new Map<string, CommitDecision>();
+
+  constructor(nodes: readonly NodeId[], options: PaxosCommitOptions, seed: number) {
+    this.#nodes = nodes;
+    this.#options = options;
+    this.#random = seededRandom(seed, 3);
+  }
+
+  /** Work that was not prepared is gone after a restart; the machine is told of what is. */
+  start(id: NodeId, disk: SimulatedDisk<PaxosCommitRecord, null>): PaxosCommitMachine {
+    const protocol = paxosCommit(this.#options);
+    const state = protocol.initialState(id);
+    for (const record of disk.records) protocol.replay(state, structuredClone(record));
+    const machine = protocol.create(id, state) as PaxosCommitMachine;
+    for (const [transaction, work] of this.#work) {
+      const own = work.get(id);
+      if (own?.at === 'open') own.at = 'aborted';
+      if (own?.at === 'prepared') machine.step({ type: 'command', command: { type: 'found', transaction } }, 0);
+    }
+    return machine;
+  }
+
+  /** A program has had some nodes do work, and wants it committed. */
+  command({ id }: Host, random: Random): CommitCommand {
+    const begun = [...this.#begun].filter(([, { at }]) => at === id);
+    if (begun.length > 0 && random() < 0.2) {
+      const [transaction, { participants }] = one(random, ...begun);
+      return { type: 'commit', transaction, attempt: 0, participants }; // a program asks again, perhaps after a crash
+    }
+    const transaction = `t${this.#work.size + 1}`;
+    const participants = this.#nodes.filter(() => random() < 0.6);
+    if (participants.length === 0) participants.push(id);
+    const votes: readonly Vote[] = ['yes', 'yes', 'yes', 'yes', 'yes', 'yes', 'read-only', 'no'];
+    this.#work.set(
+      transaction,
+      new Map(participants.map((each) => [each, { vote: one(random, ...votes), at: 'open' }])),
+    );
+    this.#begun.set(transaction, { at: id, participants });
+    return { type: 'commit', transaction, attempt: 0, participants };
+  }
+
+  deliver(host: Host, output: CommitOutput): void {
+    if (output.type === 'decided') this.#decide(output.transaction, output.decision);
+    if (output.type === 'prepare') {
+      const vote = this.#prepare(output.transaction, host.id);
+      host.command({ type: 'voted', transaction: output.transaction, vote }, this.#random() * 20);
+    }
+    if (output.type === 'end') {
+      this.#end(output.transaction, host.id, output.decision);
+      host.command({ type: 'ended', transaction: output.transaction, heuristic: null }, this.#random() * 20);
+    }
+  }
+
+  #prepare(transaction: string, id: NodeId): Vote {
+    const work = this.#work.get(transaction)!.get(id)!;
+    if (work.at !== 'open') return work.at === 'prepared' ? 'yes' : 'no';
+    work.at = work.vote === 'yes' ? 'prepared' : 'aborted'; // who reads only has nothing that could be aborted
+    return work.vote;
+  }
+
+  #end(transaction: string, id: NodeId, decision: CommitDecision): void {
+    const all = this.#work.get(transaction)!;
+    const work = all.get(id)!;
+    if (work.at !== 'open' && work.at !== 'prepared') return; // it has ended before
+    if (decision === 'committed' && work.at === 'open')
+      throw new InvariantViolation(`${id} commits what is not prepared`);
+    work.at = decision;
+    if (work.vote === 'yes') this.#decide(transaction, decision);
+  }
+
+  /** All who decide agree; and commit only if all have voted yes. */
+  #decide(transaction: string, decision: CommitDecision): void {
+    const known = this.#decisions.get(transaction) ?? decision;
+    this.#decisions.set(transaction, known);
+    if (known !== decision) throw new InvariantViolation(`${transaction} is ${known} and ${decision}`);
+    const work = [...this.#work.get(transaction)!.values()];
+    if (decision === 'committed' && work.some(({ vote, at }) => vote === 'no' || at === 'open')) {
+      throw new InvariantViolation(`${transaction} is committed, and not all have voted yes`);
+    }
+  }
+
+  /** Nothing is prepared any more, and all is forgotten. */
+  healed(hosts: readonly Host[]): void {
+    for (const [transaction, work] of this.#work) {
+      for (const [id, { at }] of work) {
+        if (at === 'prepared') throw new InvariantViolation(`${id} does not hear what became of ${transaction}`);
+      }
+    }
+    for (const host of hosts) {
+      const { transactions } = host.state();
+      if (host.state().openCount > 0)
+        throw new InvariantViolation(`${host.id} does not forget ${Object.keys(transactions).join()}`);
+    }
+  }
+
+  count(): { readonly committed: number; readonly aborted: number } {
+    const decisions = [...this.#decisions.values()];
+    const committed = decisions.filter((decision) => decision === 'committed').length;
+    return { committed, aborted: decisions.length - committed };
+  }
+}

@@ -1,0 +1,198 @@
+import { describe, expect, it } from 'vitest';
+import type { Ballot } from '../../../../src/entries/paxos/core.js';
+import { votesToPropose } from '../../../../src/services/transaction/paxos-commit/leader.js';
+import type { PaxosCommitMessage } from '../../../../src/services/transaction/paxos-commit/messages.js';
+import { Cluster } from './cluster.js';
+
+const NODES = ['a', 'b', 'c'];
+const roles = { leader: 'b', participants: ['b', 'c'] };
+const transaction = 't';
+
+function ballot(round: number, proposer: string): Ballot {
+  return { round, proposer };
+}
+
+/** Only node a: the test plays the others. */
+function alone(): Cluster {
+  return new Cluster(['a'], { acceptors: NODES, retryMs: 100, prepareTimeoutMs: 100, leaderTimeoutMs: 100 });
+}
+
+/** What a sent since it was last asked. */
+function answers(cluster: Cluster): PaxosCommitMessage[] {
+  const messages = cluster.sent.map(({ message }) => message);
+  cluster.sent = [];
+  return messages;
+}
+
+describe('an acceptor', () => {
+  const begin = { type: 'begin', transaction, roles, ballot: ballot(2, 'b') } as const;
+  const propose = { type: 'propose', transaction, roles, ballot: ballot(2, 'b'), votes: ['yes', 'yes'] } as const;
+
+  it('answers for all participants at once, when it has their votes', () => {
+    const cluster = alone();
+    cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
+    expect(answers(cluster)).toEqual([]);
+    cluster.receive('c', 'a', { type: 'vote', transaction, roles, vote: 'read-only' });
+    expect(answers(cluster)).toEqual([{ type: 'accepted', transaction, ballot: null, votes: ['yes', 'read-only'] }]);
+    expect(cluster.records('a')).toHaveLength(1);
+  });
+
+  it('takes no vote once it has promised a ballot', () => {
+    const cluster = alone();
+    cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
+    cluster.receive('b', 'a', begin);
+    answers(cluster);
+    cluster.receive('c', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
+    expect(answers(cluster)).toEqual([]);
+    expect(cluster.state('a').transactions.t!.accepted.votes).toEqual(['yes', null]);
+  });
+
+  it('accepts in a ballot that it has not promised, which promises it', () => {
+    const cluster = alone();
+    cluster.receive('b', 'a', propose);
+    expect(answers(cluster)).toMatchObject([{ type: 'accepted', ballot: ballot(2, 'b') }]);
+    cluster.receive('c', 'a', { ...begin, ballot: ballot(1, 'c') });
+    expect(answers(cluster)).toMatchObject([{ type: 'refused', promised: ballot(2, 'b') }]);
+    cluster.receive('c', 'a', { ...propose, ballot: ballot(1, 'c') });
+    expect(answers(cluster)).toMatchObject([{ type: 'refused', promised: ballot(2, 'b') }]);
+  });
+
+  it('reports the ballot in which it accepted, also after a restart', () => {
+    const cluster = alone();
+    cluster.receive('b', 'a', propose);
+    cluster.receive('c', 'a', { ...begin, ballot: ballot(3, 'c') });
+    cluster.start('a');
+    answers(cluster);
+    cluster.receive('b', 'a', { ...begin, ballot: ballot(4, 'b') });
+    const accepted = { ballot: ballot(2, 'b'), votes: ['yes', 'yes'] };
+    expect(answers(cluster)).toMatchObject([{ type: 'promise', ballot: ballot(4, 'b'), accepted }]);
+  });
+
+  it.each<PaxosCommitMessage>([begin, propose])('answers when what it says is durable: $type', (message) => {
+    const cluster = alone();
+    cluster.receive('b', 'a', message);
+    expect(cluster.sent.map(({ after }) => after)).toEqual([1]);
+  });
+});
+
+describe('a leader', () => {
+  /** Node a has begun a ballot for its own transaction, of which b is the participant. */
+  function leading(): { readonly cluster: Cluster; readonly first: Ballot } {
+    const cluster = alone();
+    cluster.commit('a', ['b']);
+    answers(cluster);
+    cluster.wake('a');
+    const [begun] = answers(cluster);
+    return { cluster, first: (begun as PaxosCommitMessage & { type: 'begin' }).ballot };
+  }
+
+  const nothing = { ballot: null, votes: [null] };
+
+  it('uses no ballot again after a restart', () => {
+    const { cluster, first } = leading();
+    cluster.start('a');
+    cluster.wake('a');
+    const [begun] = answers(cluster);
+    expect(begun).toMatchObject({ type: 'begin', ballot: { round: first.round + 1 } });
+  });
+
+  it('tells others of a ballot when it is durable', () => {
+    const cluster = alone();
+    cluster.commit('a', ['b']);
+    answers(cluster);
+    cluster.wake('a');
+    expect(cluster.sent.map(({ message, after }) => [message.type, after])).toEqual([
+      ['begin', 1],
+      ['begin', 1],
+    ]);
+  });
+
+  it('counts no promise for another ballot', () => {
+    const { cluster, first } = leading();
+    const other = ballot(first.round + 1, 'a');
+    cluster.receive('b', 'a', { type: 'promise', transaction, ballot: other, accepted: nothing });
+    expect(answers(cluster)).toEqual([]);
+    cluster.receive('b', 'a', { type: 'promise', transaction, ballot: first, accepted: nothing });
+    expect(answers(cluster)).toMatchObject([{ type: 'propose' }, { type: 'propose' }]);
+  });
+
+  it('does not add up what acceptors accepted in several ballots', () => {
+    const cluster = new Cluster(['a'], { acceptors: ['b', 'c', 'd'], retryMs: 100, prepareTimeoutMs: 100 });
+    cluster.commit('a', ['b']);
+    cluster.receive('b', 'a', { type: 'accepted', transaction, ballot: null, votes: ['yes'] });
+    answers(cluster);
+    cluster.wake('a');
+    cluster.receive('c', 'a', { type: 'accepted', transaction, ballot: null, votes: ['yes'] });
+    expect(cluster.decided).toEqual([]);
+  });
+
+  it('counts each acceptor once, and nobody else', () => {
+    const cluster = new Cluster(['a'], { acceptors: ['b', 'c', 'd'] });
+    cluster.commit('a', ['b']);
+    for (const from of ['b', 'b', 'x']) {
+      cluster.receive(from, 'a', { type: 'accepted', transaction, ballot: null, votes: ['yes'] });
+    }
+    expect(cluster.decided).toEqual([]);
+    cluster.receive('d', 'a', { type: 'accepted', transaction, ballot: null, votes: ['yes'] });
+    expect(cluster.decided).toEqual(['committed']);
+  });
+
+  it('proposes the votes of the highest ballot that was accepted', () => {
+    const old = { ballot: ballot(1, 'a'), votes: ['no', 'no'] } as const;
+    const recent = { ballot: ballot(2, 'b'), votes: ['yes', 'yes'] } as const;
+    expect(votesToPropose([old, recent, { ballot: null, votes: [null, null] }])).toEqual(['yes', 'yes']);
+  });
+
+  it('puts the votes together that acceptors have of the participants themselves', () => {
+    const promises = [
+      { ballot: null, votes: ['yes', null, null] },
+      { ballot: null, votes: [null, 'read-only', null] },
+    ] as const;
+    expect(votesToPropose(promises)).toEqual(['yes', 'read-only', 'no']);
+  });
+});
+
+it('a node that has forgotten a transaction says so when that is durable', () => {
+  const cluster = new Cluster(NODES, { acceptors: NODES });
+  cluster.commit('a', ['b']);
+  cluster.settle();
+  const written = cluster.records('a').length;
+  const end = { type: 'end', transaction, roles: { leader: 'a', participants: ['b'] }, decision: 'committed' } as const;
+  cluster.receive('b', 'a', end);
+  expect(cluster.sent).toMatchObject([{ message: { type: 'ended' }, after: written }]);
+});
+
+it('a participant tells its vote when it is durable', () => {
+  const cluster = alone();
+  cluster.receive('b', 'a', {
+    type: 'prepare',
+    transaction,
+    roles: { leader: 'b', participants: ['a'] },
+    acceptors: ['c'],
+  });
+  expect(cluster.sent).toMatchObject([{ to: 'c', message: { type: 'vote', vote: 'yes' }, after: 1 }]);
+});
+
+it('a participant has one vote, whoever asks again', () => {
+  const cluster = alone();
+  const prepare = {
+    type: 'prepare',
+    transaction,
+    roles: { leader: 'b', participants: ['a'] },
+    acceptors: ['c'],
+  } as const;
+  cluster.receive('b', 'a', prepare);
+  cluster.start('a');
+  answers(cluster);
+  cluster.votes.a = 'no';
+  cluster.receive('b', 'a', prepare);
+  expect(answers(cluster)).toMatchObject([{ type: 'vote', vote: 'yes' }]);
+});
+
+it('two transactions of one name do not mix', () => {
+  const cluster = alone();
+  cluster.receive('b', 'a', { type: 'vote', transaction, roles, vote: 'yes' });
+  const other = { leader: 'c', participants: ['a', 'c'] };
+  cluster.receive('c', 'a', { type: 'vote', transaction, roles: other, vote: 'yes' });
+  expect(answers(cluster)).toEqual([]);
+});

@@ -1,0 +1,131 @@
+import Sqlite from 'libsql';
+import { expect, it } from 'vitest';
+import { processHolds } from '../../../src/base/waiting/process-hold.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import {
+  AtBranches,
+  BranchFence,
+  Database,
+  Fence,
+  Inbox,
+  inDatabase,
+  Notifications,
+  Outbox,
+  sqliteDatabase,
+  TransactionTable,
+} from '../../../src/entries/transaction.js';
+import { startDatabase } from './databases.js';
+import { cut, intercept } from './intercept.js';
+
+it('commits on a connection that had found the database busy', async () => {
+  const host = await startDatabase('sqlite');
+  const [first, second] = [host.open(), host.open()];
+  await first.connection((query) => query('CREATE TABLE notes (note text)'));
+  let waiting: Promise<unknown> | undefined;
+  await first.transaction(async (query) => {
+    await query("INSERT INTO notes VALUES ('first')");
+    waiting = second.transaction((again) => again("INSERT INTO notes VALUES ('second')"));
+    await new Promise((resolve) => setImmediate(resolve)); // it begins meanwhile, and is refused
+  });
+  await waiting;
+  expect(await first.connection((query) => query('SELECT note FROM notes'))).toHaveLength(2);
+  await host.stop();
+});
+
+it('transactions on one handle do not mix when they wait in the middle', async () => {
+  const database = sqliteDatabase(new Sqlite(':memory:'));
+  await database.connection((query) => query('CREATE TABLE notes (note text)'));
+  const add = (note: string, end: () => unknown) =>
+    database.transaction(async (query) => {
+      await query('INSERT INTO notes VALUES (?)', [note]);
+      await new Promise((resolve) => setImmediate(resolve));
+      await end();
+    });
+  const failing = add('undone', () => Promise.reject(new Error('no')));
+  await Promise.all([expect(failing).rejects.toThrow('no'), add('first', () => {}), add('second', () => {})]);
+  const notes = await database.connection((query) => query('SELECT note FROM notes'));
+  expect(notes).toEqual([{ note: 'first' }, { note: 'second' }]);
+});
+
+it.each([AtBranches, BranchFence, Inbox, Notifications, Outbox, TransactionTable])(
+  '%o says what to pass in place of the handle of a driver',
+  (Kind) => {
+    expect(() => new Kind(new Sqlite(':memory:') as never)).toThrow(/the database is .* sqliteDatabase\(handle\)/);
+  },
+);
+
+it('refuses a branch without a fence or without work', () => {
+  const database = sqliteDatabase(new Sqlite(':memory:'));
+  expect(() => inDatabase(database as never, { run: () => 1 })).toThrow('such as new BranchFence(database)');
+  expect(() => inDatabase(new BranchFence(database), (() => 1) as never)).toThrow('run');
+});
+
+it('still has BranchFence by its old name', () => {
+  const fence: BranchFence = new Fence(sqliteDatabase(new Sqlite(':memory:'))) satisfies Fence;
+  expect([Fence, fence]).toEqual([BranchFence, expect.any(BranchFence)]);
+});
+
+const busy = Object.assign(new Error('database is locked'), { code: 'SQLITE_BUSY' });
+
+it('keeps the process alive between the attempts of a transaction', async () => {
+  const database = sqliteDatabase(new Sqlite(':memory:'));
+  const holds = processHolds();
+  let isBusy = true;
+  const ended = database.transaction(() => (isBusy ? Promise.reject(busy) : 'done'));
+  await new Promise((resolve) => setImmediate(resolve));
+  expect(processHolds()).toBe(holds + 1);
+  isBusy = false;
+  expect([await ended, processHolds()]).toEqual(['done', holds]);
+});
+
+it.each([
+  [0, [0, 4, 12, 28]],
+  [1, [0, 8, 24, 56]],
+])('repeats a transaction maxRetries times, also behind an ORM; chance %d sets the pauses', async (chance, times) => {
+  const clock = new VirtualClock();
+  const connect = () => ({ query: () => [], release() {} });
+  const database = new Database({ dialect: 'sqlite', connect, clock, maxRetries: 3, random: () => chance });
+  const [attempts, wrapped] = [[] as number[], new Error('Failed query', { cause: busy })];
+  const ended = database.transaction(() => (attempts.push(clock.now()), Promise.reject(wrapped)));
+  await Promise.all([expect(ended).rejects.toBe(wrapped), clock.run(1000)]);
+  expect(attempts).toEqual(times);
+});
+
+it('refuses statements after the end of their transaction', async () => {
+  const query = await sqliteDatabase(new Sqlite(':memory:')).transaction((given) => ({ given }));
+  await expect(query.given('SELECT 1')).rejects.toMatchObject({ code: 'transaction-over' });
+});
+
+it('confirms a branch in a database once, and refuses work that comes after its cancel', async () => {
+  const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
+  await fence.createTable();
+  const log: string[] = [];
+  const note = (what: string) => () => log.push(what);
+  const branch = inDatabase(fence, { run: note('run'), confirm: note('confirm'), cancel: note('cancel') });
+  const of = (transaction: string) => ({ transaction, branch: 'a', signal: new AbortController().signal });
+  for (const call of [branch.run, branch.run, branch.confirm!, branch.confirm!]) await call(of('t1'));
+  await branch.cancel!(of('t2'));
+  await expect(branch.run(of('t2'))).rejects.toMatchObject({ code: 'final' });
+  expect(log).toEqual(['run', 'confirm']);
+});
+
+it('a fence throws the error of its work when it has found that a lost COMMIT did not arrive', async () => {
+  const plain = sqliteDatabase(new Sqlite(':memory:'));
+  await new BranchFence(plain).createTable();
+  const fence = new BranchFence(intercept(plain, (text, run) => (text === 'COMMIT' ? Promise.reject(cut()) : run())));
+  let runs = 0;
+  const work = () => (runs++ === 0 ? 'done' : Promise.reject(new Error('no money')));
+  await expect(fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, work)).rejects.toThrow('no money');
+});
+
+it('a table of transactions stores the other writes of a batch when the database refuses one', async () => {
+  const store = new TransactionTable(sqliteDatabase(new Sqlite(':memory:')));
+  await store.createTables();
+  const rule = "BEFORE INSERT ON quorate_transactions WHEN NEW.id = 'c' BEGIN SELECT RAISE(ABORT, 'no'); END";
+  await store.database.connection((query) => query(`CREATE TRIGGER refuse ${rule}`));
+  const ends = await Promise.allSettled(
+    [...'abcde'].map((id) => store.create({ id, name: 'n', input: '', dueInMs: 0 })),
+  );
+  expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true, true]);
+  expect((await store.list()).map(({ id }) => id)).toEqual([...'abde']);
+});

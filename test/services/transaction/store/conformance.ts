@@ -1,0 +1,205 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { TransactionChange, TransactionHistory, TransactionStore } from '../../../../src/entries/transaction.js';
+
+/** A store for a test, and a way to let its time pass. */
+export interface StoreScene {
+  readonly store: TransactionStore;
+  /** Lets so many milliseconds pass for the store. */
+  pass(ms: number): Promise<void>;
+}
+
+let count = 0;
+
+/** The rules that each store of transactions keeps. */
+export function storeConformance(title: string, open: () => StoreScene | Promise<StoreScene>): void {
+  describe(title, () => {
+    let store: TransactionStore;
+    let scene: StoreScene;
+    let name: string;
+    let id: string;
+    beforeEach(async () => {
+      scene = await open();
+      ({ store } = scene);
+      name = `transfer ${++count}`;
+      id = `t${count}`;
+    });
+    const create = (of = id, dueInMs = 0) => store.create({ id: of, name, input: '{"amount":5}', dueInMs });
+    const claim = (owner: string, leaseMs = 60_000, limit = 10) =>
+      store.claim({ owner, names: [name], leaseMs, limit });
+    const claimOne = async (owner = 'a') => (await claim(owner))[0]!;
+    const mine = async () => (await store.count()).find((found) => found.name === name);
+
+    it('keeps what a transaction begins as', async () => {
+      expect(await store.create({ id, name, input: 'input', owner: 'a', dueInMs: 60_000 })).toBeNull();
+      const created = await store.get(id);
+      expect(created).toMatchObject({ id, name, state: 'open', token: 1, owner: 'a', input: 'input', attempts: 0 });
+      expect(created).toMatchObject({ output: null, problem: null });
+      expect(await store.get(id)).toMatchObject({ id, input: 'input', steps: [] });
+      expect(await store.get('another')).toBeNull();
+    });
+
+    it('keeps the first transaction with an id', async () => {
+      await store.create({ id, name, input: 'first', owner: 'a', dueInMs: 0 });
+      expect(await store.create({ id, name, input: 'second', owner: 'b', dueInMs: 0 })).toMatchObject({
+        input: 'first',
+        owner: 'a',
+      });
+    });
+
+    it('gives each transaction that is due to one of those who claim', async () => {
+      const ids = Array.from({ length: 12 }, (_, i) => `${id}-${i}`);
+      for (const one of ids) await create(one);
+      const claimed = await Promise.all(['a', 'b', 'c', 'd'].map((owner) => claim(owner, 60_000, 5)));
+      const rest = await claim('e', 60_000, 12);
+      expect([...claimed, rest].flat().map((one) => one.id)).toHaveLength(12);
+      expect(new Set([...claimed, rest].flat().map((one) => one.id))).toEqual(new Set(ids));
+    });
+
+    it('claims no more than the limit, the longest due first, and only the names asked for', async () => {
+      await create(`${id}-late`, 20_000);
+      await create(`${id}-early`, 0);
+      await scene.pass(30_000);
+      expect(await store.claim({ owner: 'a', names: ['other'], leaseMs: 60_000, limit: 9 })).toEqual([]);
+      expect((await claim('a', 60_000, 1)).map((one) => one.id)).toEqual([`${id}-early`]);
+    });
+
+    it('lets others claim what a dead owner had, and refuses what that one still writes', async () => {
+      await create();
+      const [dead] = await claim('dead', 20_000);
+      expect(await claim('b')).toEqual([]);
+      await scene.pass(30_000);
+      const taken = await claimOne('b');
+      expect([taken.owner, taken.token]).toEqual(['b', dead!.token + 1]);
+      expect(await store.update(id, dead!.token, { state: 'committing' })).toBe(false);
+      expect(await store.update(id, dead!.token, { steps: [{ name: 'debit', value: '1' }] })).toBe(false);
+      expect(await store.get(id)).toMatchObject({ state: 'open', steps: [] });
+    });
+
+    it('lets an owner keep its claims, and none that others have', async () => {
+      await create(`${id}-kept`);
+      await create(`${id}-lost`);
+      await claim('a', 20_000);
+      await store.renew('a', [`${id}-kept`], 60_000);
+      await scene.pass(30_000);
+      expect((await claim('b', 20_000)).map((one) => one.id)).toEqual([`${id}-lost`]);
+      await store.renew('a', [`${id}-kept`, `${id}-lost`], 60_000);
+      await scene.pass(30_000);
+      expect((await claim('c')).map((one) => one.id)).toEqual([`${id}-lost`]);
+    });
+
+    const decisions: [TransactionChange['state'], TransactionChange['state'], boolean][] = [
+      ['committing', 'committing', true],
+      ['committing', 'committed', true],
+      ['committing', 'aborting', false],
+      ['committing', 'aborted', false],
+      ['aborting', 'aborted', true],
+      ['aborting', 'committing', false],
+      ['aborting', 'committed', false],
+      ['aborting', 'open', false],
+      ['committed', 'committed', true],
+      ['committed', 'aborted', false],
+      ['committed', 'open', false],
+      ['aborted', 'committed', false],
+    ];
+    it.each(decisions)('the first decision wins: %s, then %s', async (first, second, isAllowed) => {
+      await create();
+      const { token } = await claimOne();
+      expect(await store.update(id, token, { state: first!, output: 'first' })).toBe(true);
+      expect(await store.update(id, token, { state: second!, output: 'second' })).toBe(isAllowed);
+      expect(await store.get(id)).toMatchObject(isAllowed ? { state: second } : { state: first, output: 'first' });
+    });
+
+    it('adds the result of each step once', async () => {
+      await create();
+      const { token } = await claimOne();
+      for (const [step, value] of [
+        ['debit', '1'],
+        ['credit', '{}'],
+        ['debit', '2'],
+      ] as const)
+        expect(await store.update(id, token, { steps: [{ name: step, value }] })).toBe(true);
+      const both = ['book', 'ship'].map((step) => ({ name: step, value: '2' }));
+      expect(await store.update(id, token, { steps: both })).toBe(true);
+      expect(await store.update(id, token - 1, { steps: both })).toBe(false);
+      const valuesOf = (found: TransactionHistory | null) =>
+        found?.steps.map(({ name: of, value }) => `${of} ${value}`);
+      expect(valuesOf(await store.get(id))?.sort()).toEqual(['book 2', 'credit {}', 'debit 1', 'ship 2']);
+      expect(await store.update(id, token, { dueInMs: 0 })).toBe(true);
+      expect(valuesOf(await claimOne('b'))?.sort()).toEqual(['book 2', 'credit {}', 'debit 1', 'ship 2']);
+    });
+
+    it('adds a result together with a decision, or neither', async () => {
+      await create();
+      const { token } = await claimOne();
+      const pay = { name: 'pay', value: '1' };
+      expect(await store.update(id, token, { state: 'committing', steps: [pay] })).toBe(true);
+      expect(await store.update(id, token, { state: 'aborting', steps: [{ name: 'other', value: '1' }] })).toBe(false);
+      expect(await store.get(id)).toMatchObject({ state: 'committing', steps: [pay] });
+    });
+
+    it('ends a claim with the time of the next attempt', async () => {
+      await create();
+      const { token } = await claimOne();
+      expect(await store.update(id, token, { dueInMs: 20_000, attempts: 3, problem: 'no answer' })).toBe(true);
+      expect(await claim('b')).toEqual([]);
+      await scene.pass(30_000);
+      expect(await claimOne('b')).toMatchObject({ attempts: 3, problem: 'no answer', token: token + 1 });
+      expect(await store.update(id, token + 1, { problem: null })).toBe(true);
+      expect(await store.get(id)).toMatchObject({ attempts: 3, problem: null, owner: 'b' });
+    });
+
+    it('gives away nothing that has ended, and changes nothing of it', async () => {
+      await create();
+      const { token } = await claimOne();
+      await store.update(id, token, { state: 'committed', output: 'done' });
+      expect(await claim('b')).toEqual([]);
+      expect(await store.update(id, token, { problem: 'late', dueInMs: 0 })).toBe(false);
+      expect(await store.update(id, token, { steps: [{ name: 'late', value: '1' }] })).toBe(false);
+      expect(await store.get(id)).toMatchObject({ state: 'committed', output: 'done', dueInMs: null, steps: [] });
+    });
+
+    it('counts and lists what has not ended, the oldest first', async () => {
+      expect(await mine()).toBeUndefined();
+      for (const one of ['stuck', 'ended', 'waiting']) await create(`${id}-${one}`);
+      for (const { id: of, token } of await claim('a')) {
+        if (of === `${id}-stuck`) await store.update(of, token, { problem: 'undo fails', dueInMs: 0 });
+        if (of === `${id}-ended`) await store.update(of, token, { state: 'aborted' });
+      }
+      await scene.pass(10_000);
+      const counted = (await mine())!;
+      expect(counted).toMatchObject({ open: 2, stuck: 1 });
+      expect([counted.oldestMs >= 10_000, counted.overdueMs >= 10_000, counted.overdueMs <= counted.oldestMs]).toEqual([
+        true,
+        true,
+        true,
+      ]);
+      const listed = async (options: { stuck?: boolean }) =>
+        (await store.list({ ...options, limit: 1000 })).filter((one) => one.name === name).map((one) => one.id);
+      expect(await listed({})).toEqual([`${id}-stuck`, `${id}-waiting`]);
+      expect(await listed({ stuck: true })).toEqual([`${id}-stuck`]);
+      expect(await store.list({ limit: 1 })).toHaveLength(1);
+    });
+
+    it('deletes old transactions that have ended, a limited number at once', async () => {
+      for (let i = 0; i < 4; i++) await create(`${id}-${i}`);
+      const claimed = await claim('a');
+      for (const one of claimed.slice(0, 3)) await store.update(one.id, one.token, { state: 'committed' });
+      expect(await store.clean(3_600_000)).toBe(0);
+      while ((await store.clean(0, 2)) === 2);
+      const left = await Promise.all(claimed.map((one) => store.get(one.id)));
+      expect(left.map((one) => one?.state ?? null)).toEqual([null, null, null, 'open']);
+    });
+
+    it('deletes the results of steps with their transaction, so that its id begins anew', async () => {
+      await create();
+      await store.update(id, 1, { state: 'committed', steps: [{ name: 'pay', value: '{}' }] });
+      while ((await store.clean(0)) > 0);
+      expect(await create()).toBeNull();
+      expect(await store.get(id)).toMatchObject({ state: 'open', steps: [] });
+    });
+
+    it.each(['', 'x'.repeat(129), 'space ', 'NUL \0', 'half \ud83d'])('refuses the id %j', async (wrong) => {
+      await expect(create(wrong)).rejects.toMatchObject({ code: 'invalid-option' });
+    });
+  });
+}

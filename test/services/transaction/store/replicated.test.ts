@@ -1,0 +1,23 @@
+import {
+  replicatedTransactions,
+  transactionState,
+  type TransactionStore,
+} from '../../../../src/entries/transaction.js';
+import { StateCluster } from '../../../replication/state/cluster.js';
+import { storeConformance } from './conformance.js';
+
+storeConformance('a replicated store', async () => {
+  const cluster = await StateCluster.start(transactionState);
+  const members = [...cluster.replicas.values()].map(({ state }) => replicatedTransactions(state));
+  let calls = 0;
+  // Each call goes to another member, and virtual time passes until it has its answer.
+  const store = new Proxy(members[0]!, {
+    get:
+      (_, name: keyof TransactionStore) =>
+      (...given: never[]) => {
+        const member = members[calls++ % members.length]!;
+        return cluster.settled((member[name] as (...all: never[]) => Promise<unknown>)(...given));
+      },
+  });
+  return { store, pass: (ms) => cluster.clock.run(ms) };
+});

@@ -1,0 +1,178 @@
+import { beforeAll, expect, it } from 'vitest';
+import { seededRandom } from '../../../../src/entries/core.js';
+import {
+  Database,
+  MemoryTransactionStore,
+  TransactionTable,
+  type TransactionChange,
+  type TransactionHistory,
+  type TransactionStore,
+} from '../../../../src/entries/transaction.js';
+import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.js';
+import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.js';
+import { onEachDatabase, serversHere } from '../databases.js';
+import { intercept } from '../intercept.js';
+
+const HOUR_MS = 3_600_000;
+
+let count = 0;
+const newIds = (length: number): string[] => Array.from({ length }, () => `t${++count}`);
+const create = (store: TransactionStore, id: string, input = '') =>
+  store.create({ id, name: 'test', input, owner: 'a', dueInMs: 9 * HOUR_MS });
+
+function randomChange(random: () => number): TransactionChange {
+  const pick = <Item>(...items: Item[]): Item => items[Math.floor(random() * items.length)]!;
+  const result = () => ({ name: pick('a', 'b', 'c'), value: pick('1', '2', "it's $1?") });
+  const parts: TransactionChange[] = [
+    { state: pick('open', 'committing', 'aborting', 'committed', 'aborted') },
+    { output: pick('', 'done', '5') },
+    { attempts: pick(0, 1, 2) },
+    { problem: pick(null, 'stuck') },
+    { dueInMs: pick(HOUR_MS, 2 * HOUR_MS + 0.5) },
+    { steps: pick([result()], [result(), result()]) },
+  ];
+  return Object.assign({}, ...parts.filter(() => random() < 0.3)) as TransactionChange;
+}
+
+/** Without what depends on the moment. */
+function lasting(history: TransactionHistory | null): unknown {
+  const { dueInMs, steps } = history!;
+  const results = steps.map(({ name, value }) => `${name} ${value}`).sort();
+  return { ...history, ageMs: 0, dueInMs: dueInMs && Math.round(dueInMs / HOUR_MS), steps: results };
+}
+
+onEachDatabase('writes to a table of transactions that come at once', (here) => {
+  let store: TransactionTable;
+  let statements: string[] = [];
+  beforeAll(async () => {
+    store = new TransactionTable(intercept(here.database, (text, run) => (statements.push(text), run())));
+    await store.createTables();
+  });
+  const created = async (length: number): Promise<string[]> => {
+    const ids = newIds(length);
+    await Promise.all(ids.map((id) => create(store, id)));
+    statements = [];
+    return ids;
+  };
+  const counted = (start: string): number => statements.filter((text) => text.includes(start)).length;
+
+  it.each([1, 2, 3])('do what they do one after the other in memory, by seed %i', async (seed) => {
+    const random = seededRandom(seed);
+    const twin = new MemoryTransactionStore();
+    const ids = await created(40);
+    for (const id of ids) await create(twin, id);
+    const calls = Array.from({ length: 250 }, () => {
+      const id = ids[Math.floor(random() * (ids.length + 1))] ?? 'unknown';
+      return [id, random() < 0.1 ? 2 : 1, randomChange(random)] as const;
+    });
+    const expected: boolean[] = [];
+    for (const call of calls) expected.push(await twin.update(...call));
+    expect(await Promise.all(calls.map((call) => store.update(...call)))).toEqual(expected);
+    for (const id of ids) expect(lasting(await store.get(id))).toEqual(lasting(await twin.get(id)));
+  });
+
+  it('keep the first transaction with each id', async () => {
+    const [old] = await created(1);
+    const [alone, a, b] = newIds(3);
+    const found = await Promise.all([alone, a, old, b, a].map((id, at) => create(store, id!, `call ${at}`)));
+    expect(found.map((record) => record?.input)).toEqual([undefined, undefined, '', undefined, 'call 1']);
+  });
+
+  it('share one statement, as many as a batch has', async () => {
+    statements = [];
+    await Promise.all(newIds(1 + BATCH_SIZE + 3).map((id) => create(store, id)));
+    expect(counted('INSERT')).toBe(3); // the first one finds no queue
+  });
+
+  it('share one statement for their results, and one for their ends', async () => {
+    const end = (id: string) =>
+      store.update(id, 1, { state: 'committed', output: id, steps: [{ name: 'a', value: id }] });
+    await Promise.all((await created(1 + BATCH_SIZE)).map(end));
+    expect([counted('INSERT'), counted('SET output')]).toEqual([2, 2]);
+  });
+
+  it.each([
+    [MAX_BULK_LENGTH, 1, 2],
+    [MAX_BULK_LENGTH + 1, 1, 5],
+    [1, MAX_BULK_STEPS, 2],
+    [1, MAX_BULK_STEPS + 1, 5],
+  ])('share statements only while they are small: %i characters, %i results', async (length, results, updates) => {
+    const steps = Array.from({ length: results }, (_, at) => ({ name: `${at}`, value: '' }));
+    const ids = await created(5);
+    await Promise.all(ids.map((id) => store.update(id, 1, { output: 'x'.repeat(length), steps })));
+    expect([counted('SET output'), (await store.get(ids[4]!))!.steps.length]).toEqual([updates, results]);
+  });
+
+  it('share no statement when their inputs are large', async () => {
+    statements = [];
+    await Promise.all(newIds(5).map((id) => create(store, id, 'x'.repeat(MAX_BULK_LENGTH + 1))));
+    expect(counted('INSERT')).toBe(5);
+  });
+
+  it('do not fail for a wrong name in one of them', async () => {
+    const ids = await created(5);
+    const ends = await Promise.allSettled(
+      ids.map((id, at) => store.update(id, 1, { steps: [{ name: at === 2 ? 'NUL \0' : 'a', value: '' }] })),
+    );
+    expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true, true]);
+  });
+});
+
+onEachDatabase(
+  'writes to a table of transactions on a server',
+  (here) => {
+    beforeAll(() => new TransactionTable(here.database).createTables());
+
+    it('keep a claim away between the check of their tokens and their commit', async () => {
+      const other = new TransactionTable(here.database);
+      const ids = newIds(4);
+      for (const id of ids) await other.create({ id, name: 'due', input: '', dueInMs: 0 });
+      let claimed: readonly TransactionHistory[] = [];
+      const store = new TransactionTable(
+        intercept(here.database, async (text, run) => {
+          const rows = await run();
+          if (text.startsWith('SELECT id, token'))
+            claimed = await other.claim({ owner: 'b', names: ['due'], leaseMs: HOUR_MS, limit: 9 });
+          return rows;
+        }),
+      );
+      const allowed = await Promise.all(ids.map((id) => store.update(id, 1, { state: 'committing' })));
+      expect([allowed, claimed.filter(({ state }) => state === 'open')]).toEqual([[true, true, true, true], []]);
+    });
+
+    it('are repeated after a deadlock', async () => {
+      let attempts = 0;
+      const deadlock = Object.assign(new Error('deadlock'), { code: '40P01', errno: 1213 });
+      const database = intercept(here.database, (text, run) =>
+        text.startsWith('INSERT') && attempts++ === 0 ? Promise.reject(deadlock) : run(),
+      );
+      expect([await create(new TransactionTable(database), newIds(1)[0]!), attempts]).toEqual([null, 2]);
+    });
+  },
+  serversHere,
+);
+
+onEachDatabase(
+  'a single write to a table of transactions',
+  (here) => {
+    beforeAll(() => new TransactionTable(here.database).createTables());
+
+    it.each([
+      ['tells of open transactions', (rows: readonly unknown[]) => rows],
+      ['does not', (rows: readonly unknown[]) => [...rows]],
+    ])('is committed though autocommit is off, by a driver that %s', async (_, passOn) => {
+      const [id] = newIds(1) as [string];
+      await here.database.connection(async (query, discard) => {
+        discard();
+        await query('SET autocommit = 0');
+        const connection = {
+          query: (text: string, values: unknown[]) => query(text, values).then(passOn),
+          release() {},
+        };
+        await create(new TransactionTable(new Database({ dialect: 'mysql', connect: () => connection })), id);
+        expect(await new TransactionTable(here.database).get(id)).toMatchObject({ id });
+      });
+    });
+  },
+  serversHere.filter((dialect) => dialect === 'mysql'),
+);

@@ -1,0 +1,32 @@
+import { beforeAll, expect, it } from 'vitest';
+import { TransactionTable } from '../../../../src/entries/transaction.js';
+import { cutConnection } from '../cut.js';
+import { onEachDatabase } from '../databases.js';
+import { storeConformance } from './conformance.js';
+
+onEachDatabase('a table of transactions', (here) => {
+  let store: TransactionTable;
+  beforeAll(async () => {
+    store = new TransactionTable(here.database);
+    await store.createTables();
+  });
+  /** What is stored gets older. */
+  const pass = async (ms: number) => {
+    const due = `CASE WHEN due > 0 THEN due - ${ms} ELSE due + ${ms} END`;
+    await here.database.transaction((query) =>
+      query(`UPDATE quorate_transactions SET began = began - ${ms}, due = ${due}`),
+    );
+  };
+  it('does not say that a write failed when only its answer was lost', async () => {
+    for (let at = 0; at < 3; at++) {
+      const id = `cut at ${at}`;
+      const cut = new TransactionTable(cutConnection(here.database, at, 'after').database, { table: 'cut' });
+      const whole = new TransactionTable(here.database, { table: 'cut' });
+      await whole.createTables();
+      const creation = cut.create({ id, name: 'cut', input: '', dueInMs: 0 });
+      const outcome = await creation.catch((error: { readonly outcome: string }) => error.outcome);
+      expect([at, outcome === 'failed']).toEqual([at, (await whole.get(id)) === null]);
+    }
+  });
+  storeConformance('as a store', () => ({ store, pass }));
+});

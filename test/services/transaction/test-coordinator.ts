@@ -1,0 +1,78 @@
+import { randomUUID } from 'node:crypto';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { isQuorateError, systemClock } from '../../../src/entries/core.js';
+import { MemoryTransactionStore, type Branch, type BranchContext } from '../../../src/entries/transaction.js';
+
+/** Where a coordinator can stop. */
+export type StopAt = 'before the decision' | 'after the decision' | 'between two branches';
+
+const PROBLEMS = ['branch-lost', 'branch-committed', 'row-changed', 'undo-refused'];
+
+/** A coordinator in a few lines: runs branches one after another, stores its decision, and ends them. */
+export class TestCoordinator {
+  readonly id = randomUUID();
+  readonly store = new MemoryTransactionStore();
+  /** Errors of branches that did not end as decided, and never will without help. */
+  readonly problems: unknown[] = [];
+  #transactions = 0;
+
+  async begin(): Promise<string> {
+    const id = `${this.#transactions++}-${this.id}`;
+    await this.store.create({ id, name: 'test', input: '', dueInMs: 60_000 });
+    return id;
+  }
+
+  async decide(transaction: string, decision: 'commit' | 'abort'): Promise<void> {
+    await this.store.update(transaction, 1, { state: decision === 'commit' ? 'committing' : 'aborting' });
+  }
+
+  /** What a coordinator does with transactions that are not decided in time. */
+  async abortOpen(): Promise<void> {
+    for (const { id, state } of await this.store.list({ limit: 10_000 }))
+      if (state === 'open') await this.decide(id, 'abort');
+  }
+
+  /** The names of a branch, as a coordinator passes them. */
+  context(transaction: string, branch: string, signal = new AbortController().signal): BranchContext {
+    return { transaction, branch, signal };
+  }
+
+  /** @returns the decision; `null` if it stopped before */
+  async run(branches: Readonly<Record<string, Branch<unknown>>>, stopAt?: StopAt): Promise<'commit' | 'abort' | null> {
+    const transaction = await this.begin();
+    const contexts = Object.entries(branches).map(
+      ([name, branch]) => [branch, this.context(transaction, name)] as const,
+    );
+    let decision: 'commit' | 'abort' = 'commit';
+    for (const [branch, context] of contexts) {
+      try {
+        await branch.run(context);
+      } catch {
+        decision = 'abort';
+        break;
+      }
+    }
+    if (stopAt === 'before the decision') return null;
+    await this.decide(transaction, decision);
+    if (stopAt === 'after the decision') return decision;
+    for (const [branch, context] of contexts.reverse()) {
+      await this.end(branch, context, decision);
+      if (stopAt === 'between two branches') break;
+    }
+    return decision;
+  }
+
+  /** Commits or undoes a branch, until it succeeds. */
+  async end(branch: Branch<unknown>, context: BranchContext, decision: 'commit' | 'abort'): Promise<void> {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        await (decision === 'commit' ? branch.confirm?.(context) : branch.cancel?.(context));
+        return;
+      } catch (error) {
+        if (PROBLEMS.some((code) => isQuorateError(error, code))) return void this.problems.push(error);
+        if (attempt === 100) throw error;
+        await pauseInBackground(systemClock, 100);
+      }
+    }
+  }
+}

@@ -1,0 +1,156 @@
+import Sqlite from 'libsql';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { sqliteDatabase, XaBranches, type TransactionState } from '../../../../src/entries/transaction.js';
+import { KEEP_MS } from '../../../../src/services/transaction/xa/kept-connections.js';
+import { cut } from '../intercept.js';
+import { MockServer } from '../mock-server.js';
+import { Moment } from '../moment.js';
+
+const coordinator = 'the-coordinator-of-the-shop';
+const of = (transaction: string) => ({ transaction, branch: "d'é:%", signal: new AbortController().signal });
+const knowing = (state: TransactionState | null) => ({ get: () => Promise.resolve(state && { state }) });
+
+let server: MockServer;
+let xa: XaBranches;
+const noting = (text: string) => xa.branch(server.note(text));
+const codeOf = (call: unknown) =>
+  server.settle(call).then(
+    () => 'ok',
+    (error: { readonly code: string }) => error.code,
+  );
+
+function start(dialect: 'postgres' | 'mysql', maxKept = 4): void {
+  server = new MockServer(dialect);
+  xa = new XaBranches(server.database, { coordinator, maxKept });
+}
+
+/** Prepares a branch, and lets its connection go. */
+async function leave(transaction: string, branches = xa): Promise<void> {
+  await branches.branch(server.note(transaction)).run(of(transaction));
+  await server.clock.run(1000);
+}
+
+describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', (dialect) => {
+  beforeEach(() => start(dialect));
+
+  it.each([
+    ['confirm', ['a'], 'cancel', 'branch-committed'],
+    ['cancel', [], 'confirm', 'branch-lost'],
+  ] as const)('ends once by %s, and refuses more work and the other end', async (end, notes, other, code) => {
+    const branch = noting('a');
+    expect([await branch.run(of('a')), server.notes]).toEqual(['a', []]);
+    expect(await codeOf(branch.run(of('a')))).toBe('branch-prepared');
+    for (let i = 0; i < 2; i++) await server.settle(branch[end](of('a')));
+    expect([await codeOf(branch.run(of('a'))), await codeOf(branch[other](of('a')))]).toEqual(['branch-ended', code]);
+    expect([server.notes, await xa.prepared()]).toEqual([notes, []]);
+  });
+
+  it('does no work after an early cancel', async () => {
+    await server.settle(noting('a').cancel(of('a')));
+    expect(await codeOf(noting('a').run(of('a')))).toBe('branch-ended');
+  });
+
+  it('gives up a row that another branch has, without doing the work again', async () => {
+    await leave('a');
+    let runs = 0;
+    const second = xa.branch((query) => (runs++, server.note('a')(query)));
+    expect([await codeOf(second.run(of('b'))), runs]).toEqual(['lock-timeout', 1]);
+  });
+
+  it('waits with cancel for work that still runs, until its time is up or its signal aborts', async () => {
+    const [done, controller, reason] = [new Moment(), new AbortController(), new Error('given up')];
+    const branch = xa.branch(() => done.comes);
+    const running = branch.run(of('a'));
+    await server.clock.run(1);
+    expect(await codeOf(branch.cancel(of('a')))).toBe('branch-busy');
+    server.clock.after(100, () => controller.abort(reason));
+    await expect(server.settle(branch.cancel({ ...of('a'), signal: controller.signal }))).rejects.toBe(reason);
+    server.clock.after(100, () => done.come());
+    await server.settle(Promise.all([running, branch.cancel(of('a'))]));
+    expect(await xa.prepared()).toEqual([]);
+  });
+
+  it.each([
+    ['committing', 'committed', ['a']],
+    ['committed', 'committed', ['a']],
+    ['aborting', 'rolled-back', []],
+    [null, 'rolled-back', []],
+    ['open', 'open', []],
+  ] as const)('is recovered when its transaction is %s', async (stored, state, notes) => {
+    await leave('a');
+    expect(await xa.recover({ store: knowing(stored) })).toEqual([]); // it is young
+    const recovered = await server.settle(xa.recover({ store: knowing(stored), olderThanMs: 500 }));
+    expect([recovered, server.notes]).toMatchObject([[{ transaction: 'a', branch: of('a').branch, state }], notes]);
+    expect(await xa.prepared()).toHaveLength(Number(state === 'open'));
+  });
+
+  it('is left alone by recovery if it is of another coordinator, and does not stop recovery if it fails', async () => {
+    await leave('a', new XaBranches(server.database, { coordinator: 'the-coordinator-of-the-bank' }));
+    for (const name of ['b', 'c']) await leave(name);
+    server.before = (text) => {
+      if (/COMMIT.*[:']b[:']/.test(text)) throw cut();
+    };
+    const recover = async (more: object) =>
+      (await xa.recover({ store: knowing('committing'), olderThanMs: 0, ...more })).map(({ state }) => state);
+    expect(await recover({ orphanAfterMs: 0 })).toEqual(['orphan', 'failed', 'committed']);
+    expect([await recover({}), server.notes]).toEqual([['failed'], ['c']]);
+  });
+
+  it('is ended by hand in one way only, also when the first attempt failed', async () => {
+    await leave('a');
+    const id = (await xa.prepared())[0]!;
+    expect(await codeOf(xa.settle({ ...id, coordinator: 'other' }, 'abort', 'ann'))).toBe('not-prepared');
+    expect(await codeOf(xa.settle(id, 'committed' as never, 'ann'))).toBe('invalid-option');
+    expect(await codeOf(xa.settle(id, 'abort', ' '))).toBe('invalid-option');
+    server.before = (text) => {
+      if (/^XA COMMIT|^COMMIT PREPARED/.test(text)) throw cut();
+    };
+    expect(await codeOf(xa.settle(id, 'commit', 'ann'))).toBe('database-unavailable');
+    server.before = () => {};
+    expect(await codeOf(xa.settle(id, 'abort', 'bob'))).toBe('settled');
+    await xa.settle(id, 'commit', 'bob');
+    expect([server.notes, await xa.settled()]).toMatchObject([['a'], [{ decision: 'commit', reason: 'ann' }]]);
+  });
+
+  it('refuses names that the database cannot hold', async () => {
+    for (const context of [{ ...of('a'), branch: 'é'.repeat(40) }, of('é'.repeat(40)), of('\ud800')])
+      expect(await codeOf(noting('a').run(context))).toBe('invalid-option');
+  });
+});
+
+it.each([
+  ['55000', 'prepare-disabled'],
+  ['53200', 'overloaded'],
+])('explains the answer %s of PostgreSQL to PREPARE', async (code, explained) => {
+  start('postgres');
+  server.before = (text) => {
+    if (text.startsWith('PREPARE')) throw Object.assign(new Error('no'), { code });
+  };
+  expect(await codeOf(noting('a').run(of('a')))).toBe(explained);
+});
+
+it('fails in PostgreSQL when the work has ended its transaction', async () => {
+  start('postgres');
+  expect(await codeOf(xa.branch((query) => query('ROLLBACK')).run(of('a')))).toBe('transaction-over');
+});
+
+it('keeps maxKept connections of MySQL for a quick decision, and none for a while after a slow one', async () => {
+  start('mysql', 1);
+  const closedBy = async (name: string): Promise<number> => {
+    const before = server.closed;
+    await noting(name).run(of(name));
+    await server.clock.run(1);
+    return server.closed - before;
+  };
+  expect([await closedBy('a'), await closedBy('b')]).toEqual([0, 1]);
+  await noting('a').confirm(of('a'));
+  expect(await closedBy('c')).toBe(0);
+  await server.clock.run(KEEP_MS);
+  expect([server.closed, await closedBy('d'), server.notes]).toEqual([2, 1, ['a']]);
+});
+
+it('refuses SQLite, and names that another coordinator may have', () => {
+  const database = sqliteDatabase(new Sqlite(':memory:'));
+  expect(() => new XaBranches(database, { coordinator })).toThrow(/use AtBranches/);
+  expect(() => new XaBranches(database, { coordinator: 'shop' })).toThrow(/coordinator is "shop".*UUID/);
+});

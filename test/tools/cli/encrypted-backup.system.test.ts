@@ -1,0 +1,96 @@
+import { EventEmitter, once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { defineState, map } from '../../../src/entries/state.js';
+import { openMember } from '../../../src/entries/state/node.js';
+import { readKeyFile } from '../../../src/entries/storage/encrypted.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+import { freePorts } from '../../process/free-ports.js';
+
+/** Runs a command in this process. */
+async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
+  let [out, error] = ['', ''];
+  const code = await runCommand(args, { out: (text) => void (out += text), error: (text) => void (error += text) });
+  return { code, out, error };
+}
+
+describe('the backup of an encrypted journal', () => {
+  const state = defineState(
+    { values: map<string, string>() },
+    { put: ({ values }, key: string, value: string) => void values.set(key, value) },
+    { get: ({ values }, key: string) => values.get(key) },
+  );
+
+  /** A journal that was used without encryption, and then with it; and a file with its key. */
+  async function encryptedLater(): Promise<{ root: string; members: Record<string, string>; keyFile: string }> {
+    const [root, [port]] = [await temporaryDirectory(), await freePorts(1)];
+    const members = { a: `127.0.0.1:${port}` };
+    const keyFile = join(root, 'keys');
+    await writeFile(keyFile, '01'.repeat(32));
+    for (const encryption of [undefined, { keys: await readKeyFile(keyFile), acceptPlain: true }]) {
+      const options = { id: 'a', members, directory: join(root, 'a'), state, ...(encryption && { encryption }) };
+      await using member = await openMember(options);
+      await member.ready();
+      await member.state.put('k', encryption === undefined ? 'plain' : 'secret');
+    }
+    return { root, members, keyFile };
+  }
+
+  it('founds a new cluster with --accept-plain while part of it is plain; all of the new journals is encrypted', async () => {
+    const { root, members, keyFile } = await encryptedLater();
+    await quorate('journal', 'backup', join(root, 'a'), join(root, 'backup'));
+    const target = ['--as-new-cluster', 'new', '--member', `a=${members['a']}`, '--key-file', keyFile];
+    const restore = ['journal', 'restore', join(root, 'backup'), join(root, 'new'), ...target];
+    expect((await quorate(...restore)).error).toContain('--accept-plain');
+    expect((await quorate(...restore, '--accept-plain')).code).toBe(0);
+    const encryption = { keys: await readKeyFile(keyFile) };
+    const directory = join(root, 'new', 'a');
+    await using member = await openMember({ id: 'a', cluster: 'new', members, directory, state, encryption });
+    await member.ready();
+    expect(await member.state.get('k')).toBe('secret');
+  });
+
+  it('is tried out by --every with --accept-plain, and with keys that came into the file meanwhile', async () => {
+    const { root, keyFile } = await encryptedLater();
+    const key = await readFile(keyFile);
+    await writeFile(keyFile, '02'.repeat(32));
+    const regularly = ['--every', '1', '--key-file', keyFile, '--accept-plain'];
+    const events = new EventEmitter();
+    const streams = {
+      out: (text: string) => void events.emit('out', text),
+      error: (text: string) => void events.emit('failed', text),
+    };
+    const [failed, done] = [once(events, 'failed'), once(events, 'out')];
+    const ended = runCommand(['journal', 'backup', join(root, 'a'), join(root, 'backups'), ...regularly], streams);
+    expect(String(await failed)).toContain('trying again soon');
+    await writeFile(keyFile, key);
+    expect(String(await done)).toContain('can be restored');
+    process.emit('SIGINT', 'SIGINT');
+    expect(await ended).toBe(0);
+  });
+
+  it('founds a new cluster with the keys in --key-file, whose journals are encrypted, too', async () => {
+    const root = await temporaryDirectory();
+    const [port] = await freePorts(1);
+    const members = { a: `127.0.0.1:${port}` };
+    const encryption = { keys: [new Uint8Array(32).fill(1)] };
+    {
+      await using member = await openMember({ id: 'a', members, directory: join(root, 'a'), state, encryption });
+      await member.ready();
+      await member.state.put('k', 'secret');
+    }
+    await writeFile(join(root, 'keys'), '01'.repeat(32));
+    await quorate('journal', 'backup', join(root, 'a'), join(root, 'backup'));
+    const target = ['--as-new-cluster', 'new', '--member', `a=${members.a}`];
+    const restore = ['journal', 'restore', join(root, 'backup'), join(root, 'new'), ...target];
+    expect((await quorate(...restore)).error).toContain('--key-file');
+    expect((await quorate(...restore, '--key-file', join(root, 'keys'))).code).toBe(0);
+    const options = { id: 'a', cluster: 'new', members, directory: join(root, 'new', 'a'), state };
+    await expect(openMember(options)).rejects.toMatchObject({ code: 'journal-key' });
+    await using member = await openMember({ ...options, encryption });
+    await member.ready();
+    expect(await member.state.get('k')).toBe('secret');
+  });
+});

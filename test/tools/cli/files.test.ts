@@ -1,0 +1,68 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { secretOf } from '../../../src/tools/cli/store/connect.js';
+import { readConfig } from '../../../src/tools/cli/supervise/config.js';
+import { Agents } from '../supervisor/agents.js';
+
+const agents = new Agents();
+
+function fileWith(content: string | Buffer): string {
+  const path = join(agents.folder(), 'file');
+  writeFileSync(path, content);
+  return path;
+}
+
+async function read(content: string | Buffer) {
+  const warnings: string[] = [];
+  return { ...(await readConfig(fileWith(content), (text) => warnings.push(text))), warnings };
+}
+
+describe('the configuration of an agent', () => {
+  const text = JSON.stringify({ directory: 'state', programs: { web: { command: ['Café'] } } }, null, 2);
+
+  it.each([
+    ['with a byte-order mark', `\ufeff${text}`],
+    ['in UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le')],
+    ['with comments and CRLF', `// ours\r\n${text}`],
+  ])('is read %s', async (_, content) => {
+    expect(await read(content)).toMatchObject({ options: { programs: { web: { command: ['Café'] } } }, warnings: [] });
+  });
+
+  it.each([
+    ['line 6 of the text is not UTF-8', Buffer.from(text, 'latin1')],
+    ['line 3: a comma or } is missing', text.replace(',', '')],
+    ['an object that has directory and programs', '[]'],
+    ['or else fleet', '{ "programs": {}, "fleet": {} }'],
+    ['fleet.secret is not an option; did you mean secretFile?', '{ "fleet": { "secret": "x" } }'],
+  ])('is refused: %s', async (message, content) => {
+    await expect(read(content)).rejects.toThrow(message);
+  });
+
+  it('may have a name twice, with a warning', async () => {
+    const { options, warnings } = await read('{ "keepRuns": 1,\n"keepRuns": 2, "programs": {} }');
+    expect([options.keepRuns, warnings]).toEqual([2, [expect.stringContaining('line 2: a name is there twice')]]);
+  });
+
+  it('loses unknown keys, each with the nearest name or its place', async () => {
+    const { options, warnings } = await read('{ "gateMS": 1, "programs": { "a": { "canaryMs": 1, "cwd": "/" } } }');
+    expect(options).toEqual({ programs: { a: { cwd: '/' } } });
+    expect(warnings).toEqual([
+      'gateMS is ignored: there is no such option; did you mean gateMs?',
+      'programs.a.canaryMs is ignored: it belongs in rollout',
+    ]);
+  });
+});
+
+describe('a secret', () => {
+  it.each(['utf8', 'utf16le'] as const)('is the same in %s with a byte-order mark', async (encoding) => {
+    const secretFile = fileWith(Buffer.from('\ufeffgrößer\r\n', encoding));
+    expect(await secretOf({ secretFile })).toEqual({ secret: 'größer' });
+  });
+
+  it('may be random bytes', async () => {
+    expect(await secretOf({ secretFile: fileWith(Buffer.from([65, 0, 0xff, 13, 66])) })).toEqual({
+      secret: 'A\0\ufffd\rB',
+    });
+  });
+});

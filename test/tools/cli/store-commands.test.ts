@@ -1,0 +1,153 @@
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Mutex } from '../../../src/entries/coordination.js';
+import type { StoreMember } from '../../../src/entries/coordination/embedded.js';
+import { openStore } from '../../../src/entries/coordination/node.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { freePorts } from '../../process/free-ports.js';
+
+describe('the commands that use a store', () => {
+  let member: string;
+  let store: StoreMember;
+  let folder: string;
+  beforeAll(async () => {
+    const [port] = await freePorts(1);
+    member = `a=127.0.0.1:${port}`;
+    folder = await mkdtemp(join(tmpdir(), 'quorate-store-'));
+    const timing = { electionTimeoutMs: 150, heartbeatIntervalMs: 30 };
+    store = await openStore({
+      id: 'a',
+      members: { a: `127.0.0.1:${port}` },
+      directory: join(folder, 'a'),
+      ...timing,
+    });
+    await store.ready();
+  });
+  afterAll(async () => {
+    await store.close();
+    await rm(folder, { recursive: true });
+  });
+
+  async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
+    let [out, error] = ['', ''];
+    const streams = { out: (text: string) => void (out += text), error: (text: string) => void (error += text) };
+    const [noun, ...others] = args;
+    return { code: await runCommand([noun!, '--member', member, ...others], streams), out, error };
+  }
+
+  it('store, read, list and delete keys', async () => {
+    expect(await quorate('kv', 'put', 'greeting', 'hello')).toEqual({ code: 0, out: '', error: '' });
+    expect(await quorate('kv', 'get', 'greeting')).toEqual({ code: 0, out: 'hello\n', error: '' });
+    expect((await quorate('kv', 'list')).out).toBe('greeting\thello\n');
+    const { out } = await quorate('kv', 'get', 'greeting', '--json');
+    expect(JSON.parse(out)).toMatchObject({ key: 'greeting', value: 'hello' });
+    expect((await quorate('kv', 'delete', 'greeting')).code).toBe(0);
+    expect(await quorate('kv', 'get', 'greeting')).toEqual({ code: 1, out: '', error: '' });
+  });
+
+  it.each([
+    [['n', '-5'], 'n', '-5'],
+    [['n', '--json', '-.5'], 'n', '-.5'],
+    [['n', '--', '--help'], 'n', '--help'],
+    [['--', '-n', '--'], '-n', '--'],
+  ])('store what begins with a dash: %j', async (args, key, value) => {
+    expect((await quorate('kv', 'put', ...args)).code).toBe(0);
+    expect((await store.get(key))?.text).toBe(value);
+  });
+
+  it('give up when another process holds the lock for too long', async () => {
+    const grant = await new Mutex(store, 'busy').lock();
+    const { code, error } = await quorate('lock', 'busy', '--wait', '0.1', '--', 'true');
+    expect({ code, error }).toEqual({ code: 1, error: 'quorate: another process holds busy\n' });
+    await grant.release();
+  });
+
+  it('say which process holds the lock', async () => {
+    const file = join(folder, 'holder');
+    const held = quorate('lock', 'held', '--', 'sh', '-c', `echo > ${file}; while [ -e ${file} ]; do sleep 0.05; done`);
+    await expect.poll(() => readFile(file, 'utf8').catch(() => null)).not.toBeNull();
+    const { error } = await quorate('lock', 'held', '--wait', '0.1', '--', 'true');
+    expect(error).toBe(`quorate: another process holds held: process ${process.pid} on ${hostname()}\n`);
+    await rm(file);
+    expect((await held).code).toBe(0);
+  });
+
+  it('close a member whose gateway cannot listen', async () => {
+    const [port] = await freePorts(1);
+    const taken = member.split(':')[1]!;
+    const args = ['cluster', 'start', '--id', 'b', '--directory', join(folder, 'b'), '--member', `b=127.0.0.1:${port}`];
+    for (let i = 0; i < 2; i++) {
+      let error = '';
+      expect(await runCommand([...args, '--etcd-port', taken], { out() {}, error: (text) => (error += text) })).toBe(1);
+      expect(error).toContain(`EADDRINUSE: address already in use 127.0.0.1:${taken}`);
+    }
+  });
+
+  it('say how the store is', async () => {
+    const { out } = await quorate('cluster', 'status');
+    expect(out).toMatch(/^a {2}leads {2}127\.0\.0\.1:\d+\nrevision \d+, \d+ keys/);
+    expect(JSON.parse((await quorate('cluster', 'status', '--json')).out)).toMatchObject({ leader: 'a', problems: [] });
+  });
+
+  it.each([
+    [['kv', 'get'], 'kv get needs a key'],
+    [['kv', 'put', 'a'], 'kv put takes a key and a value'],
+    [['kv', 'put', '', 'a'], 'it must be a text that is not empty'],
+    [['kv', 'get', 'k'.repeat(4097)], 'takes 4097 bytes'],
+    [['kv', 'put', 'a', '-x'], "Unknown option '-x'"],
+    [['lock', 'job', '--grace', 'x', '--', 'true'], '--grace must be a number'],
+    [['kv', 'take', 'a'], 'found take'],
+    [['lock', 'job'], 'lock needs a command'],
+    [['lock', 'job', '--ttl', 'x', '--', 'true'], '--ttl must be a number'],
+    [['lock', 'job', '--ttl', '0.5', '--', 'true'], '--ttl must be a number from 1 to 86400, found 0.5'],
+    [['kv', 'list', '--stroe', 'x'], "Unknown option '--stroe'; see"],
+    [['cluster', 'start'], '--id must name this member'],
+    [['cluster', 'start', '--id', 'a', '--directory', 'a', '--accept-plain'], '--accept-plain needs --key-file'],
+    [['kv', 'get', 'a', '--store', 'x:'], 'give one of them'],
+  ])('refuse %j, and say why', async (args, why) => {
+    const { code, error } = await quorate(...args);
+    expect(code).toBe(2);
+    expect(error).toContain(why);
+  });
+
+  it('take options before the command as well', async () => {
+    let out = '';
+    const streams = { out: (text: string) => void (out += text), error: () => {} };
+    expect(await runCommand(['--json', '--member', member, 'cluster', 'status'], streams)).toBe(0);
+    expect(JSON.parse(out)).toMatchObject({ leader: 'a' });
+  });
+
+  it.each([
+    [['kv', '--help'], 'quorate kv get', 'quorate cluster'],
+    [['elect', '-h'], 'quorate elect', 'quorate kv'],
+    [['cluster', 'start', '--help'], 'quorate cluster start', 'quorate journal'],
+    [['journal', '--help'], 'quorate journal check', 'quorate lock'],
+  ])('explain with %j only themselves', async (args, own, other) => {
+    let out = '';
+    expect(await runCommand(args, { out: (text) => void (out += text), error: () => {} })).toBe(0);
+    expect(out).toContain(own);
+    expect(out).not.toContain(other);
+  });
+
+  it('say that a command is wrong before they ask for the store', async () => {
+    let error = '';
+    await runCommand(['cluster', 'stop'], { out: () => {}, error: (text) => void (error += text) });
+    expect(error).toContain('cluster needs start or status, found stop');
+  });
+
+  it('say that cluster status is not for other engines, before they connect', async () => {
+    let error = '';
+    const streams = { out: () => {}, error: (text: string) => void (error += text) };
+    expect(await runCommand(['cluster', 'status', '--store', `etcd://${member.slice(2)}`], streams)).toBe(2);
+    expect(error).toContain('name them with --member');
+  });
+
+  it('name the ways to say where the store is', async () => {
+    let error = '';
+    const code = await runCommand(['kv', 'get', 'a'], { out: () => {}, error: (text) => void (error += text) });
+    expect(code).toBe(2);
+    expect(error).toContain('--member ID=HOST:PORT');
+  });
+});

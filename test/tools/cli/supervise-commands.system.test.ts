@@ -1,0 +1,278 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { afterEach, describe, expect, it } from 'vitest';
+import { openStore } from '../../../src/entries/coordination/node.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { bundledForTests } from '../../process/bundle.js';
+import { freePorts } from '../../process/free-ports.js';
+import { Agents } from '../supervisor/agents.js';
+
+const agents = new Agents();
+const program = bundledForTests(['src/tools/cli/main.ts']);
+const running: ChildProcess[] = [];
+
+afterEach(async () => {
+  for (const child of running.splice(0)) {
+    if (child.exitCode !== null || child.signalCode !== null) continue;
+    child.kill('SIGTERM');
+    await once(child, 'exit');
+  }
+});
+
+/** Runs a command in this process. */
+async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
+  let [out, error] = ['', ''];
+  const code = await runCommand(args, { out: (text) => void (out += text), error: (text) => void (error += text) });
+  return { code, out, error };
+}
+
+/** A configuration with two versions of two programs. */
+function configure(changes: object = {}): { folder: string; config: string } {
+  const folder = agents.folder();
+  for (const version of ['1', '2']) mkdirSync(join(folder, 'versions', version), { recursive: true });
+  const config = join(folder, 'supervisor.json');
+  const sleeps = { command: ['sleep', '1000'] };
+  const options = {
+    directory: 'state',
+    versions: 'versions',
+    version: '1',
+    programs: { a: sleeps, b: sleeps },
+    rollout: { canaryMs: 100, settleMs: 0, watchMs: 300 },
+    gateMs: 50,
+  };
+  writeFileSync(config, JSON.stringify({ ...options, ...changes }));
+  return { folder, config };
+}
+
+/** Starts `quorate supervise` as a process. */
+function supervise(config: string, env: NodeJS.ProcessEnv = {}) {
+  const child = spawn(process.execPath, [program('main'), 'supervise', config, '--json'], {
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  running.push(child);
+  const messages: string[] = [];
+  const lines = createInterface({ input: child.stdout }).on('line', (line) => {
+    messages.push((JSON.parse(line) as { message: string }).message);
+  });
+  const said = async (message: string): Promise<void> => {
+    while (!messages.includes(message)) await once(lines, 'line');
+  };
+  return { child, said };
+}
+
+describe('quorate supervise', () => {
+  it('runs programs until SIGTERM, and stops them', async () => {
+    const { config } = configure();
+    const { child, said } = supervise(config);
+    await said('a is ready');
+    await said('b is ready');
+    const { out } = await quorate('deploy', 'status', '--config', config, '--json');
+    const { programs } = JSON.parse(out) as { programs: { pid: number }[] };
+    child.kill('SIGTERM');
+    await said('all programs have stopped');
+    for (const { pid } of programs) expect(() => process.kill(pid, 0)).toThrow('ESRCH');
+  });
+
+  it('reads its programs again at SIGHUP', async () => {
+    const { config } = configure();
+    const { child, said } = supervise(config);
+    await said('a is ready');
+    const { programs, ...others } = JSON.parse(readFileSync(config, 'utf8')) as { programs: object };
+    writeFileSync(config, JSON.stringify({ ...others, programs: { ...programs, c: { command: ['sleep', '1000'] } } }));
+    child.kill('SIGHUP');
+    await said('c is ready');
+  });
+
+  it('leaves its programs to the next agent at SIGUSR2', async () => {
+    const { config } = configure();
+    const pids = async (): Promise<unknown> => {
+      const { out } = await quorate('deploy', 'status', '--config', config, '--json');
+      return (JSON.parse(out) as { programs: { pid: number }[] }).programs.map(({ pid }) => pid);
+    };
+    const first = supervise(config);
+    await Promise.all([first.said('a is ready'), first.said('b is ready')]);
+    const before = await pids();
+    first.child.kill('SIGUSR2');
+    await first.said('the agent has ended, and its programs go on');
+    await once(first.child, 'exit');
+    const second = supervise(config);
+    await Promise.all([second.said('a is ready'), second.said('b is ready')]);
+    expect(await pids()).toEqual(before);
+  });
+
+  // The command is a fake that writes down how it is called.
+  it('tells systemd when it is ready, that it lives, and when it stops', async () => {
+    const { folder, config } = configure();
+    const fake = join(folder, 'systemd-notify');
+    writeFileSync(fake, `#!/bin/sh\necho "$@" >>${folder}/told\n`);
+    chmodSync(fake, 0o755);
+    const path = `${folder}:${process.env.PATH}`;
+    const { child, said } = supervise(config, { PATH: path, NOTIFY_SOCKET: '/none', WATCHDOG_USEC: '100000' });
+    await said('a is ready');
+    const told = (): string => readFileSync(join(folder, 'told'), 'utf8');
+    await expect.poll(told).toContain('WATCHDOG=1');
+    child.kill('SIGTERM');
+    await said('all programs have stopped');
+    await expect.poll(told).toContain('STOPPING=1');
+    expect(told()).toContain('READY=1');
+  });
+
+  it.each([
+    [['supervise', '/none/supervisor.json'], 'CONFIG is "/none/supervisor.json"; it must be a file with JSON (ENOENT'],
+    [['supervise', 'a', 'b'], 'supervise takes one argument, found a b'],
+    [['deploy'], 'deploy needs a VERSION'],
+  ])('refuses %j with exit code 2', async (args, message) => {
+    const { code, error } = await quorate(...args);
+    expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(message) });
+  });
+
+  it('names what it ignores in a configuration, and where it belongs', async () => {
+    const a = { command: ['sleep', '1000'], outputBytes: 100, restarts: 3, retries: 3 };
+    const { config } = configure({ programs: { a }, canaryMs: 5 });
+    const child = spawn(process.execPath, [program('main'), 'supervise', config], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    running.push(child);
+    let said = '';
+    child.stderr.on('data', (data) => void (said += data));
+    await expect
+      .poll(() => said.trim().split('\n'))
+      .toEqual([
+        'quorate: WARNING: canaryMs is ignored: it belongs in rollout',
+        'quorate: WARNING: programs.a.outputBytes is ignored: it belongs beside programs',
+        'quorate: WARNING: programs.a.restarts is ignored: it belongs in giveUp',
+        'quorate: WARNING: programs.a.retries is ignored: there is no such option',
+      ]);
+  });
+
+  it('has help', async () => {
+    expect((await quorate('supervise', '--help')).out).toContain('quorate deploy VERSION');
+  });
+});
+
+describe('quorate deploy', () => {
+  it('upgrades the programs and shows how', async () => {
+    // The command looks now and then, and can miss a short step: this one lasts until it was shown.
+    const shown = join(agents.folder(), 'shown');
+    const { config } = configure({ gate: ['sh', '-c', 'test -e "$0" || exit 75', shown] });
+    await supervise(config).said('b is ready');
+    let out = '';
+    const print = (text: string): void => {
+      out += text;
+      if (text.includes('waits for the gate, which cannot say yet')) writeFileSync(shown, '');
+    };
+    expect(await runCommand(['deploy', '2', '--config', config], { out: print, error: print })).toBe(0);
+    expect(out).toMatch(/all programs run 2\n$/);
+    expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^a +ready +2 /m);
+  });
+
+  it('keeps its process alive until the upgrade is over', async () => {
+    const { config } = configure();
+    await supervise(config).said('b is ready');
+    const child = spawn(process.execPath, [program('main'), 'deploy', '2', '--config', config], { stdio: 'ignore' });
+    running.push(child);
+    expect(await once(child, 'exit')).toEqual([0, null]);
+  });
+
+  it('ends with 1 when the gate says that the version is bad, and the programs are back', async () => {
+    const { config } = configure({ gate: ['sh', '-c', 'exit 1'] });
+    await supervise(config).said('b is ready');
+    const { code, out } = await quorate('deploy', '2', '--config', config);
+    expect(code).toBe(1);
+    expect(out).toMatch(/the upgrade to 2 is undone: the gate says that it is bad\n$/);
+    expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^a +ready +1 /m);
+  });
+
+  it('abort undoes an upgrade, here one whose gate cannot say anything', async () => {
+    const { config } = configure({ gate: ['sh', '-c', 'exit 75'] });
+    await supervise(config).said('b is ready');
+    const deployed = quorate('deploy', '2', '--config', config);
+    const status = async (): Promise<string> => (await quorate('deploy', 'status', '--config', config)).out;
+    await expect.poll(status).toContain('waits for the gate, which cannot say yet');
+    expect(await quorate('deploy', 'abort', '--config', config)).toMatchObject({ code: 0, error: '' });
+    expect((await deployed).code).toBe(1);
+  });
+
+  it('shows an upgrade as standing still when its agent was killed, and goes on with the next one', async () => {
+    const { config } = configure({ rollout: { canaryMs: 1500, settleMs: 0, watchMs: 0 } });
+    const first = supervise(config);
+    await first.said('b is ready');
+    const lines = new EventEmitter();
+    const say = (text: string): void => void lines.emit(text.includes('stands still') ? 'still' : 'other', text);
+    const standsStill = once(lines, 'still');
+    const deployed = runCommand(['deploy', '2', '--config', config], { out: say, error: say });
+    await first.said('a starts with version 2');
+    first.child.kill('SIGKILL');
+    await once(first.child, 'exit');
+    const { code, out } = await quorate('deploy', 'status', '--config', config);
+    expect({ code, out }).toEqual({ code: 1, out: expect.stringContaining('NO AGENT RUNS') });
+    expect(await standsStill).toEqual([expect.stringContaining('it stands still, since no agent runs')]);
+    supervise(config);
+    expect(await deployed).toBe(0);
+  });
+
+  it.each([
+    ['3', 'no-such-version'],
+    ['../2', 'invalid-option'],
+  ])('refuses the version %s', async (version, reason) => {
+    const { config } = configure();
+    await supervise(config).said('a is ready');
+    const { error } = await quorate('deploy', version, '--config', config);
+    expect(error).toContain(`[${reason}]`);
+  });
+
+  it('says that the configuration must name a directory', async () => {
+    const { config } = configure({ directory: undefined });
+    expect(await quorate('deploy', 'status', '--config', config)).toMatchObject({
+      code: 2,
+      error: expect.stringContaining('directory is undefined; it must be the folder where the agent keeps its state'),
+    });
+  });
+
+  it('says of an agent that has ended only that', async () => {
+    const { config } = configure();
+    const { child, said } = supervise(config);
+    await said('a is ready');
+    child.kill('SIGTERM');
+    await once(child, 'exit');
+    const { out } = await quorate('deploy', 'status', '--config', config);
+    expect(out).toBe('NO AGENT RUNS: start it with quorate supervise\n');
+  });
+
+  it('says that an agent must run', async () => {
+    const { config } = configure();
+    expect((await quorate('deploy', '2', '--config', config)).error).toContain(
+      'start one with openAgent or quorate supervise',
+    );
+    const { child, said } = supervise(config);
+    await said('a is ready');
+    child.kill('SIGTERM');
+    await once(child, 'exit');
+    expect((await quorate('deploy', '2', '--config', config)).error).toContain('[no-agent]');
+  });
+});
+
+describe('quorate deploy of a fleet', () => {
+  it('says what runs where, and upgrades it', async () => {
+    const [port] = await freePorts(1);
+    const members = { s: `127.0.0.1:${port}` };
+    const { folder, config } = configure({ programs: undefined, fleet: { name: 'shop', host: 'h1', members } });
+    await using store = await openStore({ id: 's', members, directory: join(folder, 'store') });
+    await store.ready();
+    const plan = join(folder, 'plan.json');
+    writeFileSync(
+      plan,
+      JSON.stringify({ version: '1', programs: { web: { command: ['sleep', '1000'], hosts: ['h1'] } } }),
+    );
+    const { said } = supervise(config);
+    expect(await quorate('deploy', 'plan', plan, '--config', config)).toMatchObject({ code: 0, error: '' });
+    await said('web is ready');
+    const { code, out } = await quorate('deploy', '2', '--config', config);
+    expect({ code, out }).toEqual({ code: 0, out: expect.stringMatching(/all programs run 2\n$/) });
+    expect((await quorate('deploy', 'status', '--config', config)).out).toMatch(/^h1 +web +ready +2$/m);
+  });
+});

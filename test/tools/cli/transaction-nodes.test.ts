@@ -1,0 +1,85 @@
+import { hostname } from 'node:os';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { CommitNode } from '../../../src/entries/transaction/commit.js';
+import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
+import { runCommand } from '../../../src/tools/cli/run.js';
+
+let transport: TcpTransport;
+let bank: CommitNode;
+let at: readonly string[];
+const calls: string[] = [];
+
+beforeAll(async () => {
+  transport = await openTcpTransport({ id: 'bank', cluster: 'orders', listen: { host: '127.0.0.1', port: 0 } });
+  at = ['--cluster', 'orders', '--node', `bank=${transport.address!}`];
+  const journal = new MemoryJournal();
+  const prepared = { type: 'prepared', attempt: 1, coordinator: 'shop', participants: ['bank', 'shop'] };
+  const records = ['order-1', 'order-2'].map((transaction) => ({
+    ...{ group: 'two-phase-commit', index: 0 },
+    data: messagePackCodec().encode({ ...prepared, transaction }),
+  }));
+  await journal.append(records);
+  const participant = {
+    prepare: () => 'yes' as const,
+    commit: (transaction: string) => void calls.push(`commit ${transaction}`),
+    abort: (transaction: string) => void calls.push(`abort ${transaction}`),
+  };
+  bank = await CommitNode.open({ transport, journal, participant });
+});
+afterAll(async () => {
+  await bank.close();
+  await transport.close();
+});
+
+async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {
+  let [out, error] = ['', ''];
+  const streams = { out: (text: string) => void (out += text), error: (text: string) => void (error += text) };
+  return { code: await runCommand(['transactions', ...args], streams), out, error };
+}
+
+it('says for whom transactions in doubt wait, ends one by hand, and keeps who did it and why', async () => {
+  const { code, out } = await quorate(...at);
+  expect({ code, lines: out.split('\n').map((line) => line.split(/ {2,}/)) }).toEqual({
+    code: 0,
+    lines: [
+      ['transaction', 'node', 'role', 'waits for'],
+      ['order-1', 'bank', 'participant', 'shop'],
+      ['order-2', 'bank', 'participant', 'shop'],
+      [''],
+    ],
+  });
+  const ended = await quorate('abort', 'order-1', ...at, '--reason', 'the disk of the shop is lost');
+  expect(ended).toEqual({ code: 0, out: 'order-1 is aborted by hand at bank\n', error: '' });
+  expect(calls).toEqual(['abort order-1']);
+  const after = await quorate(...at);
+  expect(after.out).toMatch(
+    new RegExp(`order-1 +bank +aborted +not known .*@${hostname()}: the disk of the shop is lost`),
+  );
+  const lines = (await quorate(...at, '--json')).out.trim().split('\n');
+  expect(lines.map((line) => JSON.parse(line) as unknown)).toContainEqual(
+    expect.objectContaining({ type: 'settlement', node: 'bank', transaction: 'order-1', settled: 'aborted' }),
+  );
+});
+
+it('refuses to end by hand what is not in doubt', async () => {
+  const { code, error } = await quorate('commit', 'order-3', ...at, '--reason', 'test');
+  expect({ code, error }).toEqual({
+    code: 1,
+    error: expect.stringContaining('order-3 is not in doubt at bank') as string,
+  });
+});
+
+it.each([
+  [['--node', 'a=b:1'], '--node needs --cluster'],
+  [['--node', 'a', '--cluster', 'x'], '--node must be ID=HOST:PORT'],
+  [['--cluster', 'x', '--database', 'sqlite:x'], '--cluster and --group belong to --node'],
+  [['--node', 'a=b:1', '--cluster', 'x', '--database', 'sqlite:x'], 'which have no --database'],
+  [['abort', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'needs --reason'],
+  [['retry', 't1', '--node', 'a=b:1', '--cluster', 'x'], 'takes commit, abort or nothing with --node'],
+  [['commit', 't1', '--database', 'sqlite:x'], 'commit belongs to --node'],
+])('refuses %j, and says why', async (args, why) => {
+  const { code, error } = await quorate(...args);
+  expect({ code, error }).toEqual({ code: 2, error: expect.stringContaining(why) as string });
+});

@@ -1,0 +1,103 @@
+import { expect, it } from 'vitest';
+import { howManyMayFail, viewOf, type LogStatus } from '../../../src/tools/inspect/cluster.js';
+import { readLogStatus } from '../../../src/tools/inspect/log-status.js';
+
+it.each([
+  [5, 5, 2],
+  [4, 5, 1],
+  [4, 4, 1],
+  [2, 3, 0],
+  [1, 3, 0],
+])('with %i of %i voters well, %i more may fail', (well, voters, more) => {
+  expect(howManyMayFail(well, voters)).toBe(more);
+});
+
+const members = ['a', 'b', 'c'];
+
+const read = (status: unknown): LogStatus | null => readLogStatus({ log: { status } } as never, 'log');
+
+/** What a member says of itself. */
+function says(id: string, leader: string | null, more: object = {}): LogStatus {
+  const addresses = Object.fromEntries(members.map((member) => [member, `${member}:1`]));
+  return read({ id, leader, members, learners: [], addresses, problems: [], ...more })!;
+}
+
+const away = (member: string): object => ({
+  problems: [{ member, reason: 'not-listening', message: `${member} cannot be reached`, remedy: 'start it' }],
+});
+
+it('says that all is well', () => {
+  const view = viewOf('log', says('a', 'b'), [says('b', 'b'), says('c', 'b')]);
+  expect(view).toMatchObject({ level: 'well', leader: 'b', mayFail: 1 });
+  expect(view.verdict).toBe('All is well, and 1 more member may fail.');
+});
+
+it('warns of a clock that differs, and counts its member as well', () => {
+  const problems = [{ member: 'c', reason: 'clock-differs', message: 'its clock is ahead', remedy: 'set it' }];
+  const view = viewOf('log', says('a', 'a', { problems }), [says('b', 'a'), says('c', 'a')]);
+  expect(view).toMatchObject({ level: 'warning', mayFail: 1 });
+  expect(view.members[2]).toMatchObject({ state: 'well', problem: { message: 'its clock is ahead' } });
+});
+
+it('says of two members that both are needed', () => {
+  const two = { members: ['a', 'b'], addresses: { a: 'a:1', b: 'b:1' } };
+  const view = viewOf('log', says('a', 'a', two), [says('b', 'a', two)]);
+  expect(view.verdict).toBe('All is well, but the cluster stands still if one member fails.');
+});
+
+it('names who is away, as the leader sees it, also to a follower that sees nothing', () => {
+  const view = viewOf('log', says('a', 'b'), [says('b', 'b', away('c'))]);
+  expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
+  expect(view.verdict).toBe('The cluster works without c, but stands still if one more fails.');
+  expect(view.members.find(({ id }) => id === 'c')).toMatchObject({
+    state: 'away',
+    problem: { message: 'c cannot be reached', remedy: 'start it' },
+  });
+});
+
+it('says that the cluster stands still while no member leads', () => {
+  const view = viewOf('log', says('a', null), [says('b', null), says('c', null)]);
+  expect(view).toMatchObject({ level: 'down', leader: null, mayFail: 0 });
+  expect(view.verdict).toBe('The cluster stands still: no member leads.');
+});
+
+it('says that the cluster stands still without a majority', () => {
+  const problems = [
+    ...members.slice(1).map((member) => ({ member, message: 'away' })),
+    { member: 'a', reason: 'no-majority' },
+  ];
+  expect(viewOf('log', says('a', null, { problems }), []).verdict).toBe(
+    'The cluster stands still: only 1 of 3 voting members is well.',
+  );
+});
+
+it('believes the most members about who leads, and that one itself above all', () => {
+  expect(viewOf('log', says('a', 'a'), [says('b', 'c'), says('c', 'c')]).leader).toBe('c');
+  expect(viewOf('log', says('a', 'c'), [says('b', 'c'), says('c', null)]).leader).toBeNull();
+});
+
+it('does not count a member that is sent a snapshot', () => {
+  const peers = [
+    { id: 'a', lag: 0, flow: 'replicate' },
+    { id: 'c', lag: 9000, flow: 'snapshot' },
+  ];
+  const view = viewOf('log', says('b', 'b', { peers }), [says('a', 'b'), says('c', 'b')]);
+  expect(view).toMatchObject({ level: 'warning', mayFail: 0 });
+  expect(view.members.map(({ id, state, lag }) => [id, state, lag])).toEqual([
+    ['a', 'well', 0],
+    ['b', 'well', 0],
+    ['c', 'behind', 9000],
+  ]);
+});
+
+it('warns while the members change', () => {
+  expect(viewOf('log', says('a', 'a', { joint: true }), [])).toMatchObject({ level: 'warning', mayFail: 0 });
+});
+
+it('does not stumble over what another member or version sends', () => {
+  const wrong = [null, 7, 'a', [], {}, { id: 'a' }, { id: 7, members: [] }, { id: 'b', members: 7 }];
+  expect(wrong.map(read)).toEqual(wrong.map(() => null));
+  expect(wrong.map((parts) => readLogStatus(parts as never, 'log'))).toEqual(wrong.map(() => null));
+  const odd = { id: 'b', members: [1, 'b'], problems: [null, { member: 'b' }], peers: 'x', addresses: { b: 7 } };
+  expect(read(odd)).toMatchObject({ voters: ['b'], learners: [], addresses: { b: null } });
+});

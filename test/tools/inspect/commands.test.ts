@@ -1,0 +1,108 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { inspect, type CommandRecord, type Inspection, type PartCommand } from '../../../src/entries/inspect.js';
+import { MAX_RUNNING } from '../../../src/tools/inspect/commands.js';
+import { VirtualTime } from '../../virtual-time.js';
+import { ask, bearer, command, TOKEN } from './ask.js';
+
+/** An inspection with one command, and the records of what it did. */
+function withCommand(run: PartCommand['run'], args: PartCommand['args'] = {}): [Inspection, CommandRecord[]] {
+  const records: CommandRecord[] = [];
+  const part = { status: () => ({}), commands: { act: { description: 'Acts.', args, run } } };
+  const { clock } = new VirtualTime();
+  const token = { ann: TOKEN, ci: `${TOKEN}-2` };
+  return [inspect({ part }, { token, clock, onCommand: (record) => records.push(record) }), records];
+}
+
+it('records who gave which command when, and that it was done', async () => {
+  const [inspection, records] = withCommand(({ to }) => ({ leader: to }), { to: { type: 'text', description: 'who' } });
+  const { status, json } = await command(inspection, 'part/act', { to: 'b' });
+  const record = {
+    who: 'ann',
+    part: 'part',
+    command: 'act',
+    args: { to: 'b' },
+    at: '2023-11-14T22:13:20.000Z',
+    tookMs: 0,
+  };
+  expect(records).toEqual([{ ...record, outcome: 'done' }]);
+  expect([status, json]).toEqual([200, { ...record, outcome: 'done', result: { leader: 'b' } }]);
+  const events = await ask(inspection, '/events', { headers: { authorization: `Bearer ${TOKEN}-2` } });
+  expect(events.json).toMatchObject([{ part: 'part', name: 'command', message: 'ann gave the command act: done' }]);
+});
+
+it.each([
+  ['failed', 409, new QuorateError('not-leader', 'b leads')],
+  ['unknown', 504, new QuorateError('timeout', 'no answer', { outcome: 'unknown' })],
+  ['unknown', 504, new TypeError('x is undefined')],
+])('tells that a command is %s, with status %i, by its error', async (outcome, status, error) => {
+  const [inspection, records] = withCommand(() => Promise.reject(error));
+  expect(await command(inspection, 'part/act')).toMatchObject({
+    status,
+    json: { outcome, error: { message: error.message } },
+  });
+  expect(records).toMatchObject([{ outcome, error: { code: error instanceof QuorateError ? error.code : 'error' } }]);
+});
+
+it.each([
+  [{ to: 7 }, 'to is 7; it must be a text: who'],
+  [{}, 'to is undefined; it must be a text: who'],
+  [{ to: 'd' }, 'to is "d"; it must be one of "b", "c"'],
+  [{ to: 'b', weight: -1 }, 'weight is -1; it must be a number from 0 to 9'],
+  [{ to: 'b', now: 'yes' }, 'now is "yes"; it must be true or false'],
+  [{ to: 'b', other: 1 }, 'an argument is "other"; it must be one of the command: to, weight, now'],
+  [['b'], 'the body is an array; it must be a JSON object with the arguments by name; {} for none'],
+])('refuses the arguments %j before it does anything', async (args, message) => {
+  const [inspection, records] = withCommand(() => 'done', {
+    to: { type: 'text', description: 'who', choices: () => ['b', 'c'] },
+    weight: { type: 'number', description: 'how much', min: 0, max: 9, optional: true },
+    now: { type: 'boolean', description: 'whether at once', optional: true },
+  });
+  expect(await command(inspection, 'part/act', args)).toMatchObject({ status: 400, json: { error: { message } } });
+  expect(records).toEqual([]);
+});
+
+it('refuses commands and parts that there are not, such as those of every object', async () => {
+  const [inspection] = withCommand(() => 'done');
+  for (const path of ['part/toString', 'part/no', 'constructor/act', 'no/act']) {
+    expect([path, (await command(inspection, path)).status]).toEqual([path, 404]);
+  }
+});
+
+it('says of a command that is asked for by GET that it takes POST', async () => {
+  const inspection = inspect({ part: { status: () => null } }, { token: TOKEN });
+  const { status, json } = await ask(inspection, '/commands/part/pause', { headers: bearer });
+  expect([status, json.error.message]).toEqual([405, '/commands/part/pause takes no GET; commands take POST']);
+});
+
+it('runs no more commands at a time than it may', async () => {
+  let end = (): void => {};
+  const ended = new Promise<void>((resolve) => (end = resolve));
+  let running = 0;
+  let full = (): void => {};
+  const isFull = new Promise<void>((resolve) => (full = resolve));
+  const [inspection] = withCommand(() => {
+    if (++running === MAX_RUNNING) full();
+    return ended;
+  });
+  const given = Array.from({ length: MAX_RUNNING }, () => command(inspection, 'part/act'));
+  await isFull;
+  expect(await command(inspection, 'part/act')).toMatchObject({ status: 503, json: { error: { code: 'overloaded' } } });
+  end();
+  expect((await Promise.all(given)).map(({ status }) => status)).toEqual(given.map(() => 200));
+  expect((await command(inspection, 'part/act')).status).toBe(200);
+});
+
+it('tells commands to give up when it is closed', async () => {
+  let began = (): void => {};
+  const running = new Promise<void>((resolve) => (began = resolve));
+  const [inspection, records] = withCommand((_, signal) => {
+    began();
+    return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)));
+  });
+  const answer = command(inspection, 'part/act');
+  await running;
+  await inspection.close();
+  expect(await answer).toMatchObject({ status: 504, json: { error: { code: 'closed' } } });
+  expect(records).toMatchObject([{ outcome: 'unknown' }]);
+});

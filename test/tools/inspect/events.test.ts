@@ -1,0 +1,105 @@
+import { expect, it } from 'vitest';
+import { inspect, type Inspection, type Part, type PartEvent } from '../../../src/entries/inspect.js';
+import { MAX_QUEUED, MAX_STREAMS } from '../../../src/tools/inspect/event-streams.js';
+import { KEPT_EVENTS } from '../../../src/tools/inspect/events.js';
+import { VirtualTime } from '../../virtual-time.js';
+import { ask } from './ask.js';
+
+/** A part that tells what the test says. */
+function telling(): { readonly part: Part; tell(name: string): void } {
+  const listeners = new Set<(event: PartEvent) => void>();
+  return {
+    part: {
+      status: () => ({}),
+      events: (listener) => {
+        listeners.add(listener);
+        return () => listeners.delete(listener);
+      },
+    },
+    tell(name) {
+      for (const listener of listeners) listener({ name, message: `it was ${name}` });
+    },
+  };
+}
+
+/** Follows the events of an inspection. */
+async function follow(inspection: Inspection, headers = {}): Promise<ReadableStreamDefaultReader<string>> {
+  const accept = 'text/event-stream';
+  const response = await inspection(new Request('http://localhost/events', { headers: { accept, ...headers } }));
+  expect([response.status, response.headers.get('content-type')]).toEqual([200, accept]);
+  return response.body!.pipeThrough(new TextDecoderStream()).getReader();
+}
+
+it('streams events as they come, after those that a reader has missed', async () => {
+  const { part, tell } = telling();
+  const { clock } = new VirtualTime();
+  const inspection = inspect({ part }, { clock });
+  for (const name of ['one', 'two']) tell(name);
+  const reader = await follow(inspection, { 'last-event-id': '1' });
+  expect((await reader.read()).value).toBe(':\n\n');
+  expect((await reader.read()).value).toBe(
+    'id: 2\ndata: {"id":2,"at":"2023-11-14T22:13:20.000Z","part":"part","name":"two","message":"it was two"}\n\n',
+  );
+  tell('three');
+  expect((await reader.read()).value).toContain('id: 3\n');
+  await inspection.close();
+  expect(await reader.read()).toEqual({ done: true, value: undefined });
+});
+
+it('gives all that are kept to a reader whose last event is of an earlier run', async () => {
+  const { part, tell } = telling();
+  const inspection = inspect({ part });
+  tell('one');
+  expect((await ask(inspection, '/events', { headers: { 'last-event-id': '900' } })).json).toMatchObject([{ id: 1 }]);
+});
+
+it('gives a sign of life each 15 seconds', async () => {
+  const { clock } = new VirtualTime();
+  const reader = await follow(inspect({ part: telling().part }, { clock }));
+  await reader.read();
+  await clock.run(15_000);
+  expect((await reader.read()).value).toBe(':\n\n');
+});
+
+it('keeps the last events only', async () => {
+  const { part, tell } = telling();
+  const inspection = inspect({ part });
+  for (let i = 0; i <= KEPT_EVENTS; i++) tell('one');
+  const events = (await ask(inspection, '/events')).json;
+  expect([events.length, events[0].id]).toEqual([KEPT_EVENTS, 2]);
+});
+
+it('ends the stream of a reader that is too slow, which can come back with the last event that it has', async () => {
+  const { part, tell } = telling();
+  const inspection = inspect({ part });
+  const slow = await follow(inspection);
+  for (let i = 0; i < 2 * MAX_QUEUED; i++) tell('one');
+  let text = '';
+  for (let next = await slow.read(); !next.done; next = await slow.read()) text += next.value;
+  const ids = Array.from(text.matchAll(/^id: (\d+)$/gm), ([, id]) => Number(id));
+  expect(ids.length).toBeLessThanOrEqual(MAX_QUEUED + 1);
+  expect(ids).toEqual(ids.map((_, i) => i + 1));
+});
+
+it('opens no more streams than it may, and frees the place of one whose reader has gone', async () => {
+  const inspection = inspect({ part: telling().part });
+  const gone = new AbortController();
+  const headers = { accept: 'text/event-stream' };
+  const open = (signal?: AbortSignal): Promise<Response> =>
+    inspection(new Request('http://localhost/events', { headers, ...(signal && { signal }) }));
+  await open(gone.signal);
+  for (let i = 1; i < MAX_STREAMS; i++) await open();
+  expect((await open()).status).toBe(503);
+  gone.abort();
+  expect((await open()).status).toBe(200);
+  expect((await open()).status).toBe(503);
+});
+
+it('follows a part no further once it is closed', async () => {
+  const { part, tell } = telling();
+  const inspection = inspect({ part });
+  await inspection.close();
+  await inspection.close();
+  tell('one');
+  expect((await ask(inspection, '/events')).json).toEqual([]);
+});

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest';
+import { Hosts } from '../../../src/tools/inspect/hosts.js';
+
+const loopback = ['LOCALHOST:80', '[::1]:80', 'localhost', 'shop.localhost:4180', '127.0.0.1:4180', '10.0.0.7'];
+
+it.each(loopback)('takes requests for %s', (host) => {
+  expect(new Hosts().allow(host)).toBe(true);
+});
+
+it.each([
+  ...['localhost.a.example', '127.0.0.1.a.example', 'a.example:80', 'alocalhost'],
+  ...['', 'a@localhost', 'localhost/', 'localhost:', 'localhost:123456', '[::1', 'local host'],
+])('refuses requests for "%s"', (host) => {
+  expect(new Hosts().allow(host)).toBe(false);
+});
+
+it('takes requests for the names that it was given, with any port', () => {
+  const hosts = new Hosts(['Ops.example.com']);
+  expect(['ops.example.com', 'OPS.example.com:8443', 'a.ops.example.com'].map((host) => hosts.allow(host))).toEqual([
+    true,
+    true,
+    false,
+  ]);
+});
+
+it.each(['ops.example.com:80', 'https://ops.example.com', '', 7])('refuses %j as a host name', (name) => {
+  expect(() => new Hosts([name as string])).toThrow('a host name without a port');
+});

@@ -1,0 +1,223 @@
+import { EventEmitter, once } from 'node:events';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { RoundRobin } from '../../../src/entries/balancer.js';
+import { memoryStore, Mutex, Registry } from '../../../src/entries/coordination.js';
+import { openStoreReplica } from '../../../src/entries/coordination/embedded.js';
+import { balancedFetch } from '../../../src/entries/http.js';
+import { parseGpid } from '../../../src/entries/id.js';
+import { balancerPart, coordinationPart, inspect, type Inspection, type Parts } from '../../../src/entries/inspect.js';
+import { Membership } from '../../../src/entries/membership.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { CircuitBreaker } from '../../../src/entries/resilience.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryTransactionStore, openCoordinator } from '../../../src/entries/transaction.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { ask, bearer, command, TOKEN } from './ask.js';
+
+function open(parts: Parts): Inspection {
+  const inspection = inspect(parts, { token: TOKEN });
+  onTestFinished(() => inspection.close());
+  return inspection;
+}
+
+async function statusOf(
+  inspection: Inspection,
+  part: string,
+): Promise<{ kind: string; status: unknown; commands: object }> {
+  const { json } = await ask(inspection, '/status', { headers: bearer });
+  return json.parts[part] as Awaited<ReturnType<typeof statusOf>>;
+}
+
+const HASTY = { electionTimeoutMs: 50, heartbeatIntervalMs: 10 };
+const stateMachine = {
+  apply: (commands: readonly unknown[]) => commands.map(() => null),
+  snapshot: () => [],
+  restore: () => {},
+};
+
+it.each([
+  ['RaftNode', (options: Parameters<typeof RaftNode.open>[0]) => RaftNode.open(options), 'transfer'],
+  ['MultiPaxosNode', (options: Parameters<typeof RaftNode.open>[0]) => MultiPaxosNode.open(options), 'snapshot'],
+])('shows a %s as a log, with its commands and events', async (_, openNode, name) => {
+  const transport = new MemoryNetwork().transport('a');
+  const node = await openNode({ transport, journal: new MemoryJournal(), stateMachine, members: { a: null, b: null } });
+  onTestFinished(() => node.close());
+  const inspection = open({ node });
+  expect(await statusOf(inspection, 'node')).toMatchObject({ kind: 'log', status: { id: 'a', members: ['a', 'b'] } });
+  const { json } = await command(inspection, `node/${name}`);
+  expect(['done', 'failed']).toContain(json.outcome); // it knows the command, whatever comes of it without a majority
+});
+
+it('shows a member of a store as a log, and asks the others by its transport', async () => {
+  const transport = new MemoryNetwork().transport('a');
+  const store = await openStoreReplica({ transport, journal: new MemoryJournal(), members: { a: null }, ...HASTY });
+  onTestFinished(() => store.close());
+  await store.ready();
+  const inspection = open({ store, locks: coordinationPart(store) });
+  const { json } = await ask(inspection, '/cluster', { headers: bearer });
+  expect(json).toMatchObject([
+    { part: 'store', leader: 'a', verdict: 'All is well, but there is only one voting member.' },
+  ]);
+  expect(json[0].members[0].parts.locks.status).toEqual({ locks: [], services: [] });
+});
+
+it('shows who has a lock and who waits, and who offers a service', async () => {
+  const store = memoryStore();
+  onTestFinished(() => store.close());
+  const held = await new Mutex(store, 'reports', { owner: 'ann' }).lock();
+  const registration = await new Registry(store).register('shop', { address: '10.0.0.7:80' });
+  onTestFinished(async () => {
+    await held.release();
+    await registration.deregister();
+  });
+  const { status } = await statusOf(open({ locks: coordinationPart(store) }), 'locks');
+  expect(status).toEqual({
+    locks: [{ name: 'locks/reports', owner: 'ann', waiting: 0 }],
+    services: [{ service: 'shop', address: '10.0.0.7:80', isDraining: false }],
+  });
+});
+
+it('shows a membership with its members, and has it leave', async () => {
+  const group = new Membership({
+    transport: new MemoryNetwork().transport('a'),
+    gpid: parseGpid('127.0.0.1:4100:1700000000000000:7'),
+  });
+  onTestFinished(() => group.close());
+  const inspection = open({ group });
+  expect(await statusOf(inspection, 'group')).toMatchObject({
+    kind: 'membership',
+    status: { members: [{ name: 'a' }] },
+  });
+  expect((await command(inspection, 'group/leave')).json.outcome).toBe('done');
+  expect(group.member('a')?.state).toBe('left');
+});
+
+it('drains and resumes servers of balancedFetch', async () => {
+  const api = balancedFetch({ servers: ['http://10.0.0.1:8080', 'http://10.0.0.2:8080'] });
+  onTestFinished(() => api.close());
+  const inspection = open({ api });
+  const server = 'http://10.0.0.1:8080';
+  expect((await command(inspection, 'api/drain', { server })).status).toBe(200);
+  expect(await statusOf(inspection, 'api')).toMatchObject({
+    kind: 'servers',
+    status: [{ state: 'draining' }, { state: 'up' }],
+  });
+  expect((await command(inspection, 'api/resume', { server })).status).toBe(200);
+  expect((await command(inspection, 'api/drain', { server: 'http://10.0.0.3:8080' })).status).toBe(400);
+  expect(api.status().map(({ state }) => state)).toEqual(['up', 'up']);
+});
+
+it('changes the weights of a balancer, adds servers and removes them', async () => {
+  const inspection = open({ servers: balancerPart(new RoundRobin(['a', 'b'])) });
+  await command(inspection, 'servers/set-weight', { server: 'a', weight: 0 });
+  await command(inspection, 'servers/add-server', { server: 'c' });
+  await command(inspection, 'servers/remove-server', { server: 'b' });
+  expect((await statusOf(inspection, 'servers')).status).toEqual([
+    { node: 'a', weight: 0, available: true },
+    { node: 'c', weight: 1, available: true },
+  ]);
+});
+
+it('shows transactions, and lets operators settle them', async () => {
+  const coordinator = openCoordinator({ store: new MemoryTransactionStore(), transactions: [] });
+  onTestFinished(() => coordinator.close());
+  const inspection = open({ sagas: coordinator });
+  expect(await statusOf(inspection, 'sagas')).toMatchObject({ kind: 'transactions', status: { running: 0 } });
+  const { json } = await command(inspection, 'sagas/abort', { id: '7', reason: 'it is a test' });
+  expect(json).toMatchObject({ outcome: 'failed', error: { code: 'unknown-transaction' } });
+});
+
+it('shows policies such as a circuit breaker by their status', async () => {
+  const { kind, status, commands } = await statusOf(open({ breaker: new CircuitBreaker() }), 'breaker');
+  expect({ kind, commands, state: (status as { state: string }).state }).toEqual({
+    kind: 'breaker',
+    commands: {},
+    state: 'closed',
+  });
+});
+
+it('tells of a node that fails, and the error is uncaught all the same where nobody else listens', async () => {
+  const journal = new MemoryJournal();
+  const transport = new MemoryNetwork().transport('a');
+  const node = await RaftNode.open({ transport, journal, stateMachine, members: { a: null }, ...HASTY });
+  const inspection = open({ node });
+  const uncaught = process.listeners('uncaughtException');
+  process.removeAllListeners('uncaughtException');
+  onTestFinished(() => {
+    for (const listener of uncaught) process.on('uncaughtException', listener);
+  });
+  const thrown = once(process, 'uncaughtException');
+  await journal.close();
+  node.propose(Uint8Array.of(1)).catch(() => {});
+  expect(String((await thrown)[0])).toContain('closed');
+  const events = (await ask(inspection, '/events', { headers: bearer })).json as { name: string }[];
+  expect(events.map(({ name }) => name)).toContain('failed');
+  expect((await ask(inspection, '/livez')).status).toBe(503);
+});
+
+it.each([
+  [{ programs: [{ name: 'a', state: 'ready' }], rollout: null }, 'well', 'All programs are ready.'],
+  [{ programs: [{ name: 'a', state: 'waiting' }], rollout: null }, 'warning', 'Not ready: a.'],
+  [{ missing: ['berlin/a'], rollout: null }, 'warning', 'Not ready: berlin/a.'],
+  [{ programs: [], rollout: { to: '2', phase: 'forward' } }, 'well', 'Version 2 is being deployed.'],
+  [{ programs: [], rollout: { to: '2', phase: 'back' } }, 'warning', 'Version 2 is being taken back.'],
+  [
+    { programs: [], rollout: { to: '2', phase: 'reverted' } },
+    'well',
+    'All programs are ready. Version 2 was taken back.',
+  ],
+])('says of a supervisor with %j that it is %s', async (status, level, verdict) => {
+  const agent = { status: () => ({ problem: null, ...status }), deploy: () => {} };
+  const { json } = await ask(open({ agent }), '/status', { headers: bearer });
+  expect(json.parts.agent.verdict).toEqual({ level, verdict });
+});
+
+describe('a log of your own', () => {
+  function logWith(status: object) {
+    const methods = { propose() {}, read: vi.fn(), snapshot() {}, changeMembers: vi.fn(), unheard: vi.fn() };
+    const now = { id: 'a', leader: 'a', members: ['a', 'b'], learners: [], failed: null, ...status };
+    return Object.assign(new EventEmitter(), methods, { status: () => now });
+  }
+
+  it('gets the changes of members that are asked for, and none for a stranger', async () => {
+    const node = logWith({});
+    const inspection = open({ node });
+    await command(inspection, 'node/add-member', { id: 'c', role: 'learner' });
+    await command(inspection, 'node/remove-member', { id: 'b' });
+    expect((await command(inspection, 'node/remove-member', { id: 'z' })).status).toBe(400);
+    expect(node.changeMembers.mock.calls.map(([change]) => change as unknown)).toEqual([
+      { type: 'add', member: { id: 'c', address: null }, as: 'learner' },
+      { type: 'remove', member: 'b' },
+    ]);
+  });
+
+  it('is not ready as a learner', async () => {
+    const { status, text } = await ask(open({ node: logWith({ learners: ['a'] }) }), '/readyz');
+    expect([status, text]).toEqual([503, expect.stringContaining('a is a learner')]);
+  });
+
+  it('still reports a failed snapshot while only the inspection listens', () => {
+    const node = logWith({});
+    open({ node });
+    node.emit('snapshotFailed', 'first');
+    node.on('snapshotFailed', () => {}).emit('snapshotFailed', 'second');
+    expect(node.unheard.mock.calls).toEqual([['first']]);
+  });
+});
+
+it('a part that throws hides no other, and a body that is not JSON runs no command', async () => {
+  const run = vi.fn();
+  const fine = { status: () => 1, commands: { go: { description: 'Goes.', run } } };
+  const inspection = open({ broken: { status: (): unknown => JSON.parse('{') }, fine });
+  const { json } = await ask(inspection, '/status', { headers: bearer });
+  expect(json.parts).toMatchObject({ broken: { error: { code: 'error' } }, fine: { status: 1 } });
+  expect((await ask(inspection, '/status/broken', { headers: bearer })).status).toBe(500);
+  const headers = { ...bearer, 'content-type': 'application/json' };
+  expect((await ask(inspection, '/commands/fine/go', { method: 'POST', headers, body: '{' })).status).toBe(400);
+  expect(run).not.toHaveBeenCalled();
+});
+
+it.each([{ path: '/cluster/' }, { metrics: {} }, { transport: {} }])('refuses the option %j', (options) => {
+  expect(() => inspect({}, options as never)).toThrow(`${Object.keys(options)[0]} is`);
+});

@@ -1,0 +1,113 @@
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { inspect, type ClusterView, type Inspection } from '../../../src/entries/inspect.js';
+import { defineState, map } from '../../../src/entries/state.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { readEvents, SHARED_EVENTS } from '../../../src/tools/inspect/events.js';
+import { toJson } from '../../../src/tools/inspect/to-json.js';
+import { StateCluster } from '../../replication/state/cluster.js';
+import { ask } from './ask.js';
+
+const state = defineState(
+  { values: map<string, number>() },
+  { put: ({ values }, key: string, value: number) => void values.set(key, value) },
+  {},
+);
+
+/** Three members, each with an inspection. */
+async function start(): Promise<{
+  readonly cluster: StateCluster<typeof state>;
+  readonly inspections: ReadonlyMap<string, Inspection>;
+}> {
+  const cluster = await StateCluster.start(state);
+  const inspections = new Map(
+    Array.from(cluster.replicas, ([id, member]) => [id, inspect({ member }, { clock: cluster.clock })]),
+  );
+  onTestFinished(async () => {
+    for (const inspection of inspections.values()) await inspection.close();
+  });
+  return { cluster, inspections };
+}
+
+it('shows what each member says of itself, whichever is asked', async () => {
+  const { cluster, inspections } = await start();
+  for (const inspection of inspections.values()) {
+    const [view] = (await cluster.settled(ask(inspection, '/cluster'))).json;
+    expect(view).toMatchObject({ part: 'member', level: 'well', mayFail: 1, leader: cluster.leader!.transport.id });
+    for (const { id, parts } of view.members) {
+      const { term, commitIndex, role } = cluster.replicas.get(id)!.status();
+      expect(parts.member.status).toMatchObject({ id, term, commitIndex, role });
+    }
+  }
+});
+
+it('names the new leader as soon as there is one, since it reads the machine and no copy', async () => {
+  const { cluster, inspections } = await start();
+  const old = cluster.leader!.transport.id;
+  const [other] = [...inspections.keys()].filter((id) => id !== old);
+  await inspections.get(old)!.close();
+  await cluster.crash(old);
+  const seen = cluster.replicas.get(other!)!;
+  await cluster.until(() => cluster.leader !== undefined && seen.status().leader === cluster.leader.transport.id);
+  const leader = cluster.leader!.transport.id;
+  expect(leader).not.toBe(old);
+  const [view] = (await cluster.settled(ask(inspections.get(other!)!, '/cluster'))).json;
+  expect(view).toMatchObject({ leader, mayFail: 0 });
+});
+
+it('passes requests on to another member, which checks them itself', async () => {
+  const { cluster, inspections } = await start();
+  const { json } = await cluster.settled(ask(inspections.get('a')!, '/members/c/status/member'));
+  expect(json).toMatchObject(JSON.parse(JSON.stringify(toJson({ id: 'c', term: cluster.leader!.status().term }))));
+  const request = { method: 'POST', body: '{}', headers: { 'content-type': 'application/json' } };
+  const refused = await cluster.settled(ask(inspections.get('a')!, '/members/c/commands/member/snapshot', request));
+  expect([refused.status, refused.json.error.code]).toEqual([403, 'read-only']);
+});
+
+it('says so when the other member is not there, or there are members in a row', async () => {
+  const { cluster, inspections } = await start();
+  const away = await cluster.settled(ask(inspections.get('a')!, '/members/d/status'));
+  expect([away.status, away.json.outcome, away.json.error.code]).toEqual([502, 'failed', 'unreachable']);
+  const row = await cluster.settled(ask(inspections.get('a')!, '/members/b/members/c/status'));
+  expect(row.status).toBe(404);
+});
+
+it('gives the clusters and its own status in one answer', async () => {
+  const { cluster, inspections } = await start();
+  const { json } = await cluster.settled(ask(inspections.get('a')!, '/overview'));
+  expect(json).toMatchObject({
+    clusters: [{ level: 'well' }],
+    status: { member: 'a', parts: { member: { kind: 'log' } } },
+  });
+});
+
+it('shows the last events of the other members', async () => {
+  const { cluster, inspections } = await start();
+  const member = cluster.replicas.get('b')!;
+  let last = 0;
+  for (let i = 0; i <= SHARED_EVENTS; i++) {
+    await cluster.settled(member.applied(() => member.state.put('a', i)));
+    last = await cluster.settled(member.node.snapshot());
+  }
+  const [view] = (await cluster.settled(ask(inspections.get('a')!, '/cluster'))).json as ClusterView[];
+  const snapshots = view!.events!.filter(({ name }) => name === 'snapshot');
+  expect(snapshots).toHaveLength(SHARED_EVENTS);
+  expect(snapshots.at(-1)).toMatchObject({ member: 'b', message: `a snapshot covers the log up to entry ${last}` });
+});
+
+const event = { id: 1, at: '2026-01-01T00:00:00.000Z', part: 'member', name: 'snapshot', message: 'done' };
+
+it.each([
+  ['none, as older versions do', undefined, 0],
+  ['what is not an event', [null, { ...event, at: 'now' }, { ...event, message: 1 }, event], 1],
+  ['too many', Array.from({ length: SHARED_EVENTS + 1 }, () => event), SHARED_EVENTS],
+])('reads the events of a member that sends %s', (_, sent, count) => {
+  expect(readEvents('b', sent)).toEqual(Array.from({ length: count }, () => ({ member: 'b', ...event })));
+});
+
+it('an inspection with a wrong part leaves the transport and the other parts alone', async () => {
+  const [transport, unfollow] = [new MemoryNetwork().transport('a'), vi.fn()];
+  const right = { status: () => null, events: () => unfollow };
+  expect(() => inspect({ right, wrong: {} as never }, { transport })).toThrow('parts.wrong');
+  expect(unfollow).toHaveBeenCalledOnce();
+  await inspect({}, { transport }).close();
+});

@@ -1,0 +1,110 @@
+import { once } from 'node:events';
+import { request, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
+import { expect, it, onTestFinished } from 'vitest';
+import { systemClock } from '../../../src/entries/core.js';
+import { inspect, type InspectOptions, type Part } from '../../../src/entries/inspect.js';
+import { inspectionListener, openInspection, type OpenInspectionOptions } from '../../../src/entries/inspect/node.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { bearer, TOKEN } from './ask.js';
+import { listen } from './serve.js';
+
+const part: Part = { status: () => ({ count: 1 }) };
+
+async function open(options?: OpenInspectionOptions): Promise<string> {
+  const inspection = await openInspection({ part }, options);
+  onTestFinished(() => inspection.close());
+  return inspection.url;
+}
+
+it('listens on this machine alone, and shows the process besides the parts', async () => {
+  const url = await open();
+  expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/$/);
+  const { parts } = (await (await fetch(`${url}status`)).json()) as { parts: Record<string, Part> };
+  expect(parts).toMatchObject({ part: { status: { count: 1 } }, process: { status: { pid: process.pid } } });
+});
+
+it('wants a token before it listens for other machines', async () => {
+  await expect(openInspection({ part }, { host: '0.0.0.0' })).rejects.toThrow(
+    'token is undefined; it must be set when other machines reach the inspection, as at 0.0.0.0',
+  );
+});
+
+it('takes all options of `inspect`, also `path`', async () => {
+  const options: Required<InspectOptions> = {
+    onError: () => {},
+    log: () => {},
+    token: TOKEN,
+    hosts: ['ops.example.com'],
+    path: '/cluster',
+    metrics: { render: () => ({ contentType: 'text/plain', body: '' }) },
+    onCommand: () => {},
+    transport: new MemoryNetwork().transport('a'),
+    clock: systemClock,
+  };
+  const url = await open({ ...options, host: '127.0.0.1', port: 0 });
+  expect((await fetch(`${url}cluster/metrics`)).status).toBe(200);
+});
+
+it('says which port is taken, and what to do', async () => {
+  const port = Number(new URL(await open()).port);
+  await expect(openInspection({ part }, { port })).rejects.toMatchObject({
+    code: 'address-in-use',
+    message: expect.stringContaining('choose another port'),
+  });
+});
+
+it('closes at once, though event streams are open, which `close` of a server would wait for', async () => {
+  const inspection = await openInspection({ part });
+  const { body } = await fetch(`${inspection.url}events`, { headers: { accept: 'text/event-stream' } });
+  const reader = body!.getReader();
+  await reader.read();
+  await inspection.close();
+  await inspection.close();
+  await expect(fetch(inspection.url)).rejects.toThrow();
+  await reader.cancel().catch(() => {}); // whether it ended or broke off
+});
+
+it('refuses headers that are longer than any of the page', async () => {
+  const url = await open();
+  expect((await fetch(url, { headers: { 'x-long': 'x'.repeat(9000) } })).status).toBe(431);
+});
+
+it('looks at the header Host, and not at where the connection leads', async () => {
+  const { hostname, port } = new URL(await open());
+  const asked = request({ hostname, port, path: '/status', headers: { host: 'evil.example' } }).end();
+  const [response] = (await once(asked, 'response')) as [IncomingMessage];
+  response.resume();
+  expect(response.statusCode).toBe(403);
+});
+
+type FrameworkRequest = IncomingMessage & { originalUrl?: string; body?: unknown };
+
+/** Cuts off a path and reads the body before the listener has its turn, as Express does with `express.json()`. */
+function mounted(path: string, listener: RequestListener): RequestListener {
+  const pass = async (incoming: FrameworkRequest, outgoing: ServerResponse): Promise<void> => {
+    incoming.originalUrl = incoming.url!;
+    incoming.url = incoming.url!.slice(path.length).replace(/^(?!\/)/, '/');
+    let text = '';
+    for await (const chunk of incoming) text += String(chunk);
+    incoming.body = text === '' ? {} : JSON.parse(text);
+    listener(incoming, outgoing);
+  };
+  return (incoming, outgoing) => void pass(incoming, outgoing);
+}
+
+it('works below a path of a framework that has read the body already', async () => {
+  const counter = {
+    ...part,
+    commands: {
+      add: { description: 'Adds.', args: { by: { type: 'number', description: 'how much' } }, run: ({ by }) => by },
+    },
+  } satisfies Part;
+  const inspection = inspect({ counter }, { token: TOKEN });
+  const url = await listen(mounted('/tools', inspectionListener(inspection)));
+  const first = await fetch(`${url}/tools`);
+  expect([first.url, first.status]).toEqual([`${url}/tools/`, 200]);
+  expect(await first.text()).toContain('<!doctype html>');
+  const headers = { ...bearer, 'content-type': 'application/json' };
+  const given = { method: 'POST', headers, body: '{"by":3}' };
+  expect(await (await fetch(`${url}/tools/commands/counter/add`, given)).json()).toMatchObject({ result: 3 });
+});

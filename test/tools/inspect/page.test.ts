@@ -1,0 +1,231 @@
+import { chromium, type Browser, type Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { inspect, type InspectOptions } from '../../../src/entries/inspect.js';
+import { openInspection, type OpenInspection } from '../../../src/entries/inspect/node.js';
+import { defineState, map, openReplica, type Replica } from '../../../src/entries/state.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { findProgram, isInstalled } from '../../engines/installed.js';
+import { TOKEN } from './ask.js';
+import { serve } from './serve.js';
+
+const state = defineState({ values: map<string, number>() }, {}, {});
+const ids = ['a', 'b', 'c'];
+
+/** Three members in this process, on real time. */
+async function startMembers(): Promise<Map<string, Replica>> {
+  const network = new MemoryNetwork();
+  const members = { a: null, b: null, c: null };
+  const opened = ids.map(async (id) => {
+    const transport = network.transport(id);
+    return [id, await openReplica({ transport, journal: new MemoryJournal(), state, members })] as const;
+  });
+  const replicas = new Map<string, Replica>(await Promise.all(opened));
+  onTestFinished(async () => {
+    for (const replica of replicas.values()) await replica.close();
+  });
+  await Promise.all(Array.from(replicas.values(), (replica) => replica.ready()));
+  return replicas;
+}
+
+async function open(
+  parts: Parameters<typeof openInspection>[0],
+  options: InspectOptions = {},
+): Promise<OpenInspection> {
+  const inspection = await openInspection(parts, options);
+  onTestFinished(() => inspection.close());
+  return inspection;
+}
+
+describe.runIf(isInstalled('chromium'))('the page', () => {
+  let browser: Browser;
+  const mistakes: string[] = [];
+
+  beforeAll(async () => {
+    const args = ['--no-sandbox', '--disable-gpu', '--disable-background-networking', '--disable-component-update'];
+    browser = await chromium.launch({ executablePath: findProgram('chromium')!, args });
+  });
+  afterAll(() => browser.close());
+
+  async function visit(url: string): Promise<Page> {
+    const page = await browser.newPage();
+    page.on('pageerror', (error) => mistakes.push(String(error)));
+    onTestFinished(() => page.close());
+    await page.goto(url);
+    return page;
+  }
+
+  const heading = (page: Page, text: string): Promise<unknown> => page.waitForSelector(`h1:text-is("${text}")`);
+
+  it('shows what `status()` says, while members are killed', async () => {
+    const members = await startMembers();
+    const inspections = new Map<string, OpenInspection>();
+    for (const [id, member] of members) inspections.set(id, await open({ member }));
+    const leader = members.get('a')!.status().leader!;
+    const [watched, other] = ids.filter((id) => id !== leader) as [string, string];
+    const page = await visit(inspections.get(watched)!.url);
+    const shown = async (): Promise<string[]> =>
+      page.$$eval('[data-member]', (rows) =>
+        rows.map((row) => `${row.querySelector('b')?.textContent} ${row.querySelector('.state span')?.textContent}`),
+      );
+
+    await heading(page, 'All is well, and 1 more member may fail.');
+    expect(await shown()).toEqual(
+      ids.map((id) => `${id} Well, ${members.get(id)!.status().role === 'leader' ? 'leads' : 'follows'}`),
+    );
+
+    await inspections.get(leader)!.close();
+    await members.get(leader)!.close();
+    await members.get(leader)!.transport.close();
+    await heading(page, `The cluster works without ${leader}, but stands still if one more fails.`);
+    const next = members.get(watched)!.status().leader!;
+    expect(next).not.toBe(leader);
+    const says = (id: string): string => (id === leader ? 'Away' : id === next ? 'Well, leads' : 'Well, follows');
+    expect(await shown()).toEqual(ids.map((id) => `${id} ${says(id)}`));
+    expect(await page.textContent('.voters')).toContain(`${next} leads`);
+    expect(await page.textContent('.events li span')).toContain(`${next} leads`);
+
+    await inspections.get(other)!.close();
+    await members.get(other)!.close();
+    await members.get(other)!.transport.close();
+    await heading(page, 'The cluster stands still: only 1 of 3 voting members is well.');
+    expect(members.get(watched)!.status().leader).toBeNull();
+  });
+
+  it('says what a command does, asks once, has it done by that member, and says what came of it', async () => {
+    const members = await startMembers();
+    const urls = new Map<string, string>();
+    for (const [id, member] of members) urls.set(id, (await open({ member }, { token: TOKEN })).url);
+    const leader = members.get('a')!.status().leader!;
+    const [watched] = ids.filter((id) => id !== leader);
+    const page = await visit(`${urls.get(watched!)}#token=${TOKEN}`);
+    expect(await page.waitForFunction(() => location.hash === '')).toBeTruthy();
+    await page.click(`[data-steer="${leader}"]`);
+    await page.click('dialog button:text-is("Transfer")');
+    expect(await page.textContent('dialog')).toContain('Hands leadership to another member.');
+    expect(members.get(watched!)!.status().leader).toBe(leader);
+    await page.selectOption('dialog select', watched!);
+    await page.click('dialog button:text-is("Transfer")');
+    await page.waitForSelector('dialog [data-outcome="done"]');
+    expect(members.get(watched!)!.status().leader).toBe(watched);
+    await page.keyboard.press('Escape');
+    await page.waitForSelector(`.voters:has-text("${watched} leads")`);
+  });
+
+  it('shows the events of all members, in one line where they report the same', async () => {
+    const members = await startMembers();
+    const urls = new Map<string, string>();
+    for (const [id, member] of members) urls.set(id, (await open({ member })).url);
+    const leader = members.get('a')!.status().leader!;
+    const [watched, other] = ids.filter((id) => id !== leader) as [string, string];
+    await members.get(leader)!.node.transferLeadership(other);
+    await members.get(other)!.node.snapshot();
+    const page = await visit(urls.get(watched)!);
+    await page.waitForSelector(`.events li:has-text("a snapshot covers") small:text-is("on ${other}")`);
+    await page.waitForSelector(`.events li:has-text("${other} leads") small:text-is("on a, b, c")`);
+  });
+
+  it('asks for the token when it has none, and says so when it is wrong', async () => {
+    const page = await visit((await open({ part: { status: () => ({ count: 3 }) } }, { token: TOKEN })).url);
+    await heading(page, 'This page needs a token.');
+    await page.fill('input', 'another-token-than-that');
+    await page.click('text=Open');
+    await expect.poll(() => page.inputValue('input')).toBe(''); // it asks again
+    await page.fill('input', TOKEN);
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('dt:text-is("count") + dd:text-is("3")');
+  });
+
+  it('says that what it shows is old when its server is gone', async () => {
+    const inspection = await open({ part: { status: () => ({}) } });
+    const page = await visit(inspection.url);
+    await heading(page, 'This process answers.');
+    await inspection.close();
+    await page.waitForSelector('h1:has-text("does not answer.") + p:has-text("What you see is from")');
+  });
+
+  it('shows text of others as text', async () => {
+    const text = '<img src=x onerror=alert(1)>';
+    const page = await visit((await open({ part: { status: () => ({ text, list: [{ [text]: text }] }) } })).url);
+    await page.waitForSelector(`dd:text-is("${text}")`);
+    expect(await page.$('img')).toBeNull();
+  });
+
+  it('shows ids as they are, also where they are names of values or of parts', async () => {
+    const status = {
+      lag: { a: 1, 'node-1': 2, EU_West: 3 },
+      from: { apiServer: '1' },
+      rows: [{ addresses: { nodeB: 'here' }, seen: { 'host-1/web': 4 } }],
+      queuedBytes: 2048,
+    };
+    const page = await visit((await open({ 'shard-a': { status: () => status } })).url);
+    const part = page.locator('section:has(td:has-text("here"))');
+    expect((await part.locator('h2').textContent())?.trim()).toBe('shard-a');
+    const names = ['lag', 'a', 'node-1', 'EU_West', 'from', 'apiServer', 'rows', 'queued'];
+    expect(await part.locator('dt').allTextContents()).toEqual(names);
+    expect(await part.locator('td').allTextContents()).toEqual(['nodeB here', 'host-1/web 4']);
+  });
+
+  it('gives a command whose name has characters of URLs', async () => {
+    const commands = { 'cache/clear?#': { description: 'Clears it.', run: () => {} } };
+    const { url } = await open({ part: { status: () => ({}), commands } }, { token: TOKEN });
+    const page = await visit(`${url}#token=${TOKEN}`);
+    await page.click('[data-steer="part"]');
+    await page.click('dialog li button');
+    await page.click('dialog button.go');
+    expect(await page.getAttribute('dialog [data-outcome]', 'data-outcome')).toBe('done');
+  });
+
+  it('fits on a phone, and needs no mouse', async () => {
+    const members = await startMembers();
+    const page = await visit(`${(await open({ member: members.get('a')! }, { token: TOKEN })).url}#token=${TOKEN}`);
+    await page.setViewportSize({ width: 360, height: 640 });
+    await page.waitForSelector('[data-member]');
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(360);
+    await page.keyboard.press('Tab');
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('dialog[open]');
+  });
+
+  it('looks less often after a minute in which all was well, until something is not', async () => {
+    let level: 'well' | 'warning' = 'well';
+    const { url } = await open({
+      part: { status: () => ({}), verdict: () => ({ level, verdict: `It is ${level}.` }) },
+    });
+    const page = await visit('about:blank');
+    const pauses: number[] = [];
+    await page.exposeFunction('pause', (ms: number) => {
+      if (pauses.push(ms) === 31) level = 'warning';
+      return pauses.length < 32;
+    });
+    await page.addInitScript('window.setTimeout = (run, ms) => void pause(ms).then((goesOn) => goesOn && run())');
+    await page.goto(url);
+    await expect.poll(() => pauses.slice(29)).toEqual([2000, 5000, 2000]);
+  });
+
+  it('follows no events while it is hidden', async () => {
+    const streams: AbortSignal[] = [];
+    const inspection = inspect({ part: { status: () => ({}) } });
+    const url = await serve(async (request) => {
+      if (request.url.endsWith('/events')) streams.push(request.signal);
+      return inspection(request);
+    });
+    const page = await visit(url);
+    await heading(page, 'This process answers.');
+    const hide = (state: string): Promise<void> =>
+      page.evaluate((state) => {
+        Object.defineProperty(document, 'visibilityState', { configurable: true, value: state });
+        document.dispatchEvent(new Event('visibilitychange'));
+      }, state);
+    await expect.poll(() => streams.length).toBe(1);
+    await hide('hidden');
+    await expect.poll(() => streams[0]!.aborted).toBe(true);
+    await hide('visible');
+    await expect.poll(() => streams.length).toBe(2);
+    expect(streams[1]!.aborted).toBe(false);
+  });
+
+  it('makes no mistakes meanwhile', () => {
+    expect(mistakes).toEqual([]);
+  });
+});

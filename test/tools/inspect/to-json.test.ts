@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import { QuorateError } from '../../../src/entries/core.js';
+import { toJson } from '../../../src/tools/inspect/to-json.js';
+
+it.each([
+  ['a bigint as text', 2n ** 64n, '18446744073709551616'],
+  ['what is not finite as text', [Infinity, -Infinity, NaN], ['Infinity', '-Infinity', 'NaN']],
+  ['bytes as base64', Uint8Array.of(1, 2, 255), 'AQL/'],
+  ['a map as an object', new Map([['a', new Map([[1, 2n]])]]), { a: { 1: '2' } }],
+  ['a set as a list', new Set(['a', 'b']), ['a', 'b']],
+  ['a date as in ISO 8601', new Date(0), '1970-01-01T00:00:00.000Z'],
+  ['no functions', { a: () => 1, b: undefined, c: [undefined] }, { c: [null] }],
+  ['a key named __proto__ as any other', JSON.parse('{"__proto__":1}'), JSON.parse('{"__proto__":1}')],
+])('writes %s', (_, value, json) => {
+  expect(toJson(value)).toEqual(json);
+});
+
+it('writes of an error what programs and people need, and not its stack', () => {
+  const error = new QuorateError('timeout', 'no answer', { outcome: 'unknown' });
+  expect(toJson({ error })).toEqual({
+    error: { name: 'QuorateError', message: 'no answer', code: 'timeout', outcome: 'unknown' },
+  });
+});
+
+it('comes to an end with a value that holds itself, and shows one twice that is there twice', () => {
+  const shared = { a: 1 };
+  const value: Record<string, unknown> = { first: shared, second: shared };
+  value['itself'] = value;
+  expect(toJson(value)).toEqual({ first: { a: 1 }, second: { a: 1 }, itself: '…' });
+});
+
+it('leaves out what comes after 100,000 values', () => {
+  const json = toJson(Array.from({ length: 200_000 }, (_, i) => i)) as unknown[];
+  expect([json.length, json.at(-1)]).toEqual([100_000, '…']);
+});

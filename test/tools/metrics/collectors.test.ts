@@ -1,0 +1,223 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { Cache } from '../../../src/entries/cache.js';
+import { Mutex } from '../../../src/entries/coordination.js';
+import { openStore } from '../../../src/entries/coordination/node.js';
+import { balancedFetch } from '../../../src/entries/http.js';
+import {
+  breakerMetrics,
+  cacheMetrics,
+  limitMetrics,
+  membershipMetrics,
+  Metrics,
+  raftMetrics,
+  rpcMetrics,
+  serverMetrics,
+  sessionMetrics,
+  storeMetrics,
+  transportMetrics,
+  type Collector,
+} from '../../../src/entries/metrics.js';
+import { CircuitBreaker, ConcurrencyLimiter, RateLimiter } from '../../../src/entries/resilience.js';
+import { callMetrics, type CallContext } from '../../../src/entries/rpc.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { isInstalled } from '../../engines/installed.js';
+import { freePorts } from '../../process/free-ports.js';
+import { groupOf } from '../../replication/membership/members.js';
+import { ids, StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
+import { catalog } from './catalog.js';
+import { promtool } from './promtool.js';
+
+type Values = Readonly<Record<string, number>>;
+
+/** The values by series. */
+function valuesOf<Source>(collector: Collector<Source>): Values {
+  const metrics = new Metrics();
+  metrics.add(collector);
+  const lines = metrics
+    .render()
+    .body.split('\n')
+    .filter((line) => !/^(#|$)/.test(line));
+  const values = Object.fromEntries(lines.map((line) => line.split(/ (?=[^ ]*$)/) as [string, string]));
+  expect(values).toMatchObject({ quorate_metrics_errors_total: '0' });
+  return Object.fromEntries(Object.entries(values).map(([series, value]) => [series, Number(value)]));
+}
+
+/** Those that begin with a text, added up. */
+function sumOf(values: Values, begin: string): number {
+  return Object.entries(values).reduce((sum, [series, value]) => sum + (series.startsWith(begin) ? value : 0), 0);
+}
+
+describe('raftMetrics', () => {
+  it('say on each member who leads, and on the leader what the others lack', async () => {
+    const cluster = await StoreCluster.start();
+    const leader = cluster.leader!;
+    await cluster.settled(cluster.members.get(leader)!.put('a', '1'));
+    await cluster.clock.run(2000);
+    for (const id of ids) {
+      const values = valuesOf(raftMetrics(cluster.members.get(id)!));
+      expect(values).toMatchObject({
+        quorate_raft_has_leader: 1,
+        quorate_raft_is_leader: id === leader ? 1 : 0,
+        quorate_raft_leader_changes_seen_total: 1,
+        'quorate_raft_members{role="voter"}': 3,
+        quorate_raft_problems: 0,
+      });
+      expect(values['quorate_raft_proposals_applied_total']).toBe(values['quorate_raft_proposals_committed_total']);
+      const others = ids.filter((other) => other !== leader);
+      for (const to of id === leader ? others : []) {
+        expect(values[`quorate_raft_peer_lag_entries{to="${to}"}`]).toBe(0);
+        expect(values[`quorate_raft_peer_round_trip_time_seconds_count{to="${to}"}`]).toBeGreaterThan(10);
+        expect(values[`quorate_raft_peer_sent_total{to="${to}"}`]).toBeGreaterThan(10);
+      }
+    }
+  });
+
+  it('count proposals that are refused where another member leads', async () => {
+    const cluster = await StoreCluster.start();
+    const follower = cluster.members.get(ids.find((id) => id !== cluster.leader)!)!.node;
+    const failed = valuesOf(raftMetrics(follower))['quorate_raft_proposals_failed_total']!;
+    await cluster.rejection(follower.propose(new Uint8Array(3)));
+    expect(valuesOf(raftMetrics(follower))).toMatchObject({ quorate_raft_proposals_failed_total: failed + 1 });
+  });
+
+  it('tell the time from a heartbeat to its answer', async () => {
+    const cluster = await StoreCluster.start();
+    const { roundTripSeconds } = cluster.members.get(cluster.leader!)!.node.status().metrics;
+    for (const { sum, count } of Object.values(roundTripSeconds)) {
+      expect(count).toBeGreaterThan(0);
+      expect(sum).toBe(0); // no time passes on the way
+    }
+  });
+});
+
+it('storeMetrics and sessionMetrics say what a store keeps', async () => {
+  const cluster = await StoreCluster.start();
+  const store = cluster.members.get(cluster.leader!)!;
+  await cluster.settled(store.put('a', '1'));
+  expect(valuesOf(storeMetrics(store))).toMatchObject({ quorate_store_keys: 1, quorate_store_leased_keys: 0 });
+  const grant = await cluster.settled(new Mutex(store, 'job', { ttlMs: 5000 }).lock());
+  expect(valuesOf(storeMetrics(store))).toMatchObject({
+    quorate_store_keys: 2,
+    quorate_store_leases: 1,
+    quorate_store_leased_keys: 1,
+  });
+  expect(valuesOf(sessionMetrics(store))['quorate_sessions']).toBeGreaterThan(0);
+  await cluster.settled(grant.release());
+  expect(valuesOf(storeMetrics(store))).toMatchObject({ quorate_store_leased_keys: 0 });
+});
+
+it('membershipMetrics count members by state', async () => {
+  const [a] = await groupOf('a', 'b', 'c');
+  expect(valuesOf(membershipMetrics(a!))).toMatchObject({
+    'quorate_memberlist_node_instances{node_state="alive"}': 3,
+    'quorate_memberlist_node_instances{node_state="failed"}': 0,
+    quorate_memberlist_health_score: 0,
+  });
+});
+
+it('rpcMetrics have calls, their time and their errors by method', async () => {
+  const clock = new VirtualClock();
+  const calls = callMetrics({ clock });
+  const call = { service: 'stock', method: 'reserve', metadata: {} } as CallContext;
+  const fail = (): never => {
+    throw new Error('none');
+  };
+  await calls(async () => void (await clock.run(20)))('', call);
+  expect(() => calls(fail)('', call)).toThrow('none');
+  expect(valuesOf(rpcMetrics(calls))).toMatchObject({
+    'quorate_rpc_calls_running{method="stock/reserve"}': 0,
+    'quorate_rpc_call_duration_seconds_bucket{method="stock/reserve",le="0.01"}': 1,
+    'quorate_rpc_call_duration_seconds_bucket{method="stock/reserve",le="0.025"}': 2,
+    'quorate_rpc_call_duration_seconds_count{method="stock/reserve"}': 2,
+    'quorate_rpc_call_errors_total{method="stock/reserve",code="internal"}': 1,
+  });
+});
+
+it('serverMetrics have the state of each server', async () => {
+  await using balanced = balancedFetch({ servers: ['http://10.0.0.1'] });
+  expect(valuesOf(serverMetrics(balanced))).toMatchObject({
+    'quorate_server_state{server="http://10.0.0.1",state="up"}': 1,
+    'quorate_server_state{server="http://10.0.0.1",state="down"}': 0,
+    'quorate_server_weight{server="http://10.0.0.1"}': 1,
+  });
+});
+
+it('limitMetrics have what the limit counts, and nothing else', () => {
+  const clock = new VirtualClock();
+  const rate = new RateLimiter({ limit: 1, windowMs: 1000, clock });
+  rate.allow('a');
+  rate.allow('a');
+  const values = valuesOf(limitMetrics(rate));
+  expect(values).toMatchObject({
+    quorate_limit_allowed_total: 1,
+    quorate_limit_refused_total: 1,
+    quorate_limit_keys: 1,
+  });
+  expect(values).not.toHaveProperty('quorate_limit_running');
+  expect(valuesOf(limitMetrics(new ConcurrencyLimiter({ clock })))).toMatchObject({ quorate_limit_running: 0 });
+});
+
+it('breakerMetrics have 1 for the state of the breaker', () => {
+  expect(valuesOf(breakerMetrics(new CircuitBreaker({ clock: new VirtualClock() })))).toMatchObject({
+    'quorate_breaker_state{state="closed"}': 1,
+    'quorate_breaker_state{state="open"}': 0,
+  });
+});
+
+it('cacheMetrics count hits and misses', () => {
+  const cache = new Cache<string, number>({ ttlMs: 1000 });
+  cache.set('a', 1);
+  cache.get('a');
+  cache.get('b');
+  expect(valuesOf(cacheMetrics(cache))).toMatchObject({
+    quorate_cache_entries: 1,
+    quorate_cache_hits_total: 1,
+    quorate_cache_misses_total: 1,
+  });
+});
+
+describe('a member on TCP with a file journal', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-metrics-'));
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+  it('has bytes by peer, and the time of each sync; promtool has nothing against the text', async () => {
+    const ports = await freePorts(2);
+    const members = { a: `127.0.0.1:${ports[0]}`, b: `127.0.0.1:${ports[1]}` };
+    const open = (id: string) =>
+      openStore({ id, members, directory: join(folder, id), electionTimeoutMs: 150, heartbeatIntervalMs: 30 });
+    const [a, b] = await Promise.all(['a', 'b'].map(open));
+    try {
+      await a!.put('key', 'value'.repeat(100));
+      const values = valuesOf(raftMetrics(a!));
+      expect(values['quorate_raft_peer_sent_bytes_total{to="b"}']).toBeGreaterThan(100);
+      expect(values['quorate_raft_peer_received_bytes_total{from="b"}']).toBeGreaterThan(100);
+      expect(values['quorate_raft_wal_fsync_duration_seconds_count']).toBeGreaterThan(0);
+      expect(sumOf(values, 'quorate_raft_wal_fsync_duration_seconds_sum')).toBeGreaterThan(0);
+      const metrics = new Metrics();
+      metrics.add(raftMetrics(a!));
+      metrics.add(storeMetrics(a!));
+      metrics.add(sessionMetrics(a!));
+      metrics.add(transportMetrics(a!.transport));
+      if (isInstalled('prometheus')) expect(promtool(['check', 'metrics'], metrics.render().body)).toBe('');
+    } finally {
+      await Promise.all([a!.close(), b!.close()]);
+    }
+  });
+});
+
+describe('the metrics of the library', () => {
+  const all = Object.values(catalog).flat();
+
+  it('have names of their own', () => {
+    expect(new Set(all.map(({ name }) => name)).size).toBe(all.length);
+  });
+
+  it('begin with quorate_, and are explained in a sentence', () => {
+    const isGood = ({ name, help }: (typeof all)[number]): boolean =>
+      name.startsWith('quorate_') && /^[A-Z].*\.$/.test(help);
+    expect(all.filter((metric) => !isGood(metric))).toEqual([]);
+  });
+});

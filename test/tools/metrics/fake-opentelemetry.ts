@@ -1,0 +1,80 @@
+import type { UsedApi } from '../../../src/tools/metrics/opentelemetry/api.js';
+
+const SHARED = Symbol.for('opentelemetry.js.api.1');
+
+interface Context {
+  readonly span?: string;
+}
+
+/** Does what `@opentelemetry/api` and an SDK do together, and remembers what it was told. */
+export class FakeOpenTelemetry {
+  readonly spans: { readonly name: string; readonly parent?: string; readonly attributes: object }[] = [];
+  /** The messages of statuses, and the exceptions, of all spans. */
+  readonly errors: unknown[] = [];
+  readonly recorded: (readonly [name: string, value: number, attributes: object])[] = [];
+  readonly #provider = {};
+  #collect = (): void => {};
+  #active: Context = {};
+
+  readonly api: UsedApi = {
+    metrics: {
+      getMeterProvider: () => this.#provider,
+      getMeter: () => ({
+        createObservableGauge: (name: string) => name,
+        createObservableCounter: (name: string) => name,
+        createHistogram: (name: string) => ({
+          record: (value: number, attributes: object) => this.recorded.push([name, value, attributes]),
+        }),
+        addBatchObservableCallback: (read: (result: object) => void) => {
+          const observe = (name: string, value: number, attributes: object) =>
+            this.recorded.push([name, value, attributes]);
+          this.#collect = () => read({ observe });
+        },
+      }),
+    },
+    trace: {
+      getTracerProvider: () => this.#provider,
+      getTracer: () => ({
+        startSpan: (name, options, context) => {
+          const { span: parent } = context as Context;
+          const { attributes } = options as { readonly attributes: object };
+          return {
+            name,
+            setAttributes: (more) => Object.assign(attributes, more),
+            setStatus: ({ message }) => message !== undefined && this.errors.push(message),
+            recordException: (exception) => this.errors.push(exception),
+            end: () => void this.spans.push({ name, attributes, ...(parent !== undefined && { parent }) }),
+          };
+        },
+      }),
+      setSpan: (_, span) => ({ span: (span as unknown as { readonly name: string }).name }),
+    },
+    context: {
+      active: () => this.#active,
+      with: (context, run) => {
+        const before = this.#active;
+        this.#active = context as Context;
+        try {
+          return run();
+        } finally {
+          this.#active = before;
+        }
+      },
+    },
+    propagation: {
+      inject: (context, carrier) => void Object.assign(carrier, { traceparent: (context as Context).span }),
+      extract: (_, carrier) => ({ span: (carrier as { readonly traceparent?: string }).traceparent }),
+    },
+  };
+
+  /** As an SDK does when it starts. `null`: none has started. */
+  register(provider: object | null = this.#provider): void {
+    const shared = provider === null ? undefined : { version: '1.4.0', metrics: provider, trace: provider };
+    Object.assign(globalThis, { [SHARED]: shared });
+  }
+
+  /** As an exporter does. */
+  collect(): void {
+    this.#collect();
+  }
+}

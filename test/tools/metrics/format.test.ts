@@ -1,0 +1,128 @@
+import { describe, expect, it } from 'vitest';
+import { Histogram } from '../../../src/entries/core.js';
+import {
+  collector,
+  counter,
+  gauge,
+  histogram,
+  Metrics,
+  type Metric,
+  type MetricValue,
+} from '../../../src/entries/metrics.js';
+import { isInstalled } from '../../engines/installed.js';
+import { promtool } from './promtool.js';
+
+const OPEN = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
+const TEXT = 'text/plain; version=0.0.4; charset=utf-8';
+
+/** Without what `Metrics` says of itself. */
+function bodyOf(metrics: readonly Metric<null>[], accept?: string): string {
+  const all = new Metrics();
+  all.add({ read: () => null, metrics });
+  return all.render(accept).body.replace(/(^|\n)# HELP quorate_metrics_[^]*?(?=# EOF|$)/, '$1');
+}
+
+const valueText = (value: MetricValue): string => bodyOf([gauge('x', 'X.', () => value)]).split('\n')[2]!;
+
+function observed(): Histogram {
+  const seen = new Histogram([0.1, 1]);
+  for (const value of [0.05, 0.1, 0.5, 2]) seen.add(value);
+  return seen;
+}
+
+describe('a label', () => {
+  it.each([
+    ['C:\\D "q"\nz', 'p="C:\\\\D \\"q\\"\\nz"'],
+    ['a"b', 'p="a\\"b"'],
+    ['plain', 'p="plain"'],
+    ['ü\u0000€', 'p="ü\u0000€"'],
+    ['\ud800', 'p="\ufffd"'],
+  ])('%j is written as %j', (value, expected) => {
+    expect(bodyOf([gauge('x', 'X.', ['p'], () => [[value, 1]])])).toContain(`x{${expected}} 1\n`);
+  });
+});
+
+describe('a value', () => {
+  it.each([
+    [Infinity, 'x +Inf'],
+    [-Infinity, 'x -Inf'],
+    [NaN, 'x NaN'],
+    [true, 'x 1'],
+    [0, 'x 0'],
+    [1e21, 'x 1e+21'],
+  ])('%s is written as "%s"', (value, expected) => {
+    expect(valueText(value)).toBe(expected);
+  });
+
+  it.each([null, undefined, 'text' as unknown as number])('%s leaves its metric out', (value) => {
+    expect(bodyOf([gauge('x', 'X.', () => value)])).toBe('');
+  });
+});
+
+it('a histogram has cumulative buckets, a sum and a count', () => {
+  expect(bodyOf([histogram('x_seconds', 'X.', () => observed().status())])).toBe(
+    `# HELP x_seconds X.
+# TYPE x_seconds histogram
+x_seconds_bucket{le="0.1"} 2
+x_seconds_bucket{le="1.0"} 3
+x_seconds_bucket{le="+Inf"} 4
+x_seconds_sum 2.65
+x_seconds_count 4
+`,
+  );
+});
+
+it('a histogram ignores Infinity and NaN', () => {
+  const seen = observed();
+  for (const value of [Infinity, -Infinity, NaN]) seen.add(value);
+  expect(seen.status()).toEqual(observed().status());
+});
+
+it('a counter is x_total in the text format also after a scrape as OpenMetrics', () => {
+  const metrics = new Metrics();
+  metrics.add(collector(() => 3, [counter('x_total', 'It has a "quote".', (count) => count)]));
+  const text = '# HELP x_total It has a "quote".\n# TYPE x_total counter\nx_total 3\n';
+  expect(metrics.render(TEXT).body).toContain(text);
+  expect(metrics.render(OPEN).body).toContain('# HELP x It has a \\"quote\\".\n# TYPE x counter\nx_total 3\n');
+  expect(metrics.render(TEXT).body).toContain(text);
+});
+
+describe('the format', () => {
+  it.each([
+    ['nothing', undefined, TEXT],
+    ['null', null, TEXT],
+    ['a browser', 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8', TEXT],
+    [
+      'Prometheus 2',
+      'application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
+      OPEN,
+    ],
+    [
+      'Prometheus 3',
+      'application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,application/openmetrics-text;version=0.0.1;q=0.4,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.3,text/plain;version=0.0.4;q=0.2,*/*;q=0.1',
+      OPEN,
+    ],
+    ['one that prefers text', 'application/openmetrics-text;q=0.2, text/plain;q=0.9', TEXT],
+    ['one that refuses OpenMetrics', 'application/openmetrics-text;version=1.0.0;q=0', TEXT],
+    ['one with a later version', 'application/openmetrics-text;version=2.0.0', TEXT],
+    ['nonsense', ';;q=x,,=;version', TEXT],
+  ])('for %s fits its header Accept, and the content type says it', (_, accept, expected) => {
+    const { contentType, body } = new Metrics().render(accept);
+    expect(contentType).toBe(expected);
+    expect(body.endsWith('\n# EOF\n')).toBe(expected === OPEN);
+  });
+});
+
+describe.runIf(isInstalled('prometheus'))('promtool', () => {
+  it('has nothing against the text format', () => {
+    const text = bodyOf([
+      gauge('a_bytes', 'Bytes of "a" \\ \n and more.', ['p'], () => [
+        ['C:\\D "q"\nz', 1],
+        ['', Infinity],
+      ]),
+      counter('b_total', 'B.', () => 3),
+      histogram('c_seconds', 'C.', ['p'], () => [['x', observed().status()]]),
+    ]);
+    expect(promtool(['check', 'metrics'], text)).toBe('');
+  });
+});

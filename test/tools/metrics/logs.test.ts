@@ -1,0 +1,94 @@
+import { Writable } from 'node:stream';
+import { Console } from 'node:console';
+import { describe, expect, it, vi } from 'vitest';
+import {
+  consoleLog,
+  countLines,
+  logEvents,
+  logMetrics,
+  Metrics,
+  pinoLog,
+  winstonLog,
+} from '../../../src/entries/metrics.js';
+import { StoreCluster } from '../../services/coordination/embedded/store-cluster.js';
+
+/** What was called, with its arguments. */
+function recorded(): {
+  readonly calls: unknown[][];
+  readonly record: (name: string) => (...values: unknown[]) => void;
+} {
+  const calls: unknown[][] = [];
+  return {
+    calls,
+    record:
+      (name) =>
+      (...values) =>
+        void calls.push([name, ...values]),
+  };
+}
+
+const error = new Error('broken');
+
+describe('a log', () => {
+  it('gives pino the fields before the text, and errors by the name that it shows', () => {
+    const { calls, record } = recorded();
+    const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const;
+    const logger = Object.fromEntries(levels.map((level) => [level, record(level)]));
+    const log = pinoLog(logger as Parameters<typeof pinoLog>[0]);
+    log('warn', 'snapshot failed', { index: 7, error });
+    log('info', 'ready');
+    expect(calls).toEqual([
+      ['warn', { index: 7, err: error }, 'snapshot failed'],
+      ['info', {}, 'ready'],
+    ]);
+  });
+
+  it('gives winston the text before the fields, and only levels that it has', () => {
+    const { calls, record } = recorded();
+    const log = winstonLog({ log: record('log') });
+    log('fatal', 'over', { error });
+    log('trace', 'step');
+    expect(calls).toEqual([
+      ['log', 'error', 'over', { error: { name: error.name, message: error.message, stack: error.stack } }],
+      ['log', 'silly', 'step', undefined],
+    ]);
+  });
+
+  it('on the console leaves the standard output to the JSON of the program', () => {
+    const written = { stdout: '', stderr: '' };
+    const stream = (name: keyof typeof written): Writable =>
+      new Writable({ write: (chunk, _, done) => ((written[name] += String(chunk)), done()) });
+    const log = consoleLog(new Console(stream('stdout'), stream('stderr')));
+    log('info', 'leader changed', { leader: 'a' });
+    log('trace', 'step');
+    expect(written).toEqual({ stdout: '', stderr: "info: leader changed { leader: 'a' }\ntrace: step\n" });
+  });
+
+  it('counts its lines by level, from 0', () => {
+    const log = countLines(() => {});
+    log('warn', 'a');
+    log('warn', 'b');
+    const metrics = new Metrics();
+    metrics.add(logMetrics(log));
+    const { body } = metrics.render();
+    expect(body).toContain('quorate_log_lines_total{level="warn"} 2\n');
+    expect(body).toContain('quorate_log_lines_total{level="fatal"} 0\n');
+  });
+
+  it('has the events of a node', async () => {
+    const cluster = await StoreCluster.start();
+    const { calls, record } = recorded();
+    const member = cluster.members.get('a')!;
+    logEvents(member.node, record('log'));
+    await cluster.kill(cluster.leader === 'a' ? 'b' : cluster.leader!);
+    member.node.emit('snapshotFailed', error);
+    expect(calls).toContainEqual(['log', 'warn', 'snapshot failed', { error }]);
+  });
+});
+
+it('counts the lines of any logger', () => {
+  const logger = { warn: vi.fn(), error: vi.fn() };
+  const log = countLines(logger);
+  log('fatal', 'over', { id: 1 });
+  expect([logger.error.mock.calls, log.status().fatal]).toEqual([[['over', { id: 1 }]], 1]);
+});

@@ -1,0 +1,172 @@
+import { describe, expect, it } from 'vitest';
+import {
+  collector,
+  counter,
+  gauge,
+  histogram,
+  Metrics,
+  renderMetrics,
+  type Collector,
+} from '../../../src/entries/metrics.js';
+
+const jobs = (count: number): Collector<number> => ({
+  read: () => count,
+  metrics: [gauge('jobs', 'Jobs.', (waiting) => waiting)],
+});
+
+const linesOf = (text: string): string[] => text.split('\n').filter((line) => !/^(#|$)/.test(line));
+
+describe('Metrics', () => {
+  it('reads the numbers at each scrape', () => {
+    const metrics = new Metrics();
+    let count = 1;
+    metrics.add(collector(() => count, [gauge('jobs', 'Jobs.', (waiting) => waiting)]));
+    expect(metrics.render().body).toContain('jobs 1\n');
+    count = 2;
+    expect(metrics.render().body).toContain('jobs 2\n');
+  });
+
+  it('tells collectors of one kind apart by their labels, and writes their lines together', () => {
+    const metrics = new Metrics({ labels: { worker: '3' } });
+    metrics.add(jobs(1), { queue: 'mail' });
+    metrics.add(collector(() => 0, [gauge('others', 'Others.', () => 7)]));
+    metrics.add(jobs(2), { queue: 'print' });
+    expect(linesOf(metrics.render().body).slice(0, 3)).toEqual([
+      'jobs{worker="3",queue="mail"} 1',
+      'jobs{worker="3",queue="print"} 2',
+      'others{worker="3"} 7',
+    ]);
+  });
+
+  it('shows a collector until it is removed', () => {
+    const metrics = new Metrics();
+    const remove = metrics.add(jobs(1));
+    remove();
+    remove();
+    expect(metrics.render().body).not.toContain('jobs');
+    metrics.add(jobs(2));
+    expect(metrics.render().body).toContain('jobs 2\n');
+  });
+
+  it('leaves out what a collector that throws has, shows the others, and counts the error', () => {
+    const errors: unknown[] = [];
+    const metrics = new Metrics({ onError: (error) => errors.push(error) });
+    const fail = (): never => {
+      throw new Error('broken');
+    };
+    metrics.add(collector(fail, [gauge('a', 'A.', () => 1)]));
+    metrics.add(collector(() => 0, [gauge('b', 'B.', fail), gauge('c', 'C.', () => 3)]));
+    const lines = linesOf(metrics.render().body);
+    expect(lines).toEqual(['c 3', 'quorate_metrics_errors_total 2', 'quorate_metrics_missing_series 0']);
+    expect(errors).toEqual([new Error('broken'), new Error('broken')]);
+  });
+
+  it('shows maxSeries at most, and says how many are missing', () => {
+    const metrics = new Metrics({ maxSeries: 2 });
+    metrics.add(collector(() => ['x', 'y', 'z'], [gauge('a', 'A.', ['p'], (all) => all.map((p) => [p, 1]))]));
+    metrics.add(jobs(1));
+    expect(linesOf(metrics.render().body)).toEqual([
+      'a{p="x"} 1',
+      'a{p="y"} 1',
+      'quorate_metrics_errors_total 0',
+      'quorate_metrics_missing_series 2',
+    ]);
+  });
+
+  it('shows a series once that comes twice', () => {
+    const metrics = new Metrics();
+    const rows = [
+      ['x', 1],
+      ['x', 2],
+    ] as const;
+    metrics.add(collector(() => rows, [gauge('a', 'A.', ['p'], (all) => all)]));
+    expect(linesOf(metrics.render().body)[0]).toBe('a{p="x"} 1');
+    expect(metrics.render().body).not.toContain('a{p="x"} 2');
+  });
+
+  it('leaves out a counter that is NaN or negative, which OpenMetrics forbids', () => {
+    const metrics = new Metrics();
+    metrics.add(collector(() => NaN, [counter('a_total', 'A.', (a) => a), counter('b_total', 'B.', () => -1)]));
+    expect(metrics.render().body).not.toMatch(/^[ab]_total/m);
+  });
+
+  it('shows the numbers of each worker, told apart, where one process answers for all', () => {
+    const workers = ['1', '2'].map((worker) => {
+      const metrics = new Metrics({ labels: { worker } });
+      metrics.add(jobs(Number(worker) * 10));
+      metrics.add(collector(() => 0, [gauge('endless', 'Endless.', () => Infinity)]));
+      return JSON.parse(JSON.stringify(metrics.collect())) as ReturnType<Metrics['collect']>;
+    });
+    const { body } = renderMetrics(workers.flat());
+    expect(linesOf(body).slice(0, 2)).toEqual(['jobs{worker="1"} 10', 'jobs{worker="2"} 20']);
+    expect(body.match(/# TYPE jobs /g)).toHaveLength(1);
+  });
+});
+
+describe('Metrics refuses', () => {
+  const add = (metric: ReturnType<typeof gauge>, labels = {}) => {
+    new Metrics().add(
+      collector(() => 0, [metric]),
+      labels,
+    );
+  };
+
+  it.each(['', '1x', 'a-b', 'a.b', 'x_total', 'x_count', 'x_bucket', 'ä'])('the name %j of a gauge', (name) => {
+    expect(() => add(gauge(name, 'X.', () => 1))).toThrow(/name is .* it must be/);
+  });
+
+  it('a counter without _total', () => {
+    expect(() => add(counter('x', 'X.', () => 1))).toThrow('name is "x"; it must be with the ending _total');
+  });
+
+  it.each(['le', '__name__', 'a-b', ''])('the label %j', (label) => {
+    expect(() => add(gauge('x', 'X.', [label], () => []))).toThrow(/labels is/);
+    expect(() =>
+      add(
+        gauge('x', 'X.', () => 1),
+        { [label]: 'a' },
+      ),
+    ).toThrow(/labels is/);
+    expect(() => new Metrics({ labels: { [label]: 'a' } })).toThrow(/labels is/);
+  });
+
+  it('two collectors with the same metrics and labels', () => {
+    const metrics = new Metrics();
+    metrics.add(jobs(1), { a: '1', b: '2' });
+    expect(() => metrics.add(jobs(2), { b: '2', a: '1' })).toThrow(/labels is "a=1, b=2"; it must be different/);
+    expect(() => metrics.add(jobs(2), { a: '1', b: '3' })).not.toThrow();
+  });
+
+  it('a metric with the name of another type', () => {
+    const metrics = new Metrics();
+    metrics.add(collector(() => 0, [counter('jobs_total', 'Jobs.', () => 1)]));
+    const other = { ...gauge('x', 'X.', () => 1), name: 'jobs_total', type: 'counter' as const };
+    expect(() =>
+      metrics.add(
+        collector(() => 0, [{ ...other, type: 'histogram' }]),
+        { a: '1' },
+      ),
+    ).toThrow(/name is/);
+  });
+
+  it.each([{ maxSeries: 0 }, { maxSeries: NaN }, { onError: 1 as never }, { labels: [] as never }])(
+    'the options %j',
+    (options) => {
+      expect(() => new Metrics(options)).toThrow(/must be/);
+    },
+  );
+});
+
+it('a name has one type, and a label stands once', () => {
+  const metrics = new Metrics({ labels: { worker: '1' } });
+  metrics.add(
+    collector(() => 1, [gauge('jobs', 'Jobs.', (n) => n)]),
+    { queue: 'a' },
+  );
+  expect(() => metrics.add(collector(() => 1, [histogram('jobs', 'Jobs.', () => null as never)]))).toThrow(
+    'another collector has jobs',
+  );
+  expect(() => metrics.add(collector(() => 1, [counter('runs_total', 'Runs.', ['worker'], () => [])]))).toThrow(
+    'different names',
+  );
+});

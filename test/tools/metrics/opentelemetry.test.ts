@@ -1,0 +1,93 @@
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Histogram } from '../../../src/entries/core.js';
+import { callSpans, collector, counter, exportMetrics, histogram, Metrics } from '../../../src/entries/metrics.js';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { FakeOpenTelemetry } from './fake-opentelemetry.js';
+
+let telemetry: FakeOpenTelemetry;
+const warnings: string[] = [];
+const onWarning = (message: string): void => void warnings.push(message);
+
+beforeEach(() => {
+  telemetry = new FakeOpenTelemetry();
+  telemetry.register();
+  warnings.length = 0;
+});
+
+afterEach(() => telemetry.register(null));
+
+it('exportMetrics gives OpenTelemetry the values that there are when it collects', () => {
+  const metrics = new Metrics();
+  const times = new Histogram([1]);
+  metrics.add(
+    collector(
+      () => times.status(),
+      [counter('x_total', 'X.', ({ count }) => count), histogram('x_seconds', 'X.', (status) => status)],
+    ),
+    { part: 'a' },
+  );
+  exportMetrics(metrics, telemetry.api, { onWarning });
+  times.add(0.5);
+  times.add(2);
+  telemetry.collect();
+  const part = 'a';
+  expect(telemetry.recorded.slice(0, 5)).toEqual([
+    ['x_total', 2, { part }],
+    ['x_seconds_bucket', 1, { part, le: '1.0' }],
+    ['x_seconds_bucket', 2, { part, le: '+Inf' }],
+    ['x_seconds_sum', 2.5, { part }],
+    ['x_seconds_count', 2, { part }],
+  ]);
+  expect(warnings).toEqual([]);
+});
+
+it('callSpans make the span of a server a child of that of its client, and record both durations', async () => {
+  const stock = defineService('stock', { reserve: method({ input: type<number>(), output: type<number>() }) });
+  const network = new MemoryNetwork();
+  const reserve = (count: number): number => {
+    if (count < 0) throw new TypeError('secret');
+    return count;
+  };
+  const server = rpcServer({
+    services: [implement(stock, { reserve })],
+    middleware: [callSpans(telemetry.api, { side: 'server', onWarning })],
+  });
+  server.listen(network.transport('server'));
+  const client = rpcClient({
+    transport: network.transport('client'),
+    servers: ['server'],
+    middleware: [callSpans(telemetry.api, { side: 'client', onWarning })],
+  });
+  const calls = client.service(stock);
+  expect(await calls.reserve(1)).toBe(1);
+  const about = { 'rpc.system.name': 'quorate', 'rpc.method': 'stock/reserve' };
+  const attributes = { ...about, 'rpc.status_code': 'ok' };
+  expect(telemetry.spans).toEqual([
+    { name: 'stock/reserve', attributes, parent: 'stock/reserve' },
+    { name: 'stock/reserve', attributes },
+  ]);
+  expect(telemetry.recorded.map(([name]) => name)).toEqual(['rpc.server.call.duration', 'rpc.client.call.duration']);
+  await expect(calls.reserve(-1)).rejects.toMatchObject({ code: 'internal' });
+  expect(telemetry.spans[3]!.attributes).toMatchObject({ 'rpc.status_code': 'internal', 'error.type': 'internal' });
+  await client.close();
+  await server.close();
+});
+
+describe('a warning comes', () => {
+  it('when no SDK is registered', () => {
+    telemetry.register(null);
+    exportMetrics(new Metrics(), telemetry.api, { onWarning });
+    callSpans(telemetry.api, { side: 'client', onWarning });
+    expect(warnings).toEqual([
+      expect.stringContaining('records no metrics: no SDK'),
+      expect.stringContaining('records no trace: no SDK'),
+    ]);
+  });
+
+  it('when the SDK has another copy of the API, with which spans do nothing', () => {
+    telemetry.register({});
+    callSpans(telemetry.api, { side: 'client', onWarning });
+    expect(warnings).toEqual([expect.stringContaining('another copy of @opentelemetry/api, 1.4.0')]);
+  });
+});

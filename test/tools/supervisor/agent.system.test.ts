@@ -1,0 +1,304 @@
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { inspect } from '../../../src/entries/inspect.js';
+import { openAgent, type ProgramOptions } from '../../../src/entries/supervisor.js';
+import { Agents, leftOf, next, outputOf, shell, statusOf } from './agents.js';
+
+const agents = new Agents();
+const SLEEP = 'exec sleep 1000';
+
+describe('an agent', () => {
+  it('writes the output of each run to a file of its own', async () => {
+    const agent = await agents.open({ programs: { a: { command: shell(`echo one; echo two >&2; ${SLEEP}`) } } });
+    await agent.ready();
+    const { run } = statusOf(agent, 'a');
+    expect(run).toMatch(/\/programs\/a\/1-\d{4}-\d\d-\d\dT/);
+    await expect.poll(() => outputOf(run!)).toBe('one\ntwo\n');
+    agent.restart('a');
+    await next(agent, 'program-ready');
+    expect(statusOf(agent, 'a').run).toMatch(/\/programs\/a\/2-/);
+  });
+
+  it('keeps the output of the last runs only', async () => {
+    const directory = agents.folder();
+    const agent = await agents.open({
+      directory,
+      keepRuns: 2,
+      waits: { atOnce: 9 },
+      programs: { a: { command: shell('exit 1') } },
+    });
+    await next(agent, 'program-exited');
+    await next(agent, 'program-exited');
+    await next(agent, 'program-exited');
+    expect(readdirSync(join(directory, 'programs/a')).length).toBeLessThanOrEqual(2);
+  });
+
+  it('limits the output of a run, whose program goes on writing', async () => {
+    const script = 'while :; do echo 0123456789; sleep 0.01; done';
+    const agent = await agents.open({ outputBytes: 100, programs: { a: { command: shell(script) } } });
+    await agent.ready();
+    const { run } = statusOf(agent, 'a');
+    await expect.poll(() => readdirSync(run!)).toContain('output.old');
+    expect(outputOf(run!).length).toBeLessThan(1000);
+    const before = outputOf(run!);
+    await expect.poll(() => outputOf(run!)).not.toBe(before);
+  });
+
+  it('takes a program for ready when it says so, and not when it runs', async () => {
+    const folder = agents.folder();
+    const script = `until [ -e ${folder}/go ]; do sleep 0.01; done; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`;
+    const agent = await agents.open({ programs: { a: { command: shell(script), ready: 'message' } } });
+    await next(agent, 'program-started');
+    await expect.poll(() => statusOf(agent, 'a').pid).toBeGreaterThan(0);
+    expect(statusOf(agent, 'a').state).toBe('starting');
+    writeFileSync(join(folder, 'go'), '');
+    await agent.ready();
+  });
+
+  it('takes a program for ready as long as an HTTP address answers well', async () => {
+    let status = 503;
+    const server = createServer((_, response) => response.writeHead(status).end()).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const ready = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+    const agent = await agents.open({ programs: { a: { command: shell(SLEEP), ready } } });
+    await once(server, 'request');
+    expect(statusOf(agent, 'a').state).toBe('starting');
+    status = 204;
+    await agent.ready();
+    status = 500;
+    await expect.poll(() => statusOf(agent, 'a').state).toBe('starting');
+    server.close();
+  });
+
+  it.each([
+    ['a program that does not exist', { command: ['no-such-program'] }, /no no-such-program on the PATH \(ENOENT\)/],
+    ['a file that may not be executed', { command: ['/etc/passwd'] }, /may not be executed \(EACCES\)/],
+    ['a folder', { command: ['/etc'] }, /may not be executed \(EACCES\)/],
+    [
+      'a working folder that does not exist',
+      { command: ['sh'], cwd: '/none' },
+      /its directory \/none does not exist \(ENOENT\)/,
+    ],
+  ])('says why it cannot start %s', async (_, program, reason) => {
+    const agent = await agents.open({ programs: { a: program } });
+    expect((await next(agent, 'program-exited')).message).toMatch(reason);
+    expect(statusOf(agent, 'a')).toMatchObject({ state: 'waiting', lastEnd: { error: expect.stringMatching(reason) } });
+  });
+
+  it('says why the address of a program does not count as ready', async () => {
+    const server = createServer((_, response) => response.writeHead(302, { location: '/login' }).end());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const at = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const program = (ready: string): ProgramOptions => ({ command: shell(SLEEP), ready });
+    const agent = await agents.open({ programs: { a: program(`http://${at}/`), b: program(`http://me:word@${at}/`) } });
+    const says = (name: string) => expect.poll(() => statusOf(agent, name).says);
+    await says('a').toBe('its address for ready answers with 302, not with 200 to 299');
+    await says('b').toBe('its address for ready must not have a user or a password');
+    server.close().closeAllConnections();
+    await says('a').toBe('its address for ready does not answer: ECONNREFUSED');
+  });
+
+  it('does not take the exit code 125 of a program for a failure to start it', async () => {
+    const agent = await agents.open({ programs: { a: { command: shell('exit 125') } } });
+    expect((await next(agent, 'program-exited')).message).toBe('a ended with code 125');
+  });
+
+  it.each(['env', 'with=sign'])('passes on variables of any name to the program %s', async (name) => {
+    const program = join(agents.folder(), name);
+    writeFileSync(program, '#!/usr/bin/env -S cat /proc/self/environ\n', { mode: 0o700 });
+    const env = { 'db.url': `a b'"$X\\`, '-log-level': '', "it's\\": '#', boot: 'fast', stat: 'on' };
+    const directory = agents.folder();
+    const agent = await agents.open({ directory, programs: { a: { command: [program], env, restart: 'temporary' } } });
+    await next(agent, 'program-exited');
+    const [run] = readdirSync(join(directory, 'programs/a'));
+    const found = outputOf(join(directory, 'programs/a', run!)).split('\0');
+    expect(Object.entries(env).filter(([name, value]) => !found.includes(`${name}=${value}`))).toEqual([]);
+  });
+
+  it('stops a program by the stopMs that it was given last', async () => {
+    const command = shell(`trap '' TERM; echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`);
+    const agent = await agents.open({ programs: { a: { command, ready: 'message', stopMs: 45_000 } } });
+    await agent.ready();
+    agent.setPrograms({ a: { command, ready: 'message', stopMs: 0 } });
+    await expect.poll(() => statusOf(agent, 'a').lastEnd?.signal).toBe('SIGKILL');
+  });
+
+  it('restarts what has other options than the agent before gave it, though later programs need it', async () => {
+    const options = { directory: agents.folder(), strategy: 'rest' } as const;
+    const command = shell(SLEEP);
+    const first = await agents.open({ ...options, programs: { a: { command }, b: { command } } });
+    await first.ready();
+    await first.leave();
+    const second = await agents.open({ ...options, programs: { a: { command, env: { X: '1' } }, b: { command } } });
+    await expect.poll(() => statusOf(second, 'a').run).toMatch(/\/a\/2-/);
+  });
+
+  it('ends the children of a shell with it', async () => {
+    const agent = await agents.open({ programs: { a: { command: shell('sleep 1000 & sleep 1000') } } });
+    await agent.ready();
+    const { run } = statusOf(agent, 'a');
+    await expect.poll(() => leftOf(run!)).toBe(3);
+    await agent.close();
+    expect(leftOf(run!)).toBe(0);
+  });
+
+  it('ends what has left the process group, by the mark in its environment', async () => {
+    const agent = await agents.open({ programs: { a: { command: shell('setsid sleep 1000 & sleep 1000') } } });
+    await agent.ready();
+    const { run } = statusOf(agent, 'a');
+    await expect.poll(() => leftOf(run!)).toBe(3);
+    await agent.close();
+    expect(leftOf(run!)).toBe(0);
+  });
+
+  it('kills what does not end in time', async () => {
+    const script = `trap '' TERM; echo ready; while :; do sleep 0.05; done`;
+    const agent = await agents.open({ programs: { a: { command: shell(script), stopMs: 100 } } });
+    await agent.ready();
+    const { run } = statusOf(agent, 'a');
+    await expect.poll(() => outputOf(run!)).toBe('ready\n');
+    const exited = next(agent, 'program-exited');
+    agent.restart('a');
+    expect((await exited).message).toBe('a was ended by SIGKILL');
+  });
+
+  it('ends what a program has left behind before it starts again', async () => {
+    const script = 'if [ -e done ]; then exec sleep 1000; fi; touch done; sleep 1000 & exit 1';
+    const agent = await agents.open({ programs: { a: { command: shell(script), cwd: agents.folder() } } });
+    await next(agent, 'program-exited');
+    await agent.ready();
+    const { run } = statusOf(agent, 'a');
+    expect(
+      leftOf(run!.replace(/a\/2-.*/, `a/${readdirSync(join(run!, '..')).find((name) => name.startsWith('1-'))}`)),
+    ).toBe(0);
+  });
+
+  it('refuses a folder that another agent uses', async () => {
+    const directory = agents.folder();
+    await agents.open({ directory, programs: {} });
+    await expect(openAgent({ directory, programs: {} })).rejects.toMatchObject({ code: 'agent-running' });
+  });
+
+  it('is replaced by another one that takes over the same processes', async () => {
+    const directory = agents.folder();
+    const programs = { a: { command: shell(`echo READY=1 >"$QUORATE_NOTIFY"; ${SLEEP}`), ready: 'message' } };
+    const first = await agents.open({ directory, programs });
+    await first.ready();
+    const { pid } = statusOf(first, 'a');
+    await first.leave();
+    const second = await agents.open({ directory, programs });
+    await second.ready();
+    expect(statusOf(second, 'a').pid).toBe(pid);
+  });
+
+  it('lets programs write on after its end, as no pipe leads to it', async () => {
+    const directory = agents.folder();
+    const programs = { a: { command: shell('while :; do echo 0123456789; sleep 0.01; done') } };
+    const first = await agents.open({ directory, programs });
+    await first.ready();
+    const { run, pid } = statusOf(first, 'a');
+    await first.leave();
+    const before = outputOf(run!).length;
+    await expect.poll(() => outputOf(run!).length).toBeGreaterThan(before);
+    const second = await agents.open({ directory, programs });
+    await second.ready();
+    expect(statusOf(second, 'a').pid).toBe(pid);
+  });
+
+  it('can be shown and steered by quorate/inspect', async () => {
+    const agent = await agents.open({ programs: { a: { command: shell(SLEEP) } } });
+    await agent.ready();
+    await using inspection = inspect({ agent }, { token: 'token-of-this-test' });
+    const ask = async (path: string, body?: object): Promise<unknown> => {
+      const headers = {
+        host: 'localhost',
+        authorization: 'Bearer token-of-this-test',
+        'content-type': 'application/json',
+      };
+      const post = body && { method: 'POST', body: JSON.stringify(body) };
+      return (await inspection(new Request(`http://localhost/${path}`, { headers, ...post }))).json();
+    };
+    expect(JSON.stringify(await ask('status/agent'))).toContain('"state":"ready"');
+    const started = next(agent, 'program-started');
+    await ask('commands/agent/restart', { program: 'a' });
+    await started;
+  });
+
+  it('does not run a job again that ended while no agent ran', async () => {
+    const directory = agents.folder();
+    const folder = agents.folder();
+    const script = `until [ -e ${folder}/go ]; do sleep 0.01; done`;
+    const programs = { job: { command: shell(script), restart: 'temporary' } } as const;
+    const first = await agents.open({ directory, programs });
+    await first.ready();
+    const { run } = statusOf(first, 'job');
+    await first.leave();
+    writeFileSync(join(folder, 'go'), '');
+    await expect.poll(() => existsSync(join(run!, 'ended'))).toBe(true);
+    rmSync(join(run!, 'ended')); // as if the first agent had been killed
+    const second = await agents.open({ directory, programs });
+    expect(statusOf(second, 'job')).toMatchObject({ state: 'exited', lastEnd: { code: null, signal: null } });
+  });
+
+  it('goes on when the folder of a program is removed', async () => {
+    const directory = agents.folder();
+    const agent = await agents.open({ directory, programs: { a: { command: shell(SLEEP) } } });
+    await agent.ready();
+    rmSync(join(directory, 'programs/a'), { recursive: true });
+    process.kill(statusOf(agent, 'a').pid!, 'SIGKILL');
+    await next(agent, 'program-started');
+    await agent.ready();
+  });
+
+  it('says that a program is given up to those that wait for it', async () => {
+    const giveUp = { restarts: 0, withinMs: 1000 };
+    const agent = await agents.open({ giveUp, programs: { a: { command: shell('exit 1'), ready: 'message' } } });
+    await expect(agent.ready()).rejects.toMatchObject({ code: 'program-failed' });
+  });
+
+  it('starts what has other options than the agent before gave it, and stops what is not listed any longer', async () => {
+    const directory = agents.folder();
+    const command = shell(SLEEP);
+    const first = await agents.open({ directory, programs: { a: { command }, b: { command }, c: { command } } });
+    await first.ready();
+    const [a, b, c] = ['a', 'b', 'c'].map((name) => statusOf(first, name));
+    await first.leave();
+    const second = await agents.open({ directory, programs: { a: { command }, b: { command, env: { X: '1' } } } });
+    await next(second, 'program-started', 'b');
+    await expect.poll(() => leftOf(c!.run!)).toBe(0);
+    expect(statusOf(second, 'a').pid).toBe(a!.pid);
+    expect(leftOf(b!.run!)).toBe(0);
+  });
+
+  it('does not run a job again that has ended under the agent before, but does after a stop', async () => {
+    const directory = agents.folder();
+    const programs = { job: { command: shell('exit 0'), restart: 'transient' } } as const;
+    const first = await agents.open({ directory, programs });
+    await next(first, 'program-exited');
+    await first.leave();
+    const second = await agents.open({ directory, programs });
+    expect(statusOf(second, 'job').state).toBe('exited');
+    await second.close();
+    const third = await agents.open({ directory, programs });
+    await next(third, 'program-exited', 'code 0');
+  });
+
+  it.each([
+    [{ programs: { 'a/b': { command: ['x'] } } }, 'programs is "a/b"; it must be names of letters'],
+    [{ programs: { a: { command: [] } } }, 'programs.a.command'],
+    [{ programs: { a: { command: 'node server.js' } } }, 'programs.a.command'],
+    [{ programs: { a: { command: ['x'], ready: 'soon' } } }, 'programs.a.ready is "soon"'],
+    [{ programs: { a: { command: ['x'], env: { X: 1 } } } }, 'programs.a.env.X is 1'],
+    [{ programs: {}, versions: '/srv' }, 'version is undefined; it must be the name of a folder in /srv'],
+    [{ programs: {}, versions: '/srv', version: '../x' }, 'version is "../x"'],
+    [{ programs: {}, strategy: 'some' }, 'strategy is "some"'],
+  ])('refuses the options %j', async (options, message) => {
+    await expect(
+      openAgent({ directory: agents.folder(), ...(options as object), programs: options.programs as never }),
+    ).rejects.toThrow(message);
+  });
+});

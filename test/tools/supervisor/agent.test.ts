@@ -1,0 +1,134 @@
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, vi } from 'vitest';
+import { AgentClient, type AgentOptions } from '../../../src/entries/supervisor.js';
+import { parseNotice } from '../../../src/tools/supervisor/notify.js';
+import { RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
+import { catchWarnings } from '../../warnings.js';
+import { Agents, next } from './agents.js';
+
+const agents = new Agents();
+const missing = { command: ['./not-there'] };
+
+/** Options of an agent that has the versions 1, 2 and 3. */
+function versioned(): Partial<AgentOptions> & { readonly directory: string } {
+  const versions = agents.folder();
+  for (const version of ['1', '2', '3']) mkdirSync(join(versions, version));
+  return { directory: agents.folder(), versions, version: '1' };
+}
+
+describe('an agent that starts no process', () => {
+  it('reports a program that cannot start, and that it is given up', async () => {
+    const onError = vi.fn();
+    const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 }, onError });
+    await expect(agent.ready()).rejects.toMatchObject({ code: 'program-failed' });
+    expect(onError.mock.calls).toMatchObject([[{ code: 'cannot-start' }], [{ code: 'program-failed' }]]);
+  });
+
+  it('prints nothing of a failure that a listener gets', async () => {
+    const warnings = catchWarnings();
+    const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 } });
+    await next(agent, 'program-failed');
+    expect(warnings).toEqual([]);
+  });
+
+  it('reports a problem each time that it comes back', async () => {
+    const [directory, onError] = [agents.folder(), vi.fn()];
+    const agent = await agents.open({ directory, onError });
+    for (const times of [1, 2]) {
+      rmSync(join(directory, 'requests'), { recursive: true });
+      agent.setPrograms({});
+      agent.setPrograms({});
+      expect([onError.mock.calls.length, agent.status().problem]).toEqual([times, expect.stringContaining('ENOENT')]);
+      mkdirSync(join(directory, 'requests'));
+      agent.setPrograms({});
+      expect(agent.status().problem).toBeNull();
+    }
+  });
+
+  it('refuses a damaged state, and leaves the folder free', async () => {
+    const directory = agents.folder();
+    writeFileSync(join(directory, 'versions.json'), '{"versions":');
+    await expect(agents.open({ directory })).rejects.toMatchObject({ code: 'state-damaged' });
+    rmSync(join(directory, 'versions.json'));
+    await agents.open({ directory });
+    await expect(agents.open({ directory })).rejects.toMatchObject({ code: 'agent-running' });
+  });
+
+  it('refuses versions that are not there or lead out of the folder, and unknown programs', async () => {
+    const agent = await agents.open(versioned());
+    expect(() => agent.deploy('4')).toThrow('put the version there first');
+    for (const version of ['..', '1/../2', '']) expect(() => agent.deploy(version)).toThrow('the name of a folder');
+    expect(() => agent.restart('web')).toThrow('program is "web"');
+    agent.setPrograms({}, {});
+    expect(() => agent.deploy('2')).toThrow('use deploy of the fleet');
+  });
+
+  it('leaves the last deployed version to the next agent', async () => {
+    const options = { ...versioned(), onError: () => {} };
+    const first = await agents.open(options);
+    for (const version of ['2', '3']) {
+      first.deploy(version);
+      first.setPrograms({});
+    }
+    await first.leave();
+    const second = await agents.open({ ...options, programs: { missing } });
+    expect(second.status()).toMatchObject({ programs: [{ version: '3' }], rollout: { to: '3', phase: 'done' } });
+  });
+
+  it('answers a client, and gets no request that was given up', async () => {
+    const options = versioned();
+    const agent = await agents.open(options);
+    agent.setPrograms({});
+    const client = new AgentClient(options.directory);
+    const controller = new AbortController();
+    const givenUp = client.deploy('2', { signal: controller.signal });
+    controller.abort(new Error('enough'));
+    await expect(givenUp).rejects.toThrow('enough');
+    expect(readdirSync(join(options.directory, 'requests'))).toEqual([]);
+    await expect(client.abort()).rejects.toMatchObject({ code: 'no-rollout' });
+    await client.deploy('3');
+    expect(client.status().rollout?.to).toBe('3');
+  });
+
+  it.each<[string, object]>([
+    ['strategy', { strategy: 'some' }],
+    ['version', { versions: '.' }],
+    ['programs is', { programs: { '../a': missing } }],
+    ['a.command', { programs: { a: { command: [] } } }],
+    ['a.restart', { programs: { a: { ...missing, restart: 'always' } } }],
+    ['a.ready', { programs: { a: { ...missing, ready: 'soon' } } }],
+    ['a.env.PORT', { programs: { a: { ...missing, env: { PORT: 80 } } } }],
+  ])('refuses a wrong option: %s', async (name, options) => {
+    await expect(agents.open(options)).rejects.toMatchObject({
+      code: 'invalid-option',
+      message: expect.stringContaining(name),
+    });
+  });
+
+  it('has nothing to deploy without versions, and is not ready once closed', async () => {
+    const agent = await agents.open({});
+    expect(() => agent.deploy('2')).toThrow('have no versions');
+    await agent.close();
+    await expect(agent.ready()).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('warns of unknown keys in nested options', async () => {
+    const warnings = catchWarnings();
+    const programs = { web: { ...missing, stopMS: 1 } };
+    const nested = { waits: { frstMs: 1 }, rollout: { canaryMS: 1 }, giveUp: { restarts: 1, withinMs: 1, within: 1 } };
+    await agents.open({ programs, ...(nested as object), onError: () => {} });
+    const meant = warnings.map(({ message }) => /mean (\w+)/.exec(message)?.[1]);
+    expect(meant.sort()).toEqual(['canaryMs', 'firstMs', 'stopMs', 'withinMs']);
+  });
+});
+
+it('the newest runs are kept, also from the tenth on', () => {
+  const folders = new RunFolders(agents.folder());
+  const added = Array.from({ length: 12 }, () => folders.add(0, 4));
+  expect(folders.list()).toEqual(added.slice(-4).reverse());
+});
+
+it('a notice says only what it has', () => {
+  expect(parseNotice('READY=0\nLEADER=yes\nSTATUS=a=b\nREADY')).toEqual({ ready: false, leader: false, status: 'a=b' });
+});

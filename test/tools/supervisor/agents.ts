@@ -1,0 +1,76 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach } from 'vitest';
+import {
+  openAgent,
+  type Agent,
+  type AgentEvent,
+  type AgentOptions,
+  type ProgramStatus,
+} from '../../../src/entries/supervisor.js';
+import { remainsOf } from '../../../src/tools/supervisor/run/processes.js';
+
+/** Agents of the tests of a file, each of which ends with its programs. */
+export class Agents {
+  readonly #open: Agent[] = [];
+  readonly #folders: string[] = [];
+  readonly #ends: (() => Promise<void>)[] = [];
+
+  constructor() {
+    afterEach(async () => {
+      await Promise.all(this.#ends.splice(0).map((end) => end()));
+      await Promise.all(this.#open.splice(0).map((agent) => agent.close()));
+      for (const folder of this.#folders.splice(0)) rmSync(folder, { recursive: true, force: true });
+    });
+  }
+
+  /** Does something after the test, before the agents end. */
+  onEnd(end: () => Promise<void>): void {
+    this.#ends.push(end);
+  }
+
+  folder(): string {
+    const folder = mkdtempSync(join(tmpdir(), 'quorate-agent-'));
+    this.#folders.push(folder);
+    return folder;
+  }
+
+  async open(options: Partial<AgentOptions>): Promise<Agent> {
+    const agent = await openAgent({ directory: this.folder(), ...options });
+    this.#open.push(agent);
+    return agent;
+  }
+}
+
+/** Resolves with the next event that has this name, and this text in its message. */
+export function next(agent: Agent, name: string, text = ''): Promise<AgentEvent> {
+  return new Promise((resolve) => {
+    const end = agent.events((event) => {
+      if (event.name !== name || !event.message.includes(text)) return;
+      end();
+      resolve(event);
+    });
+  });
+}
+
+export function statusOf(agent: Agent, name: string): ProgramStatus {
+  return agent.status().programs.find((program) => program.name === name)!;
+}
+
+/** A command of the shell. */
+export function shell(script: string): readonly string[] {
+  return ['sh', '-c', script];
+}
+
+/** What a program has written. */
+export function outputOf(run: string): string {
+  return readFileSync(join(run, 'output'), 'utf8');
+}
+
+/** How many processes are left of a run. */
+export function leftOf(run: string): number {
+  const [boot = '', pid, ...fields] = readFileSync(join(run, 'process'), 'utf8').split(' ');
+  const startTicks = fields[fields.indexOf('(sh)') + 20]!;
+  return remainsOf({ boot, pid: Number(pid), startTicks }, `QUORATE_RUN=${run}`).length;
+}

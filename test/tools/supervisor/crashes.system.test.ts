@@ -1,0 +1,71 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { isThorough } from '../../budget.js';
+import { bundledForTests } from '../../process/bundle.js';
+import { Agents } from './agents.js';
+
+const agents = new Agents();
+const program = bundledForTests(['test/tools/supervisor/upgrading-agent.ts']);
+
+/** Runs the agent until it ends or kills itself. Returns how many moments it had, or the signal. */
+async function run(folder: string, crashAt = Infinity): Promise<number | NodeJS.Signals> {
+  const child = spawn(
+    process.execPath,
+    ['--import', resolve('test/tools/supervisor/crash-at.mjs'), program('upgrading-agent'), folder],
+    { env: { ...process.env, CRASH_AT: String(crashAt) }, stdio: ['ignore', 'pipe', 'inherit'] },
+  );
+  let output = '';
+  child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+  const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
+  expect(code ?? 0).toBe(0);
+  return signal ?? Number(/moments (\d+)/.exec(output)?.[1]);
+}
+
+function place(): string {
+  const folder = agents.folder();
+  for (const version of ['1', '2']) mkdirSync(join(folder, 'versions', version), { recursive: true });
+  return folder;
+}
+
+/** Processes that were started for programs in this folder. */
+function processesIn(folder: string): string[] {
+  return readdirSync('/proc').filter((pid) => {
+    try {
+      return /^\d+$/.test(pid) && readFileSync(`/proc/${pid}/environ`, 'utf8').includes(`QUORATE_RUN=${folder}`);
+    } catch {
+      return false;
+    }
+  });
+}
+
+describe('an agent that is killed', () => {
+  it(
+    'at any write leaves no program behind, runs none twice, and goes on with its upgrade',
+    { timeout: 1_800_000 },
+    async () => {
+      const moments = (await run(place())) as number;
+      expect(moments).toBeGreaterThan(100);
+      const step = isThorough ? 3 : 41;
+      const crashes = Array.from({ length: Math.floor(moments / step) }, (_, i) => 1 + i * step);
+      const check = async (): Promise<void> => {
+        for (let at = crashes.shift(); at !== undefined; at = crashes.shift()) {
+          const folder = place();
+          // A second crash comes while it takes over what the first one left.
+          const ends = [await run(folder, at), await run(folder, 1 + (at % 40)), await run(folder)];
+          const found = {
+            at,
+            twice: existsSync(join(folder, 'twice')),
+            left: processesIn(folder).length,
+            versions: ['a', 'b'].map((name) => readFileSync(join(folder, `${name}.version`), 'utf8').trim()),
+          };
+          expect(found).toEqual({ at, twice: false, left: 0, versions: ['2', '2'] });
+          expect(ends[0]).toBe('SIGKILL');
+        }
+      };
+      await Promise.all([check(), check(), check()]);
+    },
+  );
+});

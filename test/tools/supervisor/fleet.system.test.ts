@@ -1,0 +1,148 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, vi } from 'vitest';
+import { memoryStore, type CoordinationStore } from '../../../src/entries/coordination.js';
+import {
+  Fleet,
+  type Agent,
+  type FleetMember,
+  type FleetOptions,
+  type Measure,
+} from '../../../src/entries/supervisor.js';
+import { Agents, statusOf } from './agents.js';
+
+const agents = new Agents();
+const RULES: FleetOptions = { rollout: { canaryMs: 0, settleMs: 0, watchMs: 300 }, gateMs: 50, ttlMs: 1000 };
+const program = { command: ['sleep', '1000'], hosts: ['h1', 'h2', 'h3'] };
+
+/** Three hosts, each with an agent that follows one fleet. */
+async function open(options: FleetOptions = {}): Promise<{
+  store: CoordinationStore;
+  fleet: Fleet;
+  hosts: Record<string, { agent: Agent; member: FleetMember }>;
+}> {
+  const store = memoryStore();
+  const fleet = new Fleet(store, 'shop', { ...RULES, ...options });
+  const versions = agents.folder();
+  for (const version of ['1', '2']) mkdirSync(join(versions, version));
+  const hosts: Record<string, { agent: Agent; member: FleetMember }> = {};
+  for (const host of program.hosts) {
+    const agent = await agents.open({ versions, version: '1' });
+    hosts[host] = { agent, member: fleet.join(agent, host) };
+    agents.onEnd(() => hosts[host]!.member.close());
+  }
+  await fleet.set({ programs: { web: program }, version: '1' });
+  await expect.poll(async () => (await fleet.status()).missing).toEqual([]);
+  return { store, fleet, hosts };
+}
+
+const phaseOf = async (fleet: Fleet): Promise<string | undefined> => (await fleet.status()).rollout?.phase;
+
+describe('a fleet', () => {
+  it('runs programs where the plan says, and stops them where it does not', async () => {
+    const { fleet, hosts } = await open();
+    await fleet.set({ programs: { web: { ...program, hosts: ['h1'] } }, version: '1' });
+    await expect.poll(() => hosts.h2!.agent.status().programs).toEqual([]);
+    expect(statusOf(hosts.h1!.agent, 'web').state).toBe('ready');
+  });
+
+  it('leaves an agent alone when only another host has told something', async () => {
+    const { fleet, hosts } = await open();
+    const given = vi.spyOn(hosts.h1!.agent, 'setPrograms');
+    const { pid } = statusOf(hosts.h2!.agent, 'web');
+    process.kill(pid!, 'SIGKILL');
+    const ends = async (): Promise<unknown> =>
+      (await fleet.status()).hosts.find(({ host }) => host === 'h2')?.programs[0]?.ends;
+    await expect.poll(ends).toBe(1);
+    expect(given).not.toHaveBeenCalled();
+  });
+
+  it('can be left while the store does not answer', async () => {
+    const store = memoryStore();
+    const openSession = store.openSession.bind(store);
+    const forEver = (): Promise<void> => new Promise(() => {});
+    store.openSession = async (options) =>
+      Object.assign(await openSession(options), { close: forEver, [Symbol.asyncDispose]: forEver });
+    const member = new Fleet(store, 'shop', RULES).join(await agents.open({}), 'h1');
+    await expect.poll(async () => (await new Fleet(store, 'shop').status()).hosts).toHaveLength(1);
+    await member.close();
+  });
+
+  it('upgrades one host after the other', async () => {
+    const { fleet, hosts } = await open();
+    await fleet.deploy('2');
+    await expect.poll(() => phaseOf(fleet)).toBe('done');
+    expect(Object.values(hosts).map(({ agent }) => statusOf(agent, 'web').version)).toEqual(['2', '2', '2']);
+  });
+
+  it('is upgraded with a job that ends', async () => {
+    const { fleet } = await open();
+    const job = { command: ['true'], restart: 'temporary', ready: 'message', hosts: ['h1'] } as const;
+    await fleet.set({ programs: { job, web: program }, version: '1' });
+    await fleet.deploy('2');
+    await expect.poll(() => phaseOf(fleet)).toBe('done');
+  });
+
+  it('gives the deployed version to a host that gets a program later', async () => {
+    const { fleet, hosts } = await open();
+    await fleet.set({ programs: { web: { ...program, hosts: ['h1'] } }, version: '1' });
+    await expect.poll(() => hosts.h2!.agent.status().programs).toEqual([]);
+    await fleet.deploy('2');
+    await expect.poll(() => phaseOf(fleet)).toBe('done');
+    await fleet.set({ programs: { web: program }, version: '1' });
+    await expect.poll(() => statusOf(hosts.h2!.agent, 'web')?.version).toBe('2');
+  });
+
+  it('goes back on all hosts when the gate says that the version is bad', async () => {
+    let measure: Measure = 'good';
+    const { fleet, hosts } = await open({ gate: () => measure, rollout: { ...RULES.rollout, watchMs: 600_000 } });
+    await fleet.deploy('2');
+    const versions = (): unknown => Object.values(hosts).map(({ agent }) => statusOf(agent, 'web').version);
+    await expect.poll(versions).toEqual(['2', '2', '2']);
+    measure = 'bad';
+    await expect.poll(() => phaseOf(fleet)).toBe('reverted');
+    expect(versions()).toEqual(['1', '1', '1']);
+  });
+
+  it('has another controller when the agent of the first one is gone, which goes on with the upgrade', async () => {
+    const { fleet, hosts } = await open({ gate: () => 'unknown' });
+    await fleet.deploy('2');
+    const waitsFor = async (): Promise<unknown> => (await fleet.status()).rollout?.waitsFor;
+    await expect.poll(waitsFor).toContain('the gate');
+    const { controller } = await fleet.status();
+    await hosts[controller!]!.member.close();
+    await expect.poll(async () => (await fleet.status()).controller).not.toBe(controller);
+    await expect.poll(async () => (await fleet.status()).controller).not.toBeNull();
+    await fleet.abort();
+    const { agent } = hosts[controller!]!;
+    hosts[controller!]!.member = fleet.join(agent, controller!);
+    await expect.poll(() => phaseOf(fleet)).toBe('reverted');
+  });
+
+  it('keeps its programs while the store is away', async () => {
+    const { store, hosts } = await open();
+    await store.close();
+    await expect.poll(() => hosts.h1!.member.status()?.problem).not.toBeNull();
+    expect(statusOf(hosts.h1!.agent, 'web').state).toBe('ready');
+  });
+
+  it('has agents that go on with its programs when they start without the store', async () => {
+    const directory = agents.folder();
+    const first = await agents.open({ directory });
+    const fleet = new Fleet(memoryStore(), 'shop', RULES);
+    await using member = fleet.join(first, 'h1');
+    await fleet.set({ programs: { web: { ...program, hosts: ['h1'] } } });
+    await expect.poll(() => statusOf(first, 'web')?.state).toBe('ready');
+    const { pid } = statusOf(first, 'web');
+    await member.close();
+    await first.leave();
+    const second = await agents.open({ directory });
+    await second.ready();
+    expect(statusOf(second, 'web').pid).toBe(pid);
+  });
+
+  it('lets no agent upgrade by itself', async () => {
+    const { hosts } = await open();
+    expect(() => hosts.h1!.agent.deploy('2')).toThrow('use deploy of the fleet');
+  });
+});

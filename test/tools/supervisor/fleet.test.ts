@@ -1,0 +1,124 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { memoryStore } from '../../../src/entries/coordination.js';
+import { QuorateError } from '../../../src/entries/core.js';
+import { Fleet, type Agent, type FleetOptions } from '../../../src/entries/supervisor.js';
+import { VirtualTime } from '../../virtual-time.js';
+
+/** A fleet on a virtual clock. Its agents start no process: each program is ready at once. */
+class Scene extends VirtualTime {
+  readonly store = memoryStore({ clock: this.clock });
+  readonly errors: unknown[] = [];
+  readonly fleet: Fleet;
+  /** The version of each program, by host. */
+  readonly running: Record<string, Readonly<Record<string, string>>> = {};
+
+  constructor(options: FleetOptions = {}) {
+    super();
+    const rollout = { canaryMs: 0, settleMs: 0, watchMs: 0 };
+    this.fleet = new Fleet(this.store, 'shop', { rollout, onError: (error) => this.errors.push(error), ...options });
+  }
+
+  join(host: string) {
+    const programs = () =>
+      Object.entries(this.running[host] ?? {}).map(([name, version]) => ({ name, version, state: 'ready', ends: 0 }));
+    const setPrograms = vi.fn((_: object, versions: Record<string, string>) => (this.running[host] = versions));
+    const member = this.fleet.join({ setPrograms, status: () => ({ programs: programs() }) } as unknown as Agent, host);
+    onTestFinished(() => this.settled(member.close()));
+    return { member, setPrograms };
+  }
+
+  async plan(...hosts: string[]): Promise<void> {
+    await this.settled(this.fleet.set({ programs: { web: { command: ['web'], hosts } }, version: '1' }));
+    await this.clock.run(1000);
+  }
+
+  async deploy(version: string): Promise<void> {
+    await this.settled(this.fleet.deploy(version));
+    await this.clock.run(5000);
+  }
+}
+
+describe('a fleet', () => {
+  it('gives each agent only its own programs, and nothing before there is a plan', async () => {
+    const scene = new Scene();
+    const [{ setPrograms }] = [scene.join('a'), scene.join('b')];
+    await scene.clock.run(1000);
+    expect(setPrograms).not.toHaveBeenCalled();
+    await scene.plan('a');
+    expect(scene.running).toEqual({ a: { web: '1' }, b: {} });
+    expect(setPrograms.mock.calls).toEqual([[{ web: { command: ['web'] } }, { web: '1' }]]);
+  });
+
+  it('upgrades again and again, and gives the last version to a host that comes later', async () => {
+    const scene = new Scene();
+    for (const host of ['a', 'b', 'c']) scene.join(host);
+    await scene.plan('a', 'b');
+    for (const version of ['2', '10', '1.1']) {
+      await scene.deploy(version);
+      expect(scene.running).toEqual({ a: { web: version }, b: { web: version }, c: {} });
+    }
+    await scene.plan('a', 'b', 'c');
+    expect([scene.running['c'], scene.errors]).toEqual([{ web: '1.1' }, []]);
+  });
+
+  it('takes the same deploy twice, refuses another one meanwhile, and aborts only what is under way', async () => {
+    const scene = new Scene({ gate: () => 'unknown' });
+    scene.join('a');
+    expect(await scene.rejection(scene.fleet.deploy('2'))).toMatchObject({ code: 'no-versions' });
+    await scene.plan('a');
+    await scene.deploy('2');
+    await scene.deploy('2');
+    expect(await scene.rejection(scene.fleet.deploy('3'))).toMatchObject({ code: 'rollout-running' });
+    await scene.settled(scene.fleet.abort());
+    await scene.clock.run(5000);
+    expect(scene.running).toEqual({ a: { web: '1' } });
+    expect(await scene.rejection(scene.fleet.abort())).toMatchObject({ code: 'no-rollout' });
+  });
+
+  it('does not overwrite an upgrade that began at the same time', async () => {
+    const scene = new Scene();
+    await scene.plan('a');
+    const both = await scene.settled(Promise.allSettled([scene.fleet.deploy('2'), scene.fleet.deploy('3')]));
+    expect(both).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'rollout-running' } }]);
+  });
+
+  it('goes on with an upgrade when the answer to a step was lost, and then has no problem', async () => {
+    const scene = new Scene();
+    const members = [scene.join('a'), scene.join('b')];
+    await scene.plan('a', 'b');
+    await scene.settled(scene.fleet.deploy('2'));
+    const put = scene.store.put.bind(scene.store);
+    const lost = new QuorateError('timeout', 'no answer', { outcome: 'unknown' });
+    vi.spyOn(scene.store, 'put').mockImplementationOnce(async (...values) => {
+      await put(...values);
+      throw lost;
+    });
+    await scene.clock.run(20_000);
+    expect([scene.running, scene.errors]).toEqual([{ a: { web: '2' }, b: { web: '2' } }, [lost]]);
+    expect(members.map(({ member }) => member.status())).toMatchObject([{ problem: null }, { problem: null }]);
+  });
+
+  it('pauses when its watch ends again and again', async () => {
+    const scene = new Scene();
+    const watch = vi.spyOn(scene.store, 'watch').mockImplementation(async function* () {} as never);
+    scene.join('a');
+    await scene.clock.run(10_000);
+    expect(watch.mock.calls.length).toBeLessThan(15);
+  });
+
+  it('leaves out a host whose record is not valid', async () => {
+    const scene = new Scene();
+    await scene.settled(
+      Promise.all(['{', 'null', '{}'].map((text, i) => scene.store.put(`fleets/shop/hosts/h${i}`, text))),
+    );
+    expect((await scene.settled(scene.fleet.status())).hosts).toEqual([]);
+  });
+
+  it.each([
+    [{ programs: { web: { command: ['x'] } } }, 'programs.web.hosts is undefined'],
+    [{ programs: { web: { command: ['x'], hosts: ['a/b'] } } }, 'programs.web.hosts is "a/b"'],
+    [{ programs: { web: { hosts: [] } } }, 'programs.web.command'],
+  ])('refuses the plan %j', async (plan, message) => {
+    await expect(new Fleet(memoryStore(), 'shop').set(plan as never)).rejects.toThrow(message);
+  });
+});

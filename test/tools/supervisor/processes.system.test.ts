@@ -1,0 +1,45 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import { isAlive, processIdOf, readProcess, signalAll } from '../../../src/tools/supervisor/run/processes.js';
+
+describe('a process', () => {
+  it('is alive until it ends', async () => {
+    const child = spawn('sleep', ['1000']);
+    const id = processIdOf(child.pid!)!;
+    expect(isAlive(id)).toBe(true);
+    child.kill();
+    await once(child, 'exit');
+    expect(isAlive(id)).toBe(false);
+  });
+
+  it('is another one when its pid is the same and its start is not', () => {
+    const id = processIdOf(process.pid)!;
+    expect(isAlive(id)).toBe(true);
+    expect(isAlive({ ...id, startTicks: '1' })).toBe(false);
+    expect(isAlive({ ...id, boot: 'another start of the machine' })).toBe(false);
+  });
+
+  it('is not alive as a zombie, which a signal 0 reaches', async () => {
+    // The shell becomes a program that does not ask about its child. Until then it would, so the child ends later.
+    const parent = spawn('sh', ['-c', 'sleep 1000 & echo $!; exec cat'], { stdio: ['pipe', 'pipe', 'ignore'] });
+    const [line] = (await once(parent.stdout, 'data')) as [Buffer];
+    const pid = Number(line.toString());
+    parent.stdin.write('are you cat?');
+    await once(parent.stdout, 'data');
+    process.kill(pid, 'SIGKILL');
+    await expect.poll(() => readProcess(pid)?.state).toBe('Z');
+    expect(process.kill(pid, 0)).toBe(true);
+    expect(isAlive(processIdOf(pid)!)).toBe(false);
+    parent.kill();
+    await once(parent, 'exit');
+  });
+
+  it('gets no signal that was meant for another one with its pid', async () => {
+    const child = spawn('sleep', ['1000']);
+    const facts = readProcess(child.pid!)!;
+    signalAll([{ ...facts, startTicks: '1' }], 'SIGKILL');
+    signalAll([facts], 'SIGTERM');
+    expect(await once(child, 'exit')).toEqual([null, 'SIGTERM']);
+  });
+});

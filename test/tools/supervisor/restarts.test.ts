@@ -1,0 +1,250 @@
+import { describe, expect, it } from 'vitest';
+import { growingWaits } from '../../../src/tools/supervisor/restarts/growing-waits.js';
+import { Intensity } from '../../../src/tools/supervisor/restarts/intensity.js';
+import { Supervision, type SupervisionRules } from '../../../src/tools/supervisor/restarts/supervision.js';
+
+const CRASH = { code: 1, signal: null };
+
+function waitsOf(options: Parameters<typeof growingWaits>[0], count: number): number[] {
+  const waits = growingWaits(options);
+  return Array.from({ length: count }, (_, i) => waits(i + 1));
+}
+
+describe('waits before a restart', () => {
+  it('are those of Kubernetes', () => {
+    const waits = waitsOf({ firstMs: 10_000, maxMs: 300_000 }, 8);
+    expect(waits.map((ms) => ms / 1000)).toEqual([0, 10, 20, 40, 80, 160, 300, 300]);
+  });
+
+  it('are those of systemd with 2 s, 4 steps and 30 s at most', () => {
+    const waits = waitsOf({ atOnce: 0, firstMs: 2000, factor: 15 ** (1 / 4), maxMs: 30_000 }, 6);
+    expect(waits.map((ms) => Math.round(ms / 100) / 10)).toEqual([2, 3.9, 7.7, 15.2, 30, 30]);
+  });
+
+  it('are those of pm2 from 100 ms', () => {
+    const waits = waitsOf({ atOnce: 0, firstMs: 100, factor: 1.5, maxMs: 15_000 }, 15);
+    expect(waits.slice(0, 6)).toEqual([100, 150, 225, 337, 505, 757]);
+    expect(waits.slice(-3)).toEqual([12_921, 15_000, 15_000]);
+  });
+
+  it('end their calculation also where they do not grow, after any number of restarts', () => {
+    expect(growingWaits({ firstMs: 1, factor: 1.5 })(1e9)).toBe(1);
+    expect(growingWaits({ factor: 1 })(1e9)).toBe(1000);
+  });
+
+  it.each([{ firstMs: 0 }, { factor: 0.5 }, { firstMs: 10, maxMs: 9 }, { atOnce: -1 }])('refuse %j', (options) => {
+    expect(() => growingWaits(options)).toThrow(/^waits\./);
+  });
+});
+
+describe('intensity, as of OTP', () => {
+  it.each([
+    { restarts: 1, seconds: 5, exits: [0, 5], ends: 5 },
+    { restarts: 1, seconds: 5, exits: [0, 6, 12], ends: undefined },
+    { restarts: 3, seconds: 10, exits: [0, 3, 6, 9], ends: 9 },
+    { restarts: 3, seconds: 10, exits: [0, 3, 6, 11, 12], ends: 12 },
+  ])('of $restarts in $seconds s: exits at $exits end it at $ends', ({ restarts, seconds, exits, ends }) => {
+    const intensity = new Intensity({ restarts, withinMs: seconds * 1000 });
+    expect(exits.find((at) => intensity.isExceededAt(at * 1000))).toBe(ends);
+  });
+});
+
+/** Programs a, b and c, with what is done to them as letters: `+a` starts, `-a` stops. */
+class Trial {
+  readonly supervision: Supervision;
+  now = 0;
+
+  constructor(rules: Partial<SupervisionRules> = {}, restart: 'permanent' | 'transient' | 'temporary' = 'permanent') {
+    const waits = growingWaits({ atOnce: 0 });
+    this.supervision = new Supervision({ strategy: 'one', waits, resetMs: 60_000, giveUp: undefined, ...rules });
+    this.supervision.set(
+      ['a', 'b', 'c'].map((name) => ({ name, restart })),
+      0,
+    );
+  }
+
+  /** Does what is wanted until nothing is: what starts is ready at once, what is stopped ends at once. */
+  settle(): string {
+    const done: string[] = [];
+    for (let actions = this.supervision.next(this.now); actions.length > 0; actions = this.supervision.next(this.now)) {
+      for (const { type, name } of actions) {
+        done.push((type === 'start' ? '+' : '-') + name);
+        if (type === 'start') this.supervision.ready(name, true);
+        else this.supervision.exited(name, { code: 0, signal: null }, this.now);
+      }
+    }
+    return done.join(' ');
+  }
+
+  crash(name: string, exit = CRASH): string {
+    this.supervision.exited(name, exit, this.now);
+    return this.settle();
+  }
+
+  wait(ms: number): string {
+    this.now += ms;
+    return this.settle();
+  }
+
+  stateOf(name: string): string {
+    return this.supervision.stateOf(name);
+  }
+}
+
+describe('a supervision', () => {
+  it('with the strategy one starts again only what has ended', () => {
+    const trial = new Trial();
+    expect(trial.settle()).toBe('+a +b +c');
+    expect(trial.crash('b')).toBe('');
+    expect(trial.supervision.wakeAfter(0)).toBe(1000);
+    expect(trial.wait(1000)).toBe('+b');
+  });
+
+  it('with the strategy all stops the others, the last one first, and starts all in their order', () => {
+    const trial = new Trial({ strategy: 'all' });
+    expect(trial.settle()).toBe('+a +b +c');
+    expect(trial.crash('b')).toBe('-c -a +a');
+    expect(trial.wait(1000)).toBe('+b +c');
+  });
+
+  it('with the strategy rest leaves alone what stands before', () => {
+    const trial = new Trial({ strategy: 'rest' });
+    trial.settle();
+    expect(trial.crash('b')).toBe('-c');
+    expect(trial.wait(1000)).toBe('+b +c');
+  });
+
+  it('starts what needs another program only when that is ready', () => {
+    const { supervision } = new Trial({ strategy: 'rest' });
+    expect(supervision.next(0)).toEqual([{ type: 'start', name: 'a' }]);
+    expect(supervision.next(0)).toEqual([]);
+    supervision.ready('a', true);
+    expect(supervision.next(0)).toEqual([{ type: 'start', name: 'b' }]);
+  });
+
+  it.each([
+    { restart: 'permanent', good: 'waiting', bad: 'waiting', unknown: 'waiting' },
+    { restart: 'transient', good: 'exited', bad: 'waiting', unknown: 'waiting' },
+    { restart: 'temporary', good: 'exited', bad: 'exited', unknown: 'exited' },
+  ] as const)('starts a $restart program again: $good, $bad, $unknown', ({ restart, good, bad, unknown }) => {
+    const trial = new Trial({}, restart);
+    trial.settle();
+    trial.crash('a', { code: 0, signal: null });
+    trial.crash('b', { code: 1, signal: null });
+    trial.supervision.exited('c', { code: null, signal: null }, 0);
+    expect(['a', 'b', 'c'].map((name) => trial.stateOf(name))).toEqual([good, bad, unknown]);
+  });
+
+  it('gives up one program that ends too often, and keeps the others', () => {
+    const trial = new Trial({ waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
+    trial.settle();
+    expect(trial.crash('a')).toBe('+a');
+    expect(trial.crash('a')).toBe('');
+    expect([trial.stateOf('a'), trial.stateOf('b')]).toEqual(['failed', 'ready']);
+  });
+
+  it('gives up all programs that need each other', () => {
+    const trial = new Trial({ strategy: 'all', waits: () => 0, giveUp: { restarts: 1, withinMs: 5000 } });
+    trial.settle();
+    trial.crash('a');
+    expect(trial.crash('b')).toBe('-c -a');
+    expect([trial.stateOf('a'), trial.stateOf('b')]).toEqual(['stopped', 'failed']);
+  });
+
+  it('slows down a program that always ends three seconds after its start, also when it ran for a day before', () => {
+    const trial = new Trial({ waits: growingWaits({ firstMs: 10_000, maxMs: 300_000 }) });
+    trial.settle();
+    trial.wait(86_400_000);
+    const waits = Array.from({ length: 5 }, () => {
+      trial.crash('a');
+      const wakeAt = trial.supervision.wakeAfter(trial.now);
+      const waitMs = wakeAt === Infinity ? 0 : wakeAt - trial.now;
+      trial.wait(waitMs);
+      trial.wait(3000);
+      return waitMs / 1000;
+    });
+    expect(waits).toEqual([0, 10, 20, 40, 80]);
+  });
+
+  it('begins with the first wait again after a run of resetMs', () => {
+    const trial = new Trial();
+    trial.settle();
+    for (const waitMs of [1000, 2000, 4000]) {
+      trial.crash('a');
+      expect(trial.wait(waitMs)).toBe('+a');
+    }
+    trial.wait(60_000);
+    trial.crash('a');
+    expect(trial.supervision.wakeAfter(trial.now) - trial.now).toBe(1000);
+  });
+
+  it('counts no restart that was meant', () => {
+    const trial = new Trial({ giveUp: { restarts: 0, withinMs: 5000 } });
+    trial.settle();
+    trial.supervision.restart('a', 0);
+    expect(trial.settle()).toBe('-a +a');
+    expect(trial.supervision.endsOf('a')).toBe(0);
+  });
+
+  it.each(['rest', 'all'] as const)('restarts those after a program with it on purpose, with %s', (strategy) => {
+    const trial = new Trial({ strategy });
+    trial.settle();
+    trial.supervision.restart('b', 0);
+    expect(trial.settle()).toBe('-c -b +b +c');
+  });
+
+  it('stops programs that are not listed any longer, and forgets them', () => {
+    const trial = new Trial();
+    trial.settle();
+    trial.supervision.set([{ name: 'b', restart: 'permanent' }], 0);
+    expect(trial.settle()).toBe('-a -c');
+    expect(trial.supervision.names).toEqual(['b']);
+  });
+
+  it('starts a program again that was left out of the list and comes back while it stops', () => {
+    const trial = new Trial();
+    trial.settle();
+    const only = (...names: string[]): void =>
+      trial.supervision.set(
+        names.map((name) => ({ name, restart: 'permanent' })),
+        0,
+      );
+    only('b', 'c');
+    expect(trial.supervision.next(0)).toEqual([{ type: 'stop', name: 'a' }]);
+    only('a', 'b', 'c');
+    trial.supervision.exited('a', CRASH, 0);
+    expect(trial.settle()).toBe('+a');
+  });
+});
+
+describe('a supervisor that follows another one', () => {
+  it('starts neither what runs nor a job that is done, but what has failed', () => {
+    const supervision = new Supervision({ strategy: 'one', waits: () => 0, resetMs: 1000, giveUp: undefined });
+    supervision.set(
+      ['runs', 'done', 'failed'].map((name) => ({ name, restart: 'transient' })),
+      0,
+    );
+    supervision.adopted('runs', 0);
+    supervision.endedBefore('done', { code: 0, signal: null });
+    supervision.endedBefore('failed', CRASH);
+    expect(supervision.next(0)).toEqual([{ type: 'start', name: 'failed' }]);
+  });
+
+  it('counts from the beginning when an operator restarts a program that was given up', () => {
+    const supervision = new Supervision({
+      strategy: 'one',
+      waits: () => 0,
+      resetMs: 1000,
+      giveUp: { restarts: 1, withinMs: 1000 },
+    });
+    supervision.set([{ name: 'a', restart: 'permanent' }], 0);
+    for (let round = 0; round < 2; round++) {
+      for (let run = 0; run < 2; run++) {
+        expect(supervision.next(0)).toEqual([{ type: 'start', name: 'a' }]);
+        supervision.exited('a', CRASH, 0);
+      }
+      expect([supervision.stateOf('a'), supervision.next(0)]).toEqual(['failed', []]);
+      supervision.restart('a', 0);
+    }
+  });
+});

@@ -1,0 +1,309 @@
+import { describe, expect, it } from 'vitest';
+import {
+  checkRollout,
+  howManyAtOnce,
+  judge,
+  moreMayFail,
+  Rollout,
+  type Measure,
+  type RolloutMember,
+  type RolloutOptions,
+} from '../../../src/tools/supervisor/rollout/rollout.js';
+
+const LETTERS: Readonly<Record<string, Measure>> = { S: 'good', F: 'bad', E: 'error', I: 'unknown' };
+
+describe('measures of a gate, with the limits of Argo', () => {
+  it.each([
+    ['S S F', 'back'],
+    ['E E E E S', 'on'],
+    ['E E E E E', 'back'],
+    ['S I', 'wait'],
+    ['', 'wait'],
+  ])('%s: %s', (letters, verdict) => {
+    const measures = letters === '' ? [] : letters.split(' ').map((letter) => LETTERS[letter]!);
+    expect(judge(measures)).toBe(verdict);
+  });
+});
+
+describe('how many more members may fail', () => {
+  it.each([
+    [5, 5, 2],
+    [4, 5, 1],
+    [4, 4, 1],
+    [2, 3, 0],
+    [1, 1, 1],
+    [2, 2, 1],
+    [1, 2, 0],
+  ])('with %i of %i ready: %i', (ready, count, spare) => {
+    expect(moreMayFail(Array.from({ length: count }, (_, i) => ({ isReady: i < ready })))).toBe(spare);
+  });
+});
+
+const RULES = { canaryMs: 60_000, settleMs: 10_000, watchMs: 600_000, readyMs: 30_000 };
+
+/** Three members, a, b and c, of which b leads. */
+class Trial {
+  readonly rollout: Rollout;
+  readonly members: Record<string, RolloutMember> = {};
+  now = 0;
+
+  constructor(hasGate = false, options: RolloutOptions = {}) {
+    for (const name of ['a', 'b', 'c'])
+      this.members[name] = {
+        name,
+        version: '1',
+        isReady: true,
+        isLeader: name === 'b',
+        isFinished: false,
+        ends: 0,
+        group: '',
+        isAway: false,
+      };
+    const from = { a: '1', b: '1', c: '1' };
+    this.rollout = new Rollout(
+      { to: '2', from, phase: 'forward', reason: null },
+      checkRollout({ ...RULES, ...options }),
+      hasGate,
+      0,
+    );
+  }
+
+  change(name: string, facts: Partial<RolloutMember>): void {
+    this.members[name] = { ...this.members[name]!, ...facts };
+  }
+
+  /** Does what comes next after some time. A member that is changed is ready at once unless told otherwise. */
+  after(seconds: number, isReady = true): string {
+    this.now += seconds * 1000;
+    const actions = this.rollout.next(Object.values(this.members), this.now);
+    if (actions.length === 0) return this.rollout.waitsFor ?? this.rollout.record.phase;
+    for (const { name, version } of actions) this.change(name, { version, isReady, ends: 0 });
+    return actions.map(({ name, version }) => `${name}=${version}`).join(' ');
+  }
+}
+
+describe('a rollout', () => {
+  it('upgrades a canary, then the others, and the leader last, with a pause after each', () => {
+    const trial = new Trial();
+    expect(trial.after(0)).toBe('a=2');
+    expect(trial.after(1)).toBe('a to run well for 60000 ms');
+    expect(trial.after(59)).toBe('a to run well for 60000 ms');
+    expect(trial.after(1)).toBe('c=2');
+    trial.after(1);
+    expect(trial.after(10)).toBe('b=2');
+    trial.after(1);
+    expect(trial.after(599)).toBe('a, b, c to run well for 600000 ms');
+    expect(trial.after(1)).toBe('done');
+  });
+
+  it('upgrades first what does not work anyway, and waits until it does', () => {
+    const trial = new Trial();
+    trial.after(0);
+    trial.after(0);
+    trial.change('c', { isReady: false });
+    expect(trial.after(60)).toBe('c=2');
+    trial.change('c', { isReady: false });
+    expect(trial.after(0)).toBe('c to be ready');
+  });
+
+  it('goes back when a gate says bad a minute after all were upgraded', () => {
+    const trial = new Trial(true);
+    const after = (seconds: number): string => {
+      trial.rollout.measured('good');
+      return trial.after(seconds);
+    };
+    const steps = [after(0), after(0), after(60), after(0), after(10), after(0), after(60)];
+    expect(steps.filter((step) => step.includes('='))).toEqual(['a=2', 'c=2', 'b=2']);
+    trial.rollout.measured('bad');
+    expect([trial.after(0), trial.after(0), trial.after(0), trial.after(0)]).toEqual(['a=1', 'c=1', 'b=1', 'reverted']);
+    expect(trial.rollout.record.reason).toBe('the gate says that it is bad');
+  });
+
+  it('takes no traffic for neither success nor failure', () => {
+    const trial = new Trial(true);
+    trial.after(0);
+    for (let i = 0; i < 100; i++) {
+      trial.rollout.measured('unknown');
+      expect(trial.after(60)).toBe('the gate, which cannot say yet whether it is good');
+    }
+    expect(trial.rollout.record.phase).toBe('forward');
+  });
+
+  it('counts only the time in which the gate says good', () => {
+    const trial = new Trial(true);
+    trial.after(0);
+    trial.rollout.measured('good');
+    trial.after(0);
+    trial.rollout.measured('unknown');
+    trial.after(59);
+    trial.rollout.measured('good');
+    expect(trial.after(1)).toBe('a to run well for 60000 ms');
+    expect(trial.after(60)).toBe('c=2');
+  });
+
+  it('is shown as stuck when nothing has changed for ten minutes', () => {
+    const trial = new Trial(true);
+    trial.after(0);
+    trial.rollout.measured('unknown');
+    trial.after(599);
+    expect(trial.rollout.isStuckAt(trial.now)).toBe(false);
+    trial.after(1);
+    expect(trial.rollout.isStuckAt(trial.now)).toBe(true);
+  });
+
+  it('is shown as stuck only ten minutes after a pause should have ended', () => {
+    const trial = new Trial();
+    for (const seconds of [0, 0, 60, 0, 10, 5, 599]) trial.after(seconds);
+    expect(trial.rollout.waitsFor).toBe('a, b, c to run well for 600000 ms');
+    expect(trial.rollout.isStuckAt(trial.now)).toBe(false);
+    expect(trial.rollout.isStuckAt(trial.now + 600_000)).toBe(true);
+  });
+
+  it('takes back a member that was added meanwhile, too', () => {
+    const trial = new Trial();
+    trial.change('d', { ...trial.members.a!, name: 'd', isReady: false });
+    expect(trial.after(0)).toBe('d=2');
+    trial.rollout.goBack('an operator aborted it', trial.now);
+    expect(trial.after(0)).toBe('d=1');
+  });
+
+  it('goes back when a member does not get ready, without the pauses of the way forward', () => {
+    const trial = new Trial();
+    trial.after(0, true);
+    trial.after(0);
+    trial.after(60, false); // c
+    expect(trial.after(1)).toBe('c to be ready');
+    expect(trial.after(30)).toBe('c=1');
+    expect(trial.after(0)).toBe('a=1');
+    expect(trial.after(0)).toBe('reverted');
+    expect(trial.rollout.record.reason).toBe('c was not ready within 30000 ms');
+  });
+
+  it('goes back when a member ends twice in a row, and not for one end', () => {
+    const trial = new Trial();
+    trial.after(0);
+    trial.change('a', { ends: 1 });
+    expect(trial.after(1)).toBe('a to run well for 60000 ms');
+    trial.change('a', { ends: 2 });
+    expect(trial.after(1)).toBe('a=1');
+  });
+
+  it('keeps a majority also on its way back', () => {
+    const trial = new Trial();
+    for (const seconds of [0, 0, 60, 0, 10]) trial.after(seconds);
+    trial.rollout.goBack('an operator aborted it', trial.now);
+    expect(trial.after(0, false)).toBe('a=1');
+    expect(trial.after(0)).toBe('a to be ready, since c must not fail meanwhile');
+  });
+
+  it('goes back without a member that does not get ready, if a majority does', () => {
+    const trial = new Trial();
+    for (const name of ['d', 'e']) trial.change(name, { ...trial.members.a!, name });
+    trial.after(0);
+    trial.after(0);
+    trial.after(60); // c
+    trial.rollout.goBack('an operator aborted it', trial.now);
+    expect(trial.after(0, false)).toBe('a=1');
+    expect(trial.after(29)).toBe('a to be ready, since c must not fail meanwhile');
+    expect(trial.after(1)).toBe('c=1');
+  });
+
+  it('does not wait for a member whose machine is away, and keeps a majority of its group', () => {
+    const trial = new Trial();
+    trial.change('a', { isReady: false, isAway: true });
+    expect(trial.after(0, false)).toBe('a=2');
+    expect(trial.after(0)).toBe('a to be ready, since c must not fail meanwhile');
+    for (const name of ['d', 'e']) trial.change(name, { ...trial.members.c!, name });
+    expect(trial.after(0)).toBe('c=2');
+  });
+
+  it('is shown as reverted once it was aborted and undone, and not as progressing', () => {
+    const trial = new Trial();
+    trial.after(0);
+    trial.rollout.goBack('an operator aborted it', trial.now);
+    trial.after(0);
+    trial.after(0);
+    expect(trial.rollout.record.phase).toBe('reverted');
+    expect(trial.rollout.isStuckAt(1e9)).toBe(false);
+  });
+
+  it('does not take a finished job for the canary', () => {
+    const trial = new Trial();
+    trial.change('a', { isFinished: true });
+    expect([trial.after(0), trial.after(0), trial.after(0)]).toEqual(['a=2', 'c=2', 'c to run well for 60000 ms']);
+  });
+
+  it('does not count finished jobs towards a majority', () => {
+    const trial = new Trial();
+    for (const name of ['d', 'e']) trial.change(name, { ...trial.members.a!, name, version: '2', isFinished: true });
+    trial.change('a', { version: '2', isReady: false, isAway: true });
+    expect(trial.after(0)).toBe('a to be ready, since c must not fail meanwhile');
+  });
+
+  it('goes on from its record', () => {
+    const trial = new Trial();
+    trial.after(0);
+    const resumed = new Rollout(trial.rollout.record, checkRollout({ canaryMs: 0 }), false, 0);
+    expect(resumed.next(Object.values(trial.members), 0)).toEqual([{ name: 'c', version: '2' }]);
+  });
+});
+
+describe('maxUnavailable', () => {
+  /** Members a, b, c and more, of which b leads. */
+  function trialOf(more: string, maxUnavailable: Required<RolloutOptions>['maxUnavailable']): Trial {
+    const trial = new Trial(false, { maxUnavailable });
+    for (const name of more) trial.change(name, { ...trial.members.a!, name });
+    return trial;
+  }
+
+  /** The steps of ten minutes, each as the names of its members. */
+  function stepsOf(trial: Trial): string {
+    const all = Array.from({ length: 60 }, () => trial.after(10));
+    return all
+      .filter((step) => step.includes('='))
+      .map((step) => step.replace(/=\d ?/g, ''))
+      .join(' ');
+  }
+
+  it('rounds 25% of 1 3 4 5 10 down as Kubernetes does, and takes 1 for 0', () => {
+    expect([1, 3, 4, 5, 10].map((members) => howManyAtOnce('25%', members))).toEqual([1, 1, 1, 1, 2]);
+  });
+
+  it.each([
+    [1, 'a c d e f g b'],
+    [2, 'a cd ef g b'],
+    ['30%', 'a cd ef g b'],
+    ['100%', 'a cde fg b'],
+  ] as const)('of %s upgrades the canary and the leader alone, and keeps a majority: %s', (most, steps) => {
+    expect(stepsOf(trialOf('defg', most))).toBe(steps);
+  });
+
+  it('keeps a majority of each group', () => {
+    const trial = trialOf('defg', 4);
+    for (const name of 'efg') trial.change(name, { group: 'store' });
+    expect(stepsOf(trial)).toBe('a ce df g b');
+  });
+
+  it('counts members that are away', () => {
+    const trial = trialOf('defg', 2);
+    trial.change('g', { version: '2', isReady: false, isAway: true });
+    expect(stepsOf(trial)).toBe('a c d e f b');
+  });
+
+  it('limits members that do not work anyway, too', () => {
+    const trial = trialOf('defg', 2);
+    for (const name of 'cdef') trial.change(name, { isReady: false });
+    expect(stepsOf(trial)).toBe('c de fa g b');
+  });
+
+  it('holds on the way back', () => {
+    const trial = trialOf('defg', 2);
+    stepsOf(trial);
+    trial.rollout.goBack('an operator aborted it', trial.now);
+    expect(stepsOf(trial)).toBe('ac de fg b');
+  });
+
+  it.each([0, 1.5, '0%', '101%', '2', null])('must not be %j', (maxUnavailable) => {
+    expect(() => checkRollout({ maxUnavailable } as RolloutOptions)).toThrow('rollout.maxUnavailable is');
+  });
+});

@@ -1,0 +1,22 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { readJson, writeJson } from '../../../src/tools/supervisor/agent/state-files.js';
+import { Agents } from './agents.js';
+
+const agents = new Agents();
+
+it('keeps the old state when the disk takes only a part of the new one', () => {
+  const path = join(agents.folder(), 'state.json');
+  writeJson(path, 'old');
+  const module = new URL('../../../src/tools/supervisor/agent/state-files.ts', import.meta.url).href;
+  const program = `(await import('${module}')).writeJson(process.argv[1], 'x'.repeat(10_000))`;
+  const node = [process.execPath, '--import', 'tsx', '--input-type=module', '-e', program, path];
+  // A limit of the size of files cuts a write short, as a disk does that gets full.
+  const { stderr } = spawnSync('sh', ['-c', 'ulimit -f 1; exec "$@"', 'sh', ...node], {
+    env: { ...process.env, TSX_DISABLE_CACHE: '1' },
+    encoding: 'utf8',
+  });
+  expect(readJson(path)).toBe('old');
+  expect(stderr).toContain('EFBIG');
+});

@@ -1,0 +1,118 @@
+import { describe, expect, it } from 'vitest';
+import type { Measure } from '../../../src/entries/supervisor.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { checkRollout, type RolloutMember } from '../../../src/tools/supervisor/rollout/rollout.js';
+import { Upgrades, withAbort, withRollout } from '../../../src/tools/supervisor/rollout/upgrades.js';
+
+const QUICK = { canaryMs: 0, settleMs: 0, watchMs: 0 };
+
+describe('the answer of a gate', () => {
+  /** An upgrade of a, b and c without pauses, whose gate answers when the test says so. */
+  function begin(gateMs = 1) {
+    const clock = new VirtualClock();
+    const questions: ((measure: Measure | Promise<never>) => void)[] = [];
+    const gate = (): Promise<Measure> => new Promise((resolve) => questions.push(resolve));
+    const from = { a: '1', b: '1', c: '1' };
+    const record = { versions: from, rollout: { to: '2', from, phase: 'forward', reason: null } } as const;
+    const errors: unknown[] = [];
+    const upgrades = new Upgrades(record, { rollout: checkRollout(QUICK), gate, gateMs }, clock, (error) =>
+      errors.push(error),
+    );
+    const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+    return {
+      clock,
+      errors,
+      upgrades,
+      /** Lets it go on; returns the versions of a, b and c. */
+      async look(unready = ''): Promise<string> {
+        clock.advance(1);
+        const members = Object.entries(upgrades.record.versions).map(([name, version]): RolloutMember => {
+          const isReady = name !== unready;
+          return { name, version, isReady, isLeader: false, isFinished: false, ends: 0, group: '', isAway: false };
+        });
+        const { versions } = upgrades.next(members);
+        await settle();
+        return Object.values(versions).join('');
+      },
+      answer(measure: Measure | Promise<never>): Promise<void> {
+        questions.shift()!(measure);
+        return settle();
+      },
+    };
+  }
+
+  /** Up to where b has the new version, and a question from before is open. */
+  async function afterCanary(): Promise<ReturnType<typeof begin>> {
+    const upgrade = begin();
+    await upgrade.look();
+    await upgrade.look();
+    await upgrade.answer('good');
+    expect(await upgrade.look()).toBe('221');
+    return upgrade;
+  }
+
+  it('does not vouch for a member that was upgraded after the question', async () => {
+    const { look, answer } = await afterCanary();
+    await answer('good');
+    expect(await look()).toBe('221');
+    await answer('good');
+    expect(await look()).toBe('222');
+  });
+
+  it('does not vouch for a member that was not ready at the question', async () => {
+    const { look, answer } = await afterCanary();
+    await answer('unknown');
+    await look('b');
+    await answer('good');
+    expect(await look()).toBe('221');
+  });
+
+  it('does not vouch for the next member while the gate has not been asked again', async () => {
+    const { look, answer, clock } = begin(1000);
+    await look();
+    await look();
+    await answer('good');
+    expect([await look(), await look(), await look()]).toEqual(['221', '221', '221']);
+    clock.advance(1000);
+    await look();
+    await answer('good');
+    expect(await look()).toBe('222');
+  });
+
+  it('is reported with its reason when the gate throws, and the fifth time undoes the upgrade', async () => {
+    const { look, answer, errors } = begin();
+    await look();
+    for (let i = 0; i < 5; i++) {
+      expect(await look()).toBe('211');
+      await answer(Promise.reject(new Error('EACCES')));
+    }
+    expect(await look()).toBe('111');
+    expect(errors).toMatchObject(Array(5).fill({ code: 'gate-failed', message: expect.stringContaining('EACCES') }));
+  });
+
+  it('is a failure when it is late or unknown, but not after the upgrade was closed', async () => {
+    const { look, answer, errors, clock, upgrades } = begin();
+    await look();
+    await look();
+    await answer('fine' as Measure);
+    await look();
+    await clock.run(30_000);
+    await look();
+    upgrades.close();
+    await clock.run(30_000);
+    expect(errors.map(String)).toEqual([expect.stringContaining('"fine"'), expect.stringContaining('within 30000 ms')]);
+  });
+
+  it('counts when it is bad, however old the question is', async () => {
+    const { look, answer } = await afterCanary();
+    await answer('bad');
+    expect(await look()).toBe('121');
+  });
+});
+
+it('a way back gives way to another version only when it is stuck, and keeps the versions to go back to', () => {
+  const back = { versions: {}, rollout: { to: '2', from: { a: '1' }, phase: 'back', reason: 'bad' } } as const;
+  expect(withAbort(back)).toBe(back);
+  for (const to of ['2', '3']) expect(() => withRollout(back, to, { a: '2' }, false)).toThrow('is not over');
+  expect(withRollout(back, '3', { a: '2', b: '2' }, true).rollout).toMatchObject({ to: '3', from: { a: '1', b: '2' } });
+});

@@ -1,0 +1,33 @@
+/**
+ * An agent with two programs that upgrades them to version 2 and stops. Started again after a crash it goes on. Each program notes in the file
+ * `twice` when another process of it runs.
+ */
+import { join } from 'node:path';
+import { openAgent } from '../../../src/entries/supervisor.js';
+
+const folder = process.argv[2]!;
+const script = (name: string): string =>
+  `exec 9>>${folder}/${name}.lock; flock -n 9 || { echo ${name} >>${folder}/twice; exit 1; }; echo "$QUORATE_VERSION" >${folder}/${name}.version; exec sleep 1000`;
+const program = (name: string) => ({ command: ['sh', '-c', script(name)] });
+
+const agent = await openAgent({
+  directory: join(folder, 'state'),
+  programs: { a: program('a'), b: program('b') },
+  versions: join(folder, 'versions'),
+  version: '1',
+  rollout: { canaryMs: 0, settleMs: 0, watchMs: 0 },
+});
+await agent.ready();
+if (agent.status().rollout === null) agent.deploy('2');
+while (agent.status().rollout!.phase !== 'done') await nextEvent();
+await agent.ready();
+await agent.close();
+
+function nextEvent(): Promise<void> {
+  return new Promise((resolve) => {
+    const end = agent.events(() => {
+      end();
+      resolve();
+    });
+  });
+}

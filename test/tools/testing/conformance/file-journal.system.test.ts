@@ -1,0 +1,26 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe } from 'vitest';
+import { openFileJournal, type FileJournalOptions } from '../../../../src/entries/storage/file.js';
+import { journalCases, type JournalPlace } from '../../../../src/entries/testing.js';
+import { runCases } from './run-cases.js';
+
+const OWNER = { cluster: 'cluster', node: 'node' };
+
+async function directory(options: Partial<FileJournalOptions> = {}): Promise<JournalPlace> {
+  const root = await mkdtemp(join(tmpdir(), 'quorate-journal-'));
+  return {
+    open: () => openFileJournal({ ...OWNER, directory: join(root, 'journal'), ...options }),
+    remove: () => rm(root, { recursive: true }),
+  };
+}
+
+describe('the file journal', () => {
+  runCases(journalCases({ place: () => directory() }, { persistent: true, exclusive: true, crashes: false }));
+});
+
+describe('the file journal with tiny segments', () => {
+  const place = (): Promise<JournalPlace> => directory({ segmentBytes: 4096 });
+  runCases(journalCases({ place }, { persistent: true, exclusive: true, crashes: false }));
+});

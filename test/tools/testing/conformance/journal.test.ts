@@ -1,0 +1,47 @@
+import { describe } from 'vitest';
+import { seededRandom } from '../../../../src/entries/core.js';
+import { EncryptedJournal } from '../../../../src/entries/storage/encrypted.js';
+import { openFileJournal, type FileJournal } from '../../../../src/entries/storage/file.js';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { journalCases, type JournalPlace } from '../../../../src/entries/testing.js';
+import { budget, isThorough } from '../../../budget.js';
+import { ForgetfulFileLayer } from '../../../io/storage/forgetful-file-layer.js';
+import { runCases } from './run-cases.js';
+
+const OWNER = { cluster: 'cluster', node: 'node' };
+
+/** Power goes at the next operation of the disk; what the dead process still tries comes to nothing. */
+function forgetfulDisk(seed: number): JournalPlace {
+  const fileLayer = new ForgetfulFileLayer(seededRandom(seed));
+  let journal: FileJournal | undefined;
+  return {
+    open: async () => (journal = await openFileJournal({ ...OWNER, directory: '/journal', fileLayer })),
+    async crash() {
+      fileLayer.fault = { kind: 'crash', at: fileLayer.operations + 1 };
+      await journal?.close().catch(() => {});
+      fileLayer.powerLoss();
+    },
+  };
+}
+
+describe('the memory journal', () => {
+  const place = (): JournalPlace => {
+    const store = new MemoryStore();
+    return { open: () => new MemoryJournal({ store }) };
+  };
+  runCases(journalCases({ place }, { persistent: true, exclusive: false, crashes: false }));
+});
+
+describe.runIf(isThorough)('an encrypted journal', () => {
+  const place = (): JournalPlace => {
+    const store = new MemoryStore();
+    return { open: () => new EncryptedJournal(new MemoryJournal({ store }), { keys: [new Uint8Array(32)] }) };
+  };
+  runCases(journalCases({ place }, { persistent: true, exclusive: false, crashes: false }));
+});
+
+describe.each([1, 2, 3, 4, 5].slice(0, budget(1, 5)))('the file journal on a disk that forgets, seed %i', (seed) => {
+  const place = (): JournalPlace => forgetfulDisk(seed);
+  const cases = journalCases({ place }, { persistent: true, exclusive: true, crashes: true });
+  runCases(seed === 1 ? cases : cases.filter(({ name }) => name.includes('power')));
+});

@@ -1,0 +1,23 @@
+import { describe, expect, it } from 'vitest';
+import type { RaftState } from '../../../../src/entries/raft.js';
+import { machineCases } from '../../../../src/entries/testing.js';
+import { budget } from '../../../budget.js';
+import { raftSetup } from './raft-setup.js';
+import { runCases } from './run-cases.js';
+
+const seen = { leader: 0, candidate: 0, reads: 0, receiving: 0 };
+
+function look({ role, reads, install }: RaftState): void {
+  if (role === 'leader') seen.leader++;
+  if (role === 'candidate') seen.candidate++;
+  if (reads.length > 0) seen.reads++;
+  if (install !== null) seen.receiving++;
+}
+
+describe('the Raft machine', () => {
+  runCases(machineCases({ ...raftSetup(look), runs: budget(4, 20) }, { earlyWakesIdle: true }));
+
+  it('was in the states that matter', () => {
+    for (const count of Object.values(seen)) expect(count).toBeGreaterThan(budget(50, 100));
+  });
+});

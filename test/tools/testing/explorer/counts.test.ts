@@ -1,0 +1,84 @@
+import { describe, expect, it } from 'vitest';
+import { explore, type ExploreResult, type Model } from '../../../../src/entries/testing.js';
+import { budget, isThorough } from '../../../budget.js';
+import { atomicCommitment } from '../../../models/atomic-commitment.js';
+import { backupManager } from '../../../models/backup-manager.js';
+import { paxosCommit } from '../../../models/paxos-commit.js';
+import { paxos } from '../../../models/paxos.js';
+import { transactionCommit } from '../../../models/transaction-commit.js';
+import { twoPhaseCommit } from '../../../models/two-phase-commit.js';
+import { naiveExplore } from './naive.js';
+
+type Counts = readonly [distinct: number, generated: number, depth: number];
+
+function counts({ distinct, generated, depth }: ExploreResult<unknown>): Counts {
+  return [distinct, generated, depth];
+}
+
+// Published: tlaplus/Examples, and stateright for five resource managers.
+published('transaction commit, 3 resource managers', transactionCommit(3), [34, 94, 7]);
+published('two-phase commit, 3 resource managers', twoPhaseCommit(3), [288, 1146, 11]);
+if (isThorough) published('two-phase commit, 5 resource managers', twoPhaseCommit(5), [8832, 58_146, 17]);
+const paxosCommitCounts: readonly [managers: number, acceptors: number, ballots: number, Counts][] = [
+  [2, 1, 1, [44, 168, 8]],
+  [2, 3, 1, [545, 4413, 12]],
+  [2, 1, 2, [1425, 9961, 16]],
+];
+for (const [managers, acceptors, ballots, expected] of paxosCommitCounts.slice(0, budget(1, 3))) {
+  const name = `Paxos Commit, ${managers} resource managers, acceptors: ${acceptors}, ballots: ${ballots}`;
+  published(name, paxosCommit({ managers, acceptors, ballots }), expected);
+}
+published('two-phase commit with a backup, 3 resource managers', backupManager(3), [1245, 5841, 15]);
+if (isThorough) published('atomic commitment, 3 participants', atomicCommitment(3), [54_944, 218_352, 21]);
+if (isThorough)
+  published('atomic commitment that does not block, 2 participants', atomicCommitment(2, 'first'), [4284, 23_988, 19]);
+if (isThorough) published('Paxos, 3 acceptors, 2 values, ballots 0 and 1', paxos({ ballots: 2 }), [3921, 23_563, 17]);
+
+function published<State>(name: string, model: Model<State>, expected: Counts): void {
+  describe(name, () => suite(model, expected));
+}
+
+function suite<State>(model: Model<State>, expected: Counts): void {
+  it('has the published number of states, breadth-first', () => {
+    const result = explore(model, { freeze: true });
+    expect(counts(result)).toEqual(expected);
+    expect(result).toMatchObject({ complete: true, stopped: null, violation: null, missProbability: 0 });
+    expect(result.properties.map(({ outcome }) => outcome)).toEqual(model.properties!.map(() => 'holds'));
+  });
+
+  it('has as many depth-first, on longer paths', () => {
+    const result = explore(model, { order: 'depth-first' });
+    expect(counts(result).slice(0, 2)).toEqual(expected.slice(0, 2));
+    expect(result.depth).toBeGreaterThanOrEqual(expected[2]);
+    expect(result.complete).toBe(true);
+    expect(result.missProbability).toBeGreaterThan(0);
+    expect(result.missProbability).toBeLessThan(1e-10);
+  });
+
+  it('agrees with the naive explorer', () => {
+    const { distinct, generated, depth } = naiveExplore(model);
+    expect([distinct, generated, depth]).toEqual(expected);
+  });
+}
+
+it('shows with two ballots why Paxos Commit proposes what an acceptor has accepted', () => {
+  const { violation } = explore(paxosCommit({ managers: 2, acceptors: 1, ballots: 2, bug: 'ignoreAccepted' }));
+  expect([violation?.name, violation?.path?.length]).toEqual(['all decide alike', 13]);
+});
+
+it('shows with two ballots, and not with one, why Paxos Commit decides by a majority', () => {
+  const oneBallot = explore(paxosCommit({ managers: 2, acceptors: 3, ballots: 1, bug: 'oneAcceptor' }));
+  expect([oneBallot.violation, oneBallot.complete]).toEqual([null, true]);
+  if (!isThorough) return;
+  const { violation } = explore(paxosCommit({ managers: 2, acceptors: 3, ballots: 2, bug: 'oneAcceptor' }));
+  expect([violation?.name, violation?.path?.length]).toEqual(['all decide alike', 14]);
+});
+
+it('takes few bytes a state in its tables', () => {
+  const [managers, states] = budget([5, 8832], [6, 50_816]);
+  const result = explore(twoPhaseCommit(managers));
+  expect(result.distinct).toBe(states);
+  expect(result.tableBytes / result.distinct).toBeLessThan(80);
+  const compact = explore(twoPhaseCommit(managers), { order: 'depth-first' });
+  expect(compact.tableBytes / compact.distinct).toBeLessThan(23);
+});

@@ -1,0 +1,43 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isThorough } from '../../../budget.js';
+import { bundle } from '../../../process/bundle.js';
+
+let folder: string;
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'quorate-explorer-'));
+});
+
+afterAll(() => {
+  rmSync(folder, { recursive: true, force: true });
+});
+
+/** The block of TypeScript of a guide in which `text` is. */
+function block(guide: string, text: string): string {
+  const blocks = readFileSync(resolve('docs/guide', guide), 'utf8').matchAll(/^```ts\n([^]*?)^```$/gm);
+  return [...blocks].map(([, code]) => code!).find((code) => code.includes(text))!;
+}
+
+/** What the program prints that explores the machine of the core guide. */
+async function print(machine: string): Promise<string> {
+  writeFileSync(join(folder, 'highest.ts'), machine);
+  const program = join(folder, 'program.ts');
+  writeFileSync(program, block('explorer.md', './highest.js'));
+  await bundle(folder, [program]);
+  return execFileSync(process.execPath, [join(folder, 'program.mjs')], { encoding: 'utf8', timeout: 15_000 }).trim();
+}
+
+describe('the machine of the core guide, explored as the guide says', () => {
+  it.runIf(isThorough)('has the states that the guide names, and violates nothing', async () => {
+    expect(await print(block('core.md', 'class Highest'))).toBe('94 true undefined');
+  });
+
+  it('is found out when it does not write', async () => {
+    const forgetful = block('core.md', 'class Highest').replace('this.write(value);', '');
+    expect(await print(forgetful)).toMatch(/false what was told is not forgotten$/);
+  });
+});

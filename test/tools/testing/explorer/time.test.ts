@@ -1,0 +1,93 @@
+import { describe, expect, it } from 'vitest';
+import { eventually, explore, type ExploreOptions, type Model } from '../../../../src/entries/testing.js';
+
+/** A clock that moves when work is done. */
+class Work {
+  ms = 0;
+  readonly limit = { maxMs: 100, now: (): number => this.ms };
+}
+
+/** Goes on for ever. */
+const endless = { initial: [0], next: (n: number, to: (action: string, n: number) => void) => to('add', n + 1) };
+
+describe.each(['breadth-first', 'depth-first'] as const)('a search that may take 100 ms, %s,', (order) => {
+  const search = <State>(work: Work, model: Model<State>, options: ExploreOptions = {}): unknown => {
+    const { stopped, complete } = explore(model, { order, ...work.limit, ...options });
+    return [stopped, complete];
+  };
+
+  it('ends in time when each state takes long', () => {
+    const work = new Work();
+    const next: (typeof endless)['next'] = (n, to) => ((work.ms += 10), endless.next(n, to));
+    expect(search(work, { ...endless, next })).toEqual(['maxMs', false]);
+    expect(work.ms).toBeLessThan(150);
+  });
+
+  it('ends soon when states begin to take long late', () => {
+    const work = new Work();
+    const next: (typeof endless)['next'] = (n, to) => ((work.ms += n > 20_000 ? 10 : 0.0001), endless.next(n, to));
+    expect(search(work, { ...endless, next })).toEqual(['maxMs', false]);
+    expect(work.ms).toBeLessThan(1000);
+  });
+
+  it('ends in time when one state leads to very many', () => {
+    const work = new Work();
+    const wide: Model<number> = {
+      initial: [0],
+      next: (from, to) => {
+        for (let n = 1; from === 0 && n < 100_000; n++) to('go', ((work.ms += 1), n));
+      },
+      within: () => (work.ms += 1) > 0,
+    };
+    expect(search(work, wide)).toEqual(['maxMs', false]);
+    expect(work.ms).toBeLessThan(100_000 + 300); // all that it leads to, and nothing is done with it
+  });
+
+  it('ends in time while it looks for runs that never come to something', () => {
+    const work = new Work();
+    const counter: Model<number> = {
+      initial: [0],
+      next: (n, to) => n < 10_000 && to('add', n + 1),
+      properties: [eventually('the end', (n) => ((work.ms += 1), n === 10_000))],
+    };
+    const { stopped, complete, properties } = explore(counter, { order, ...work.limit });
+    expect([stopped, complete, properties[0]!.outcome]).toEqual(['maxMs', false, 'undecided']);
+    expect(work.ms).toBeLessThan(300);
+    expect(explore(counter, { order }).violation).toBeNull();
+  });
+});
+
+describe('parts that are interchangeable', () => {
+  /** A list of parts that nothing happens to. */
+  const still = (parts: readonly number[], tried: () => void): Model<readonly number[]> => ({
+    initial: [parts],
+    next: () => {},
+    symmetry: {
+      size: parts.length,
+      permute: (state, permutation) => (tried(), state.map((_, i) => state[permutation.indexOf(i)]!)),
+    },
+  });
+  const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+
+  it('are not tried in more orders than there is time for', () => {
+    const work = new Work();
+    const model = still(numbers(10), () => (work.ms += 0.01));
+    expect(explore(model, work.limit)).toMatchObject({ distinct: 0, stopped: 'maxMs', complete: false });
+    expect(work.ms).toBeLessThan(150);
+  });
+
+  it('are refused when one state would have ten million orders', () => {
+    let tried = 0;
+    expect(() => explore(still(numbers(11), () => tried++))).toThrow(
+      'symmetry.key is undefined; it must be a function that tells parts apart: a state has 11 that are alike',
+    );
+    expect(tried).toBeLessThan(100);
+  });
+
+  it('are tried in one order where they are the same', () => {
+    let tried = 0;
+    const parts = [...numbers(20).fill(7), 1, 2];
+    expect(explore(still(parts, () => tried++))).toMatchObject({ distinct: 1, complete: true });
+    expect(tried).toBeLessThan(22 * 21 + 22 * 21);
+  });
+});

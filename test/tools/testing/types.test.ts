@@ -1,0 +1,137 @@
+import { describe, expect, it } from 'vitest';
+import {
+  Highest,
+  initialState,
+  replay,
+  type Command,
+  type Message,
+  type Output,
+  type State,
+} from '../../../examples/own-protocol/highest.js';
+import type { NodeId } from '../../../src/entries/core.js';
+import { always, defineModel, explore, exploreMachines, simulate } from '../../../src/entries/testing.js';
+
+// What is checked here is that this file compiles: types follow from the protocol, and what does not fit is an error.
+
+const nodes = ['n1', 'n2'];
+const short = { nodes, seeds: 1, durationMs: 100, settleMs: 10 };
+const create = (id: NodeId, state: State): Highest => new Highest(id === 'n1' ? ['n2'] : ['n1'], state);
+
+describe('simulate without type arguments', () => {
+  it('has its types from a protocol', () => {
+    const { runs } = simulate({ ...short, initialState, create, replay }, () => ({
+      command: (host) => ({ type: 'raise', value: host.state().highest + 1 }),
+      deliver: (host, { value }) => host.command({ type: 'raise', value }, 1000),
+      check: (_host, hosts) => void hosts.every((host) => host.state().highest.toFixed()),
+    }));
+    expect(runs).toBe(1);
+  });
+
+  it('has its types from what start returns', () => {
+    const { runs } = simulate(short, () => {
+      const told: number[] = [];
+      return {
+        start(id, disk) {
+          const state = initialState();
+          for (const record of disk.records) replay(state, record);
+          return create(id, state);
+        },
+        command: () => ({ type: 'raise', value: told.length }),
+        deliver: (_host, { value }) => void told.push(value),
+        healed: (hosts) => void hosts.map((host) => host.state().timers.gossip.toFixed()),
+      };
+    });
+    expect(runs).toBe(1);
+  });
+
+  it('refuses a command that the protocol does not have', () => {
+    // @ts-expect-error -- no such command
+    const { runs } = simulate({ ...short, initialState, create, replay }, () => ({
+      command: () => ({ type: 'lower' }),
+    }));
+    expect(runs).toBe(1);
+  });
+
+  it('still takes all types written out', () => {
+    const { runs } = simulate<Message, Command, Output, number, State, null>(short, () => ({
+      start(id, disk) {
+        const records: readonly number[] = disk.records;
+        return create(id, { ...initialState(), highest: Math.max(0, ...records) });
+      },
+      command: () => ({ type: 'raise', value: 1 }),
+    }));
+    expect(runs).toBe(1);
+  });
+});
+
+describe('exploring without type arguments', () => {
+  it('has the types of a model from its initial states', () => {
+    const { violation } = explore({
+      initial: [{ count: 0 }],
+      next: ({ count }, to) => to('add', { count: (count + 1) % 3 }),
+      always: { 'stays small': ({ count }) => count < 2 },
+    });
+    expect(violation?.name).toBe('stays small');
+  });
+
+  it('has the types of machines from their protocol', () => {
+    const { complete } = exploreMachines({
+      nodes,
+      initialState,
+      replay,
+      create: (id, state) => create(id, state),
+      commands: (_id, { highest }) => (highest > 0 ? [] : [{ type: 'raise', value: 1 }]),
+      network: { maxInFlight: 2 },
+      always: { 'messages have numbers': ({ messages }) => messages.every(({ message }) => message.value >= 0) },
+    });
+    expect(complete).toBe(true);
+  });
+
+  it('takes properties that are made within the call', () => {
+    const { complete } = exploreMachines({
+      ...{ nodes, initialState, create, replay },
+      network: { maxInFlight: 2 },
+      properties: [always('no crashes', ({ crashes }) => crashes === 0)],
+    });
+    expect(complete).toBe(true);
+  });
+
+  it('still takes all types written out', () => {
+    const { complete } = exploreMachines<Message, Command, Output, number, State, number>({
+      ...{ nodes, initialState, create, replay },
+      network: { maxInFlight: 2 },
+      history: { initial: 0, output: (history) => history + 1 },
+      properties: [always('no outputs', ({ history }) => history === 0)],
+    });
+    expect(complete).toBe(true);
+  });
+});
+
+it('a model that is defined once has types for both', () => {
+  const model = defineModel({
+    nodes,
+    initialState,
+    replay,
+    create: (id, state) => create(id, state),
+    commands: (_id, { highest }, given) => [{ type: 'raise', value: highest + given }],
+    always: { 'never below zero': (cluster) => Object.values(cluster.nodes).every(({ state }) => state.highest >= 0) },
+  });
+  expect(simulate({ ...model, seeds: 1, durationMs: 100 }).runs).toBe(1);
+  expect(exploreMachines({ ...model, network: { maxInFlight: 2 } }).complete).toBe(true);
+});
+
+it('a model takes `sometimes`, which the explorer checks and a simulation does not', () => {
+  const model = defineModel({
+    nodes,
+    initialState,
+    replay,
+    create: (id, state) => create(id, state),
+    commands: () => [{ type: 'raise', value: 7 }],
+    sometimes: {
+      raised: (cluster) => Object.values(cluster.nodes).some(({ state }) => state.highest === 7),
+      negative: (cluster) => Object.values(cluster.nodes).some(({ state }) => state.highest < 0),
+    },
+  });
+  expect(simulate({ ...model, seeds: 1, durationMs: 100 }).runs).toBe(1);
+  expect(exploreMachines({ ...model, network: { maxInFlight: 2 } }).violation?.name).toBe('negative');
+});

@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import { InvalidOptionError } from '../../../src/entries/core.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+
+const NO_DURATION = ['5', NaN, -5, Infinity, null, undefined] as readonly unknown[] as readonly number[];
+
+it.each(NO_DURATION)('advance refuses %o, and time goes on from where it was', (ms) => {
+  const clock = new VirtualClock(10);
+  let fired = 0;
+  clock.after(50, () => fired++);
+  expect(() => clock.advance(ms)).toThrow(InvalidOptionError);
+  clock.advance(50);
+  expect([clock.now(), fired]).toEqual([60, 1]);
+});
+
+it.each(NO_DURATION)('run refuses %o', async (ms) => {
+  const clock = new VirtualClock(10);
+  await expect(clock.run(ms)).rejects.toThrow(InvalidOptionError);
+  expect(clock.now()).toBe(10);
+});
+
+it.each(['5', NaN, null, undefined] as unknown[] as number[])('after refuses %o, and other timers fire', (ms) => {
+  const clock = new VirtualClock();
+  let fired = 0;
+  clock.after(50, () => fired++);
+  expect(() => clock.after(ms, () => {})).toThrow('it must be a number of milliseconds');
+  clock.advance(50);
+  expect(fired).toBe(1);
+});
+
+it.each([
+  [NaN, 0],
+  [0, Infinity],
+  ['1', 0],
+] as [number, number][])('refuses to begin at %o, and at %o of the day', (startMs, wallMs) => {
+  expect(() => new VirtualClock(startMs, wallMs)).toThrow(InvalidOptionError);
+});
+
+it('never goes back when a timer moves the time further than it is being moved', async () => {
+  const clock = new VirtualClock();
+  clock.after(1, () => clock.advance(100));
+  clock.advance(10);
+  expect(clock.now()).toBe(101);
+  clock.after(1, () => clock.advance(100));
+  await clock.run(10);
+  expect(clock.now()).toBe(202);
+});
+
+describe('soon of a virtual clock', () => {
+  it('calls back by itself, in order and once, while time stands still', async () => {
+    const [clock, called] = [new VirtualClock(), [] as number[]];
+    clock.soon(() => (called.push(1), clock.soon(() => called.push(3))));
+    clock.soon(() => called.push(2));
+    expect(called).toEqual([]);
+    await expect.poll(() => called).toEqual([1, 2, 3]);
+  });
+
+  it.each(['advance', 'run'] as const)('calls back within %s, before more time passes', async (move) => {
+    const [clock, times] = [new VirtualClock(), [] as number[]];
+    const note = (): void => clock.soon(() => clock.soon(() => times.push(clock.now())));
+    note();
+    clock.after(3, note);
+    clock.after(5, note);
+    const moved = clock[move](5);
+    if (move === 'run') await moved;
+    expect(times).toEqual([0, 3, 5]);
+    await clock.run(1);
+    expect(times).toHaveLength(3);
+  });
+});

@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { PowerOfTwoChoices, type Balancer } from '../../../src/entries/balancer.js';
+import { seededRandom } from '../../../src/entries/core.js';
+import { TwoChoicesByWeight } from '../../../src/traffic/balancer/power-of-two-choices.js';
+import { balancerSuite } from './balancer-suite.js';
+import { noise } from './two-choices.js';
+
+balancerSuite('TwoChoicesByWeight', {
+  make(nodes, random) {
+    return new TwoChoicesByWeight(nodes, random);
+  },
+  context: () => undefined,
+  weighted: true,
+  lag: noise,
+});
+
+it('picks as PowerOfTwoChoices while the servers that can be picked have one weight', () => {
+  const nodes = Object.entries({ a: 2, b: 2, c: 2, draining: 0, down: 5 });
+  const picks = (balancer: Balancer): string[] => {
+    balancer.setAvailable('down', false);
+    return Array.from({ length: 200 }, () => balancer.pick().node);
+  };
+  const plain = picks(new PowerOfTwoChoices(nodes, { random: seededRandom(1) }));
+  expect(picks(new TwoChoicesByWeight(nodes, seededRandom(1)))).toEqual(plain);
+});
+
+it('draws by weight from the first pick after the weights begin to differ', () => {
+  const balancer = new TwoChoicesByWeight(['a', 'b'], () => 0);
+  balancer.pick().done();
+  balancer.add('b', 3);
+  expect(balancer.pick().node).toBe('a'); // an even draw would take the heavier one of the two
+});

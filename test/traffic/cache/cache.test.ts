@@ -1,0 +1,392 @@
+import { describe, expect, it } from 'vitest';
+import { Cache, Lru } from 'quorate/cache';
+import { VirtualClock } from 'quorate/testing';
+import { processHolds } from '../../../src/base/waiting/process-hold.js';
+import { setUp } from './set-up.js';
+
+describe('types', () => {
+  it('infers values from a loader that takes the signal', async () => {
+    const cache = new Cache({ load: (key: string, { signal }) => Promise.resolve(signal.aborted ? 0 : key.length) });
+    const length: number | undefined = await cache.fetch('four');
+    expect(length).toBe(4);
+  });
+});
+
+describe('limits', () => {
+  it('gives up entries beyond maxEntries', () => {
+    const cache = new Cache<number, string>({ maxEntries: 2, policy: Lru });
+    for (const key of [1, 2, 3]) cache.set(key, 'x');
+    expect([1, 2, 3].map((key) => cache.get(key))).toEqual([undefined, 'x', 'x']);
+    expect(cache.status()).toMatchObject({ entries: 2, evictions: 1 });
+  });
+
+  it('has 10,000 entries by default', () => {
+    const cache = new Cache<number, number>();
+    for (let key = 0; key < 10_001; key++) cache.set(key, key);
+    expect(cache.status()).toMatchObject({ entries: 10_000, evictions: 1 });
+  });
+
+  it('gives up as many entries as a large value needs', () => {
+    const cache = new Cache<string, string>({ maxBytes: 10, sizeOf: (value) => value.length, policy: Lru });
+    for (const key of ['a', 'b', 'c']) cache.set(key, 'xxx');
+    cache.set('d', 'xxxxxx');
+    expect(['a', 'b', 'c', 'd'].map((key) => cache.get(key))).toEqual([undefined, undefined, 'xxx', 'xxxxxx']);
+    expect(cache.status()).toMatchObject({ entries: 2, bytes: 9 });
+  });
+
+  it('gives up others when a value is replaced by a larger one', () => {
+    const cache = new Cache<string, string>({ maxBytes: 10, sizeOf: (value) => value.length, policy: Lru });
+    for (const key of ['a', 'b', 'a']) cache.set(key, key.repeat(5));
+    cache.set('a', 'x'.repeat(6));
+    expect([cache.get('a'), cache.get('b'), cache.status().bytes]).toEqual(['xxxxxx', undefined, 6]);
+  });
+
+  it('does not keep a value larger than maxBytes, nor the one that it replaces', () => {
+    const cache = new Cache<string, string>({ maxBytes: 3, sizeOf: (value) => value.length });
+    cache.set('a', 'xxx');
+    cache.set('a', 'xxxx');
+    expect(cache.get('a')).toBeUndefined();
+    expect(cache.status()).toMatchObject({ entries: 0, bytes: 0, evictions: 0 });
+  });
+
+  it('keeps empty values, which count as 1', () => {
+    const cache = new Cache<string, string>({ maxBytes: 3, sizeOf: (value) => value.length });
+    cache.set('a', '');
+    expect([cache.get('a'), cache.status().bytes]).toEqual(['', 1]);
+  });
+
+  it('counts keys without a value, too', () => {
+    const cache = new Cache<number, string>({ maxBytes: 3, sizeOf: (value) => value.length });
+    for (let key = 0; key < 5; key++) cache.set(key, undefined);
+    expect(cache.status()).toMatchObject({ entries: 3, bytes: 3 });
+  });
+
+  it('refuses loads beyond maxLoads, until one ends', async () => {
+    const { cache, loads } = setUp({ maxLoads: 1 });
+    const first = cache.fetch('a');
+    await expect(cache.fetch('b')).rejects.toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    loads[0]!.resolve('A');
+    await first;
+    void cache.fetch('b');
+    expect(loads).toHaveLength(2);
+  });
+});
+
+describe('time to live', () => {
+  it('has a value until its time is over, not at that moment', () => {
+    const { cache, clock } = setUp({ ttlMs: 100 });
+    cache.set('a', 'A');
+    clock.advance(99.9);
+    expect(cache.get('a')).toBe('A');
+    clock.advance(0.1);
+    expect(cache.get('a')).toBeUndefined();
+  });
+
+  it('takes that of a single value, and one that depends on the value', () => {
+    const { cache, clock } = setUp({ ttlMs: (value, key) => value.length + key.length });
+    cache.set('a', 'xxxx');
+    cache.set('b', 'xxxx', { ttlMs: 10 });
+    clock.advance(5);
+    expect([cache.get('a'), cache.get('b')]).toEqual([undefined, 'xxxx']);
+  });
+
+  it('asks a clock that tells turns of the event loop once in each of them', () => {
+    let [now, reads] = [0, 0];
+    const over: (() => void)[] = [];
+    const clock = {
+      now: () => (reads++, now),
+      after: () => () => {},
+      wall: () => 0,
+      soon: (callback: () => void) => void over.push(callback),
+    };
+    const cache = new Cache<string, string>({ ttlMs: 10, clock });
+    cache.set('a', 'A');
+    now = 10;
+    expect([cache.get('a'), reads, over.length]).toEqual(['A', 1, 1]);
+    over.pop()!();
+    expect([cache.get('a'), reads]).toEqual([undefined, 2]);
+  });
+});
+
+describe('fetch', () => {
+  it('loads once for all who ask meanwhile, and keeps the value', async () => {
+    const { cache, loads } = setUp();
+    const all = [cache.fetch('a'), cache.fetch('a')];
+    loads[0]!.resolve('A');
+    expect([...(await Promise.all(all)), await cache.fetch('a')]).toEqual(['A', 'A', 'A']);
+    expect(cache.status()).toMatchObject({ loads: 1, loading: 0, hits: 1, misses: 2 });
+  });
+
+  it('tells the loader the expired value', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 10 });
+    await fill('a', 'A');
+    clock.advance(10);
+    void cache.fetch('a');
+    expect(loads[0]!.previous).toBe('A');
+  });
+
+  it('remembers for a shorter time that there is no value', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 60_000 });
+    await fill('a', undefined);
+    clock.advance(4999);
+    expect(await cache.fetch('a')).toBeUndefined();
+    expect(loads).toHaveLength(0);
+    clock.advance(1);
+    void cache.fetch('a');
+    expect(loads).toHaveLength(1);
+  });
+
+  it('does not load what cannot exist', async () => {
+    const { cache, loads } = setUp({ mayExist: (key) => key !== 'a' });
+    expect(await cache.fetch('a')).toBeUndefined();
+    expect([loads.length, cache.status().entries]).toEqual([0, 0]);
+  });
+
+  it('needs a loader', async () => {
+    await expect(new Cache().fetch('a')).rejects.toThrow('load is undefined; it must be a function');
+  });
+
+  it('rejects at once for a signal that has aborted', async () => {
+    const { cache, loads } = setUp();
+    await expect(cache.fetch('a', { signal: AbortSignal.abort('gone') })).rejects.toBe('gone');
+    expect(loads).toHaveLength(0);
+  });
+
+  it('gives up a load that takes longer than loadTimeoutMs, with one timer for all', async () => {
+    const { cache, clock, loads } = setUp({ loadTimeoutMs: 100 });
+    const first = cache.fetch('a');
+    clock.advance(60);
+    const second = cache.fetch('b');
+    clock.advance(40);
+    await expect(first).rejects.toMatchObject({ code: 'timeout', message: expect.stringContaining('"a"') as string });
+    expect(loads.map(({ signal }) => signal.aborted)).toEqual([true, false]);
+    loads[0]!.resolve('late');
+    clock.advance(60);
+    await expect(second).rejects.toMatchObject({ code: 'timeout' });
+    expect(cache.status()).toMatchObject({ entries: 0, loading: 0, failedLoads: 2 });
+  });
+});
+
+describe('values that have expired', () => {
+  it('are returned at once within staleWhileRevalidateMs, while one load replaces them', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleWhileRevalidateMs: 50 });
+    await fill('a', 'old');
+    clock.advance(149);
+    expect([await cache.fetch('a'), await cache.fetch('a'), loads.length]).toEqual(['old', 'old', 1]);
+    loads[0]!.resolve('new');
+    await clock.run(0);
+    expect([await cache.fetch('a'), loads.length]).toEqual(['new', 1]);
+    expect(cache.status()).toMatchObject({ hits: 3, staleHits: 2, loads: 2 });
+    clock.advance(150);
+    void cache.fetch('a');
+    expect(cache.status()).toMatchObject({ hits: 3, misses: 2 });
+  });
+
+  it('are returned within staleIfErrorMs when the load fails', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
+    await fill('a', 'old');
+    const fetchAndFail = async (): Promise<unknown> => {
+      const fetched = cache.fetch('a');
+      loads.pop()!.reject(new Error('down'));
+      return fetched;
+    };
+    clock.advance(149);
+    expect(await fetchAndFail()).toBe('old');
+    clock.advance(1);
+    await expect(fetchAndFail()).rejects.toThrow('down');
+  });
+
+  it('are counted for each caller that gets one in place of an error', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
+    await fill('a', 'old');
+    clock.advance(100);
+    const fetched = Promise.allSettled([cache.fetch('a'), cache.fetch('a'), cache.fetch('b')]);
+    for (const load of loads) load.reject(new Error('down'));
+    await fetched;
+    expect(cache.status()).toMatchObject({ staleOnError: 2, staleHits: 0 });
+  });
+
+  it('are not returned on error once the key was deleted', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 100, staleIfErrorMs: 50 });
+    await fill('a', 'old');
+    clock.advance(100);
+    const fetched = cache.fetch('a');
+    cache.delete('a');
+    loads[0]!.reject(new Error('down'));
+    await expect(fetched).rejects.toThrow('down');
+  });
+
+  it('are returned also when their load changes a full cache', async () => {
+    const { cache, clock } = setUp({
+      maxEntries: 1,
+      ttlMs: 10,
+      staleWhileRevalidateMs: 10,
+      load: () => {
+        cache.set('b', 'B');
+        return 'new';
+      },
+    });
+    cache.set('a', 'old');
+    clock.advance(10);
+    expect(await cache.fetch('a')).toBe('old');
+  });
+
+  it('stay when their refresh fails, which onError learns', async () => {
+    const errors: unknown[] = [];
+    const { cache, clock, loads, fill } = setUp({
+      ttlMs: 100,
+      staleWhileRevalidateMs: 50,
+      onError: (error, key) => errors.push(error, key),
+    });
+    await fill('a', 'old');
+    clock.advance(100);
+    await cache.fetch('a');
+    loads.pop()!.reject('down');
+    await clock.run(0);
+    expect([await cache.fetch('a'), loads.length]).toEqual(['old', 1]);
+    expect(errors).toEqual(['down', 'a']);
+  });
+});
+
+describe('early refresh', () => {
+  // XFetch: at so many times the duration of a load before the end, with this probability.
+  it.each([
+    [1, 1, 0.368],
+    [2, 1, 0.135],
+    [2, 2, 0.368],
+  ])('%i loads before the end, with eagerness %i, begins with probability %f', async (loadsBefore, earlyRefresh, p) => {
+    for (const [drawn, refreshes] of [
+      [p - 0.001, 1],
+      [p + 0.001, 0],
+    ] as const) {
+      const { cache, clock, loads, fill } = setUp({ ttlMs: 1000, earlyRefresh, random: () => drawn });
+      await fill('a', 'A', 100);
+      clock.advance(1000 - 100 * loadsBefore);
+      expect([await cache.fetch('a'), loads.length]).toEqual(['A', refreshes]);
+    }
+  });
+
+  it('is off by default', async () => {
+    const { cache, clock, loads, fill } = setUp({ ttlMs: 1000, random: () => 0 });
+    await fill('a', 'A', 100);
+    clock.advance(999);
+    expect([await cache.fetch('a'), loads.length]).toEqual(['A', 0]);
+  });
+});
+
+describe('changes', () => {
+  it('says whether a deleted key was there', () => {
+    const { cache } = setUp();
+    cache.set('a', 'A');
+    expect([cache.delete('a'), cache.delete('a'), cache.get('a')]).toEqual([true, false, undefined]);
+  });
+
+  it('does not keep what was being loaded when the key was set, or all were cleared', async () => {
+    const { cache, loads } = setUp();
+    const fetched = [cache.fetch('a'), cache.fetch('b')];
+    cache.clear();
+    cache.set('a', 'new');
+    for (const { resolve } of loads) resolve('old');
+    expect(await Promise.all(fetched)).toEqual(['old', 'old']);
+    expect([cache.get('a'), cache.get('b')]).toEqual(['new', undefined]);
+  });
+
+  it('fills again after clear', () => {
+    const cache = new Cache<number, number>({ maxEntries: 2 });
+    for (const key of [1, 2]) cache.set(key, key);
+    cache.clear();
+    expect(cache.status()).toMatchObject({ entries: 0, bytes: 0 });
+    for (const key of [3, 4, 5]) cache.set(key, key);
+    expect(cache.status().entries).toBe(2);
+  });
+});
+
+it.each([
+  [{ maxEntries: 0 }, 'maxEntries is 0'],
+  [
+    { maxBytes: 10 },
+    'sizeOf is undefined; it must be a function that returns the bytes of a value, since maxBytes is set',
+  ],
+  [{ ttlMs: -1 }, 'ttlMs is -1'],
+  [{ load: 'x' }, 'load is "x"; it must be a function'],
+  [{ staleIfErrorMs: NaN }, 'staleIfErrorMs is NaN'],
+  [{ clock: Date }, 'clock is a function'],
+])('refuses %o', (options, message) => {
+  expect(() => new Cache(options as never)).toThrow(message);
+});
+
+it('refuses a size that is none, and tells who waits for the value', async () => {
+  const { cache, loads } = setUp({ sizeOf: () => NaN });
+  const fetched = cache.fetch('a');
+  loads[0]!.resolve('A');
+  await expect(fetched).rejects.toThrow('sizeOf(value) is NaN');
+  expect(cache.status()).toMatchObject({ loading: 0, entries: 0 });
+});
+
+describe('a load that fails', () => {
+  it('is reported once if callers get the old value, and not if they get the error', async () => {
+    const reported: unknown[] = [];
+    const onError = (error: unknown, key: string): unknown => reported.push(`${key} ${String(error)}`);
+    const { cache, clock, loads, fill } = setUp({
+      ttlMs: 10,
+      staleWhileRevalidateMs: 10,
+      staleIfErrorMs: 100,
+      onError,
+    });
+    await fill('a', 'old');
+    for (const message of ['first', 'second', 'too old']) {
+      const all = [15, message === 'too old' ? 100 : 10, 0].map(
+        (ms) => (clock.advance(ms), cache.fetch('a').catch(String)),
+      );
+      loads.pop()!.reject(new Error(message));
+      expect(await all[2]).toBe(message === 'too old' ? 'Error: too old' : 'old');
+    }
+    expect(reported).toEqual(['a Error: first', 'a Error: second']);
+  });
+
+  it('is reported if a refresh finds too many loads under way', async () => {
+    const reported: unknown[] = [];
+    const { cache, fill } = setUp({
+      ttlMs: 0,
+      staleWhileRevalidateMs: 10,
+      maxLoads: 1,
+      onError: (error) => reported.push(error),
+    });
+    await fill('a', 'old');
+    void cache.fetch('b');
+    expect([await cache.fetch('a'), reported]).toMatchObject(['old', [{ code: 'overloaded' }]]);
+  });
+
+  it('after its time was up does not end the next load, and finds its signal aborted', async () => {
+    const clock = new VirtualClock();
+    const loads: { context: { signal: AbortSignal }; resolve(value: string): void; reject(error: Error): void }[] = [];
+    const cache = new Cache<string, string>({
+      clock,
+      loadTimeoutMs: 10,
+      load: (_, context) => new Promise((resolve, reject) => loads.push({ context, resolve, reject })),
+    });
+    const first = cache.fetch('a').catch((error: unknown) => error);
+    await clock.run(10);
+    expect(loads[0]!.context.signal.reason).toBe(await first);
+    const second = cache.fetch('a');
+    loads[0]!.reject(new Error('late'));
+    await clock.run(9);
+    loads[1]!.resolve('new');
+    expect([await second, cache.get('a'), cache.status().failedLoads]).toEqual(['new', 'new', 1]);
+  });
+});
+
+it('follows a clock that is moved by hand', () => {
+  let now = 0;
+  const cache = new Cache({ ttlMs: 10, clock: { now: () => now, wall: () => now, after: () => () => {} } });
+  cache.set('a', 'A');
+  now = 10;
+  expect(cache.get('a')).toBeUndefined();
+});
+
+it('keeps the process alive for a caller, but not for a refresh in the background', async () => {
+  const cache = new Cache({ ttlMs: 0, staleWhileRevalidateMs: Infinity, load: () => new Promise<string>(() => {}) });
+  const holds = processHolds();
+  cache.set('a', 'old');
+  expect([await cache.fetch('a'), cache.status().loading, processHolds()]).toEqual(['old', 1, holds]);
+});

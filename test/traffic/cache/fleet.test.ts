@@ -1,0 +1,242 @@
+import { describe, expect, it } from 'vitest';
+import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
+import { HashRing } from 'quorate/hashing';
+import { openRequests } from 'quorate/host';
+import { VirtualClock } from 'quorate/testing';
+import { MemoryNetwork } from 'quorate/transport/memory';
+import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
+
+const ids = ['a', 'b', 'c'];
+const owned = (owner: string, members = ids): string =>
+  Array.from({ length: 1000 }, (_, i) => `key:${i}`).find((key) => new HashRing(members).get(key) === owner)!;
+
+/** Three members on virtual time, which load from one source. */
+function setUp(options: Partial<FleetCacheOptions<string>> = {}) {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork();
+  const loads: string[] = [];
+  const errors: unknown[] = [];
+  const source = { value: 'old' as string | undefined };
+  const open = (id: string, more: Partial<FleetCacheOptions<string>> = {}): FleetCache<string> =>
+    new FleetCache({
+      transport: network.transport(id),
+      members: ids,
+      clock,
+      load: (key) => {
+        loads.push(`${id} ${key}`);
+        return source.value;
+      },
+      onError: (error) => errors.push(error),
+      ...options,
+      ...more,
+    });
+  const [a, b, c] = ids.map((id) => open(id)) as [FleetCache<string>, FleetCache<string>, FleetCache<string>];
+  return { clock, network, loads, errors, source, open, a, b, c };
+}
+
+describe('a fleet of caches', () => {
+  it('loads a key once, at its owner', async () => {
+    const { a, b, c, loads } = setUp();
+    const key = owned('b');
+    expect(await Promise.all([a, b, c, a].map((member) => member.fetch(key)))).toEqual(Array(4).fill('old'));
+    expect(loads).toEqual([`b ${key}`]);
+  });
+
+  it('keeps answers of others for a second, and asks again in the background', async () => {
+    const { a, b, clock } = setUp();
+    const key = owned('b');
+    const asked = (): number => b.status().own.hits + b.status().own.misses;
+    for (const ms of [0, 999, 1]) {
+      clock.advance(ms);
+      expect(await a.fetch(key)).toBe('old');
+    }
+    await clock.run(0);
+    expect([asked(), a.status().hot.staleHits]).toEqual([2, 1]);
+  });
+
+  it('answers when onError throws, too', async () => {
+    const onError = (): never => {
+      throw new Error('listener');
+    };
+    const { a, network } = setUp({ onError });
+    network.disconnect('a', 'b');
+    const uncaught = await uncaughtDuring(async () => expect(await a.fetch(owned('b'))).toBe('old'));
+    expect(uncaught).toMatchObject([{ message: 'listener' }]);
+  });
+
+  it('says of every member that a key does not exist', async () => {
+    const { a, b, source, loads } = setUp();
+    source.value = undefined;
+    expect([await a.fetch(owned('b')), await b.fetch(owned('b')), loads.length]).toEqual([undefined, undefined, 1]);
+  });
+
+  it('does not fail a read when the owner is away', async () => {
+    const { a, network, errors } = setUp();
+    network.disconnect('a', 'b');
+    expect(await a.fetch(owned('b'))).toBe('old');
+    expect([a.status().ownersAway, errors]).toEqual([1, [expect.objectContaining({ code: 'unreachable' })]]);
+  });
+
+  it('does not fail a read when the owner hangs, after ownerTimeoutMs', async () => {
+    const { a, b, clock } = setUp({ ownerTimeoutMs: 100 });
+    await b.close(); // its transport stays, where nothing answers
+    const fetched = a.fetch(owned('b'));
+    await clock.run(99);
+    expect(a.status().ownersAway).toBe(0);
+    await clock.run(1);
+    expect(await fetched).toBe('old');
+  });
+
+  it('does not load by itself what the owner could not load', async () => {
+    const { a, loads, errors } = setUp({
+      load: (key) => {
+        loads.push(key);
+        throw new Error('the password is 1234');
+      },
+    });
+    await expect(a.fetch(owned('b'))).rejects.toMatchObject({
+      code: 'load-failed',
+      message: expect.not.stringContaining('1234') as string,
+    });
+    expect([loads.length, errors.length]).toEqual([1, 1]);
+  });
+
+  it('members that disagree about an owner do not ask each other in a circle', async () => {
+    const { open, loads } = setUp();
+    const d = open('d', { members: ['e'] });
+    const e = open('e', { members: ['d'] });
+    expect(await Promise.all([d.fetch('x'), e.fetch('y')])).toEqual(['old', 'old']);
+    expect(loads.sort()).toEqual(['d y', 'e x']);
+  });
+
+  it.each([null, 7, {}, { type: 'fetch', key: 1 }, { type: 'forget', keys: [1] }, { type: 'forget' }])(
+    'refuses %j from another program',
+    async (body) => {
+      const { network } = setUp();
+      const stranger = openRequests(network.transport('x').channel('cache'));
+      await expect(stranger.request('a', body)).rejects.toMatchObject({ code: 'malformed', outcome: 'failed' });
+      await stranger.close();
+    },
+  );
+});
+
+describe('a delete', () => {
+  it('reaches all members, also what the owner is loading', async () => {
+    const { a, b, c, source } = setUp();
+    for (const key of ids.map((id) => owned(id))) {
+      source.value = 'old';
+      await Promise.all([a, b, c].map((member) => member.fetch(key)));
+      source.value = 'new';
+      await c.delete(key);
+      expect(await Promise.all([a, b, c].map((member) => member.fetch(key)))).toEqual(['new', 'new', 'new']);
+    }
+  });
+
+  it('reaches the owner first, whom the others would else ask again too early', async () => {
+    const { a, b, c, clock } = setUp({ ownerTimeoutMs: 100 });
+    const key = owned('b');
+    await a.fetch(key);
+    await b.close(); // it does not answer
+    const deleted = c.delete(key);
+    await clock.run(99);
+    expect(a.status().hot.entries).toBe(1);
+    await clock.run(1);
+    await deleted;
+    expect(a.status().hot.entries).toBe(0);
+  });
+
+  it('reaches a member that is away when it is back', async () => {
+    const { a, b, source, network, clock } = setUp();
+    const key = owned('b');
+    await b.fetch(key);
+    network.disconnect('a', 'b');
+    source.value = 'new';
+    await a.delete(key);
+    expect([await b.fetch(key), a.status().behind]).toEqual(['old', ['b']]);
+    network.connect('a', 'b');
+    await clock.run(1000);
+    expect([await b.fetch(key), a.status().behind]).toEqual(['new', []]);
+  });
+
+  it('makes a member that missed more than 1000 forget everything', async () => {
+    const { a, b, network, clock } = setUp();
+    const kept = owned('b');
+    await b.fetch(kept);
+    network.disconnect('a', 'b');
+    for (let i = 0; i < 1001; i++) await a.delete(`other:${i}`);
+    network.connect('a', 'b');
+    await clock.run(1000);
+    expect(b.status().own.entries).toBe(0);
+  });
+});
+
+describe('members', () => {
+  it('follow a source of lists, and the caches load by themselves until the first one', async () => {
+    const { open, loads } = setUp();
+    let next!: (list: readonly string[]) => void;
+    async function* lists(): AsyncGenerator<readonly string[]> {
+      for (;;) yield await new Promise((resolve) => (next = resolve));
+    }
+    const d = open('d', { members: lists() });
+    const key = owned('b');
+    await d.fetch(key);
+    next(ids);
+    while (d.status().members.length === 0) await Promise.resolve();
+    await d.delete(key);
+    await d.fetch(key);
+    expect(loads).toEqual([`d ${key}`, `b ${key}`]);
+    await d.close();
+    await d.close();
+  });
+});
+
+it.each([
+  [{ load: undefined }, 'load is undefined'],
+  [{ transport: {} }, 'transport is an object; it must be a transport'],
+  [{ members: 'abc' }, 'members is "abc"; it must be a list of ids'],
+  [{ hotTtlMs: -1 }, 'hotTtlMs is -1'],
+])('refuses %o', (options, message) => {
+  const { open } = setUp();
+  expect(() => open('d', options as never)).toThrow(message);
+});
+
+describe('a member that answers wrongly', () => {
+  /** A member e, and a program d that refuses the first requests, and answers the others with `null`. */
+  function replaced(refusals: number) {
+    const fleet = setUp();
+    const asked: unknown[] = [];
+    const handler = (body: unknown): null => {
+      if (asked.push(body) <= refusals) throw new Error('not now');
+      return null;
+    };
+    const { network, clock, open } = fleet;
+    openRequests(network.transport('d').channel('cache'), { clock, handler, onError() {} });
+    return { ...fleet, asked, e: open('e', { members: ['d', 'e'] }) };
+  }
+
+  it('is asked again and again to forget all keys that it missed', async () => {
+    const { e, clock, asked } = replaced(10);
+    for (const key of ['x', 'y']) await e.delete(key);
+    await clock.run(20_000);
+    expect([asked.length, asked.at(-1), e.status().behind]).toEqual([11, { type: 'forget', keys: ['x', 'y'] }, []]);
+  });
+
+  it('is asked no more, and not reported, after close', async () => {
+    const { e, clock, asked, errors } = replaced(10);
+    await Promise.all([e.delete('x'), e.close()]);
+    const count = asked.length;
+    await clock.run(20_000);
+    expect([asked.length, errors]).toEqual([count, []]);
+  });
+
+  it('is not believed that a key has no value', async () => {
+    const { e, errors } = replaced(0);
+    expect([await e.fetch(owned('d', ['d', 'e'])), errors]).toMatchObject(['old', [{ code: 'malformed' }]]);
+  });
+});
+
+it('keeps of the answers of others an eighth of maxEntries', async () => {
+  const { a } = setUp({ maxEntries: 16 });
+  for (let i = 0; i < 30; i++) await a.fetch(`key:${i}`);
+  expect(a.status().hot.entries).toBe(2);
+});

@@ -1,0 +1,137 @@
+import { mix } from '../../../src/traffic/cache/hash-key.js';
+import { FrequencySketch } from '../../../src/traffic/cache/w-tiny-lfu.js';
+
+/** What a cache of so many keys does with a request, told as plainly as possible: returns what it gives up, if anything. */
+export interface NaiveCache {
+  readonly keys: readonly number[];
+  request(key: number): number | undefined;
+  delete(key: number): void;
+}
+
+export class NaiveFifo implements NaiveCache {
+  keys: number[] = [];
+
+  constructor(readonly size: number) {}
+
+  request(key: number): number | undefined {
+    if (this.keys.includes(key)) return undefined;
+    this.keys.push(key);
+    return this.keys.length > this.size ? this.keys.shift() : undefined;
+  }
+
+  delete(key: number): void {
+    this.keys = this.keys.filter((other) => other !== key);
+  }
+}
+
+export class NaiveLru extends NaiveFifo {
+  override request(key: number): number | undefined {
+    this.delete(key);
+    return super.request(key);
+  }
+}
+
+/** As in the paper: new keys come in at the head, and the hand goes from the tail to the head. */
+export class NaiveSieve implements NaiveCache {
+  #queue: { readonly key: number; visited: boolean }[] = []; // the head first
+  #hand: number | null = null; // the key that it is at
+
+  constructor(readonly size: number) {}
+
+  get keys(): readonly number[] {
+    return this.#queue.map(({ key }) => key);
+  }
+
+  request(key: number): number | undefined {
+    const found = this.#queue.find((object) => object.key === key);
+    if (found !== undefined) return void (found.visited = true);
+    const evicted = this.#queue.length === this.size ? this.#evict() : undefined;
+    this.#queue.unshift({ key, visited: false });
+    return evicted;
+  }
+
+  delete(key: number): void {
+    const place = this.keys.indexOf(key);
+    if (place === -1) return;
+    if (key === this.#hand) this.#hand = this.keys[place - 1] ?? null;
+    this.#queue.splice(place, 1);
+  }
+
+  #evict(): number {
+    let place = this.#hand === null ? this.#queue.length - 1 : this.keys.indexOf(this.#hand);
+    while (this.#queue[place]!.visited) {
+      this.#queue[place]!.visited = false;
+      place = place === 0 ? this.#queue.length - 1 : place - 1;
+    }
+    const { key } = this.#queue[place]!;
+    this.#hand = key;
+    this.delete(key);
+    return key;
+  }
+}
+
+/** A window, and two lists of what was admitted, all with the least recently used first. Counts by the same sketch. */
+export class NaiveWTinyLfu implements NaiveCache {
+  readonly #sketch = new FrequencySketch();
+  #window: number[] = [];
+  #probation: number[] = [];
+  #protected: number[] = [];
+
+  constructor(
+    readonly size: number,
+    readonly random: () => number,
+  ) {}
+
+  get keys(): readonly number[] {
+    return [...this.#window, ...this.#probation, ...this.#protected];
+  }
+
+  request(key: number): number | undefined {
+    const isHit = this.keys.includes(key);
+    const evicted = isHit || this.keys.length < this.size ? undefined : this.#evict();
+    if (!isHit) this.#sketch.reserve(this.keys.length + 1);
+    this.#sketch.add(mix(key));
+    if (isHit) this.#use(key);
+    else {
+      this.#window.push(key);
+      if (this.#window.length > this.#windowSize) this.#probation.push(this.#window.shift()!);
+    }
+    return evicted;
+  }
+
+  delete(key: number): void {
+    const without = (keys: readonly number[]): number[] => keys.filter((other) => other !== key);
+    this.#window = without(this.#window);
+    this.#probation = without(this.#probation);
+    this.#protected = without(this.#protected);
+  }
+
+  get #windowSize(): number {
+    return Math.max(1, Math.floor(this.keys.length / 100));
+  }
+
+  #use(key: number): void {
+    const list = [this.#window, this.#probation, this.#protected].findIndex((keys) => keys.includes(key));
+    this.delete(key);
+    if (list === 0) return void this.#window.push(key);
+    this.#protected.push(key);
+    if (list === 2) return;
+    const most = 0.8 * (this.keys.length - this.#windowSize);
+    if (this.#protected.length > most) this.#probation.push(this.#protected.shift()!);
+  }
+
+  #evict(): number {
+    const newcomer = this.#window.length >= this.#windowSize ? this.#window[0] : undefined;
+    const victim = this.#probation[0] ?? this.#protected[0];
+    let evicted = victim ?? newcomer!;
+    if (victim !== undefined && newcomer !== undefined) {
+      const [uses, least] = [newcomer, victim].map((key) => this.#sketch.get(mix(key))) as [number, number];
+      if (uses > least || (uses >= 6 && this.random() < 1 / 128)) {
+        this.#window.shift();
+        this.#probation.push(newcomer);
+      } else evicted = newcomer;
+    }
+    this.delete(evicted);
+    return evicted;
+  }
+}

@@ -1,0 +1,79 @@
+import { describe, expect, it } from 'vitest';
+import { Cache, Lru, Sieve, WTinyLfu, type Entry, type EvictionPolicyClass } from 'quorate/cache';
+import { seededRandom } from 'quorate/core';
+import { budget } from '../../budget.js';
+import { NaiveLru, NaiveSieve, NaiveWTinyLfu, type NaiveCache } from './naive-policies.js';
+import { zipfTrace } from './traces.js';
+
+/** A cache that gets what it lacks, and what it gave up. */
+function setUp(Policy: EvictionPolicyClass, maxEntries: number, seed = 7) {
+  const evicted: unknown[] = [];
+  class Recorded extends (Policy as typeof Lru) {
+    override evict(): Entry {
+      const entry = super.evict();
+      evicted.push(entry.key);
+      return entry;
+    }
+  }
+  const cache = new Cache<unknown, true>({
+    maxEntries,
+    policy: Recorded,
+    random: seededRandom(seed),
+  });
+  const request = (key: unknown): boolean => {
+    const isHit = cache.get(key) === true;
+    if (!isHit) cache.set(key, true);
+    return isHit;
+  };
+  return { cache, evicted, request };
+}
+
+function hits(Policy: EvictionPolicyClass, maxEntries: number, trace: readonly number[]): number {
+  const { request } = setUp(Policy, maxEntries);
+  return trace.filter(request).length;
+}
+
+it('W-TinyLFU has the pinned hits with 100 entries', () => {
+  expect(hits(WTinyLfu, 100, zipfTrace())).toBe(102_704);
+});
+
+it('SIEVE gives up the pinned keys of a short trace', () => {
+  const { evicted, request } = setUp(Sieve, 3);
+  expect([...'ABCABDEAFB'].filter(request)).toHaveLength(2);
+  expect(evicted.join('')).toBe('CABDE');
+});
+
+describe('a policy and its naive twin', () => {
+  it.each<[string, EvictionPolicyClass, (size: number, random: () => number) => NaiveCache]>([
+    ['LRU', Lru, (size) => new NaiveLru(size)],
+    ['SIEVE', Sieve, (size) => new NaiveSieve(size)],
+    ['W-TinyLFU', WTinyLfu, (size, random) => new NaiveWTinyLfu(size, random)],
+  ])('%s: give up the same keys', (_name, Policy, makeTwin) => {
+    for (let seed = 0; seed < budget(8, 1000); seed++) {
+      const random = seededRandom(seed, 1);
+      const size = 1 + Math.floor(random() * (seed % 10 === 0 ? 400 : 30));
+      const { cache, evicted, request } = setUp(Policy, size, seed);
+      const twin = makeTwin(size, seededRandom(seed));
+      const expected: number[] = [];
+      for (let step = 0; step < 1500; step++) {
+        const key = Math.floor(random() ** 2 * size * 3);
+        if (random() < 0.05) {
+          cache.delete(key);
+          twin.delete(key);
+          continue;
+        }
+        const gone = twin.request(key);
+        if (gone !== undefined) expected.push(gone);
+        request(key);
+      }
+      expect(evicted, `seed ${seed}`).toEqual(expected);
+    }
+  });
+});
+
+it('W-TinyLFU knows keys of every type again', () => {
+  const keys = ['a', 1.5, 2 ** 40, -1, 10n, true, null, undefined, Symbol('s'), {}];
+  const { request } = setUp(WTinyLfu, 2000);
+  expect(keys.map(request)).toEqual(keys.map(() => false));
+  expect(keys.map(request)).toEqual(keys.map(() => true));
+});

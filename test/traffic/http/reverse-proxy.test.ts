@@ -1,0 +1,889 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { Agent, type IncomingMessage, type RequestListener } from 'node:http';
+import type { Socket } from 'node:net';
+import { describe, expect, it } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
+import { RetryBudget } from 'quorate/balancer/layers';
+import { reverseProxy, type ErrorPage, type ProxyFailure, type ReverseProxyOptions } from 'quorate/http/node';
+import { VirtualClock } from 'quorate/testing';
+import { freePort, SmallServer } from '../health/node/small-server.js';
+import { Authority } from '../../io/transport/certificates.js';
+import { answerTo, ProxyBench, type Answer } from './proxy-bench.js';
+
+/** Answers with what the server has got, as JSON. */
+const echo: RequestListener = (request, response) => {
+  void request.toArray().then((chunks) => {
+    const { method, url, headers, rawTrailers } = request;
+    const body = Buffer.concat(chunks as Buffer[]).toString();
+    response.end(JSON.stringify({ method, url, headers, rawTrailers, body }));
+  });
+};
+
+interface Got {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly rawTrailers: readonly string[];
+  readonly body: string;
+}
+
+function got({ body }: { readonly body: string }): Got {
+  return JSON.parse(body) as Got;
+}
+
+const by =
+  (name: string): RequestListener =>
+  (_, response) =>
+    response.end(name);
+
+describe('a request', () => {
+  it('comes with its method, path, fields and body', async () => {
+    const bench = await ProxyBench.before(echo);
+    const headers = { 'x-a': '1', accept: 'text/x', cookie: 'a=1; b=2', 'content-type': 'text/plain' };
+    const request = got(await bench.ask({ method: 'PUT', path: '/a%20b?c=1&c=2', headers }, 'body'));
+    expect(request).toMatchObject({ method: 'PUT', url: '/a%20b?c=1&c=2', body: 'body', headers });
+    expect(request.headers['content-length']).toBe('4');
+  });
+
+  it('of unknown length comes in chunks, with its trailers', async () => {
+    const bench = await ProxyBench.before(echo);
+    const request = bench.open({ method: 'POST', headers: { trailer: 'x-sum' } });
+    request.write('one ');
+    request.write('two');
+    request.addTrailers({ 'x-sum': '2', 'x-other': '3' });
+    request.end();
+    const { body, headers, rawTrailers } = got(await answerTo(request));
+    expect(body).toBe('one two');
+    expect(headers['transfer-encoding']).toBe('chunked');
+    expect(rawTrailers).toEqual(['x-sum', '2', 'x-other', '3']);
+  });
+
+  it('keeps its large body whole, at the pace of a slow server', async () => {
+    const bytes = randomBytes(8 << 20);
+    let received = 0;
+    let isReading = false;
+    const bench = await ProxyBench.before((request, response) => {
+      const hash = createHash('sha256');
+      request.pause();
+      request.on('data', (chunk: Buffer) => {
+        received += chunk.length;
+        hash.update(chunk);
+      });
+      request.on('end', () => response.end(hash.digest('hex')));
+      setImmediate(() => {
+        isReading = true;
+        request.resume();
+      });
+    });
+    const answer = await bench.ask({ method: 'POST' }, bytes);
+    expect(isReading).toBe(true);
+    expect(received).toBe(bytes.length);
+    expect(answer.body).toBe(createHash('sha256').update(bytes).digest('hex'));
+  });
+
+  it('that waits for 100 Continue gets it', async () => {
+    const bench = await ProxyBench.before(echo);
+    const request = bench.open({ method: 'POST', headers: { expect: '100-continue' } });
+    request.flushHeaders();
+    await once(request, 'continue');
+    request.end('body');
+    const { body, headers } = got(await answerTo(request));
+    expect(body).toBe('body');
+    expect(headers).not.toHaveProperty('expect');
+  });
+
+  it('loses the fields that are for its connection, and those that Connection names', async () => {
+    const bench = await ProxyBench.before(echo);
+    const own = { te: 'gzip', 'keep-alive': 'timeout=9', 'proxy-authorization': 'secret', 'proxy-connection': 'x' };
+    const { headers } = got(
+      await bench.ask({ headers: { ...own, connection: 'X-Hop, close', 'x-hop': '1', 'x-end': '2' } }),
+    );
+    for (const name of [...Object.keys(own), 'x-hop', 'connection']) expect(headers).not.toHaveProperty(name);
+    expect(headers['x-end']).toBe('2');
+  });
+
+  it('has the Host that the client asked for, or that of the server', async () => {
+    const bench = await ProxyBench.before(echo);
+    expect(got(await bench.ask({ headers: { host: 'shop.example' } })).headers).toMatchObject({
+      host: 'shop.example',
+      'x-forwarded-host': 'shop.example',
+    });
+    const server = await SmallServer.http(echo);
+    const other = await ProxyBench.start([server], { preserveHost: false });
+    expect(got(await other.ask({ headers: { host: 'shop.example' } })).headers).toMatchObject({
+      host: server.node,
+      'x-forwarded-host': 'shop.example',
+    });
+  });
+
+  it('for a whole URL goes to its path, with its host', async () => {
+    const bench = await ProxyBench.before(echo);
+    const { url, headers } = got(await bench.ask({ path: 'http://shop.example/cart?x=1', headers: { host: 'other' } }));
+    expect(url).toBe('/cart?x=1');
+    expect(headers['host']).toBe('shop.example');
+  });
+});
+
+describe('where a request comes from', () => {
+  const lies = {
+    'x-forwarded-for': '1.2.3.4',
+    'x-forwarded-proto': 'https',
+    'x-forwarded-host': 'evil',
+    forwarded: 'for=1.2.3.4',
+    'x-real-ip': '1.2.3.4',
+    x_forwarded_for: '1.2.3.4',
+  };
+
+  it('is what the proxy sees, whatever clients say', async () => {
+    const bench = await ProxyBench.before(echo);
+    const { headers } = got(await bench.ask({ headers: { ...lies, host: 'a' } }));
+    expect(headers).toMatchObject({
+      'x-forwarded-for': '127.0.0.1',
+      'x-forwarded-proto': 'http',
+      'x-forwarded-host': 'a',
+    });
+    for (const name of ['forwarded', 'x-real-ip', 'x_forwarded_for']) expect(headers).not.toHaveProperty(name);
+  });
+
+  it('is what a trusted proxy says, and that proxy', async () => {
+    const bench = await ProxyBench.before(echo, { trustedProxies: ['127.0.0.0/8'] });
+    const { headers } = got(await bench.ask({ headers: { ...lies, host: 'a' } }));
+    expect(headers).toMatchObject({
+      'x-forwarded-for': '1.2.3.4, 127.0.0.1',
+      'x-forwarded-proto': 'https',
+      'x-forwarded-host': 'evil',
+      forwarded: 'for=1.2.3.4, for=127.0.0.1;host="a";proto=http',
+      'x-real-ip': '1.2.3.4',
+    });
+  });
+
+  it('is in Forwarded, too, if that is wished', async () => {
+    const bench = await ProxyBench.before(echo, { forwarded: true });
+    const { headers } = got(await bench.ask({ headers: { host: 'a:80' } }));
+    expect(headers['forwarded']).toBe('for=127.0.0.1;host="a:80";proto=http');
+  });
+});
+
+describe('an answer', () => {
+  it('comes with its status, fields and cookies', async () => {
+    const bench = await ProxyBench.before((_, response) => {
+      response.writeHead(201, 'Made', ['X-A', '1', 'Set-Cookie', 'a=1', 'Set-Cookie', 'b=2', 'Content-Length', '4']);
+      response.end('made');
+    });
+    const { status, headers, body, message } = await bench.ask();
+    expect([status, message.statusMessage, body]).toEqual([201, 'Made', 'made']);
+    expect(headers).toMatchObject({ 'x-a': '1', 'set-cookie': ['a=1', 'b=2'], 'content-length': '4' });
+  });
+
+  it('keeps fields that were set before', async () => {
+    const server = await SmallServer.http((_, response) =>
+      response.writeHead(200, ['Set-Cookie', 'a=1', 'Set-Cookie', 'b=2']).end(),
+    );
+    const proxy = reverseProxy({ servers: [server.node] });
+    const front = await SmallServer.http((request, response) => {
+      response.setHeader('x-front', '1');
+      proxy(request, response);
+    });
+    const { headers } = await fetch(`http://${front.node}`);
+    expect(headers.getSetCookie()).toEqual(['a=1', 'b=2']);
+    expect(headers.get('x-front')).toBe('1');
+    await proxy.close();
+  });
+
+  it.each([0, 1, 4096, 4097, 300_000])('of %i bytes comes whole, with or without a length', async (length) => {
+    const bytes = randomBytes(length);
+    const bench = await ProxyBench.before(({ url }, response) => {
+      if (url === '/known') response.setHeader('content-length', length);
+      else response.write('');
+      response.end(bytes);
+    });
+    for (const path of ['/known', '/unknown'])
+      expect(Buffer.from((await bench.ask({ path })).body, 'latin1').equals(bytes)).toBe(true);
+  });
+
+  it('streams as it is made', async () => {
+    let next = (): void => {};
+    const bench = await ProxyBench.before((_, response) => {
+      response.write('first');
+      next = () => void response.end('last');
+    });
+    const request = bench.open();
+    request.end();
+    const [message] = (await once(request, 'response')) as [IncomingMessage];
+    const [first] = (await once(message, 'data')) as [Buffer];
+    expect(first.toString()).toBe('first');
+    next();
+    const [last] = (await once(message, 'data')) as [Buffer];
+    expect(last.toString()).toBe('last');
+  });
+
+  it('waits for a client that reads slowly', async () => {
+    const length = 64 << 20;
+    let sent = 0;
+    const bench = await ProxyBench.before(({ method }, response) => {
+      if (method === 'HEAD') return void response.end();
+      const chunk = Buffer.alloc(1 << 20);
+      const more = (): void => {
+        while (sent < length) {
+          sent += chunk.length;
+          if (!response.write(chunk)) return void response.once('drain', more);
+        }
+        response.end();
+      };
+      more();
+    });
+    const request = bench.open();
+    request.end();
+    const [message] = (await once(request, 'response')) as [IncomingMessage];
+    message.pause();
+    await new Promise((resolve) => setImmediate(resolve));
+    await bench.untilStill(() => sent);
+    expect(sent).toBeLessThan(length);
+    let received = 0;
+    for await (const part of message as AsyncIterable<Buffer>) received += part.length;
+    expect(received).toBe(length);
+  });
+
+  it('has its trailers', async () => {
+    const bench = await ProxyBench.before((_, response) => {
+      response.writeHead(200, { trailer: 'x-sum' });
+      response.write('body');
+      response.addTrailers({ 'x-sum': '42', 'content-length': '1' });
+      response.end();
+    });
+    const { message, headers } = await bench.ask();
+    expect(headers['trailer']).toBe('x-sum');
+    expect(message.trailers).toEqual({ 'x-sum': '42' });
+  });
+
+  it('to a HEAD has the length of the body, and none', async () => {
+    const bench = await ProxyBench.before((_, response) => response.writeHead(200, { 'content-length': 5 }).end());
+    for (let i = 0; i < 2; i++) {
+      const { headers, body } = await bench.ask({ method: 'HEAD' });
+      expect([headers['content-length'], body]).toEqual(['5', '']);
+    }
+  });
+
+  it.each([204, 304])('%i has no body, and the connection serves on', async (status) => {
+    const server = await SmallServer.http((_, response) => response.writeHead(status, { etag: '"1"' }).end());
+    const bench = await ProxyBench.start([server]);
+    for (let i = 0; i < 3; i++) expect(await bench.ask()).toMatchObject({ status, body: '', headers: { etag: '"1"' } });
+    expect(server.accepted).toBe(1);
+  });
+
+  it('may come with early hints before it', async () => {
+    const bench = await ProxyBench.before((_, response) => {
+      response.writeEarlyHints({ link: '</a.css>; rel=preload' });
+      response.end('body');
+    });
+    const request = bench.open();
+    const hints = once(request, 'information');
+    const answer = answerTo(request);
+    request.end();
+    expect(await hints).toMatchObject([{ statusCode: 103, headers: { link: '</a.css>; rel=preload' } }]);
+    expect((await answer).body).toBe('body');
+  });
+
+  it('whose head comes in two pieces is whole', async () => {
+    let server: Socket;
+    const tcp = await SmallServer.tcp((socket) => {
+      server = socket;
+      const hint = 'HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\n';
+      socket.once('data', () => socket.write(`${hint}HTTP/1.1 200 OK\r\nX-A: first`));
+    });
+    const request = (await ProxyBench.start([tcp])).open();
+    const hints = once(request, 'information');
+    const answer = answerTo(request);
+    request.end();
+    await hints;
+    const second = ' and second'.repeat(20); // longer than what came before
+    server!.write(`${second}\r\nContent-Length: 4\r\n\r\nbody`);
+    expect(await answer).toMatchObject({ headers: { 'x-a': `first${second}` }, body: 'body' });
+  });
+
+  it('to HTTP/1.0 has no chunks, and ends with the connection', async () => {
+    const bench = await ProxyBench.before((_, response) => {
+      response.write('a');
+      response.end('b');
+    });
+    const text = await bench.raw('GET / HTTP/1.0\r\n\r\n');
+    expect(text).toMatch(/^HTTP\/1\.1 200 OK\r\n/);
+    expect(text).toMatch(/\r\n\r\nab$/);
+    expect(text.toLowerCase()).not.toContain('transfer-encoding');
+  });
+});
+
+describe('connections to servers', () => {
+  it('serve one request after another', async () => {
+    const server = await SmallServer.http(by('a'));
+    const bench = await ProxyBench.start([server]);
+    for (let i = 0; i < 5; i++) await bench.ask();
+    expect(server.accepted).toBe(1);
+  });
+
+  it('are new ones when the server does not keep them', async () => {
+    const server = await SmallServer.http((_, response) => response.setHeader('connection', 'close').end('a'));
+    const bench = await ProxyBench.start([server]);
+    for (let i = 0; i < 3; i++) expect(await bench.ask()).toMatchObject({ body: 'a' });
+    expect(server.accepted).toBe(3);
+  });
+
+  it('are not used any more when the server is about to close them', async () => {
+    const server = await SmallServer.http((_, response) =>
+      response.writeHead(200, { connection: 'keep-alive', 'keep-alive': 'timeout=1' }).end('a'),
+    );
+    const bench = await ProxyBench.start([server]);
+    for (let i = 0; i < 3; i++) await bench.ask();
+    expect(server.accepted).toBe(3);
+  });
+
+  it('are encrypted for https, and prove who the server is', async () => {
+    const authority = await Authority.create('test');
+    const { cert, key } = await authority.identity('localhost');
+    const server = await SmallServer.https({ cert, key }, by('secret'));
+    const trusting = await ProxyBench.start([`https://${server.node}`], {
+      tls: { ca: authority.pem, servername: 'localhost' },
+    });
+    expect(await trusting.ask()).toMatchObject({ status: 200, body: 'secret' });
+    const wary = await ProxyBench.start([`https://${server.node}`]);
+    expect(await wary.ask()).toMatchObject({ status: 502 });
+  });
+
+  it('are closed when nobody has used them for 4 s', async () => {
+    const clock = new VirtualClock();
+    const server = await SmallServer.http(by('a'));
+    const bench = await ProxyBench.start([server], { clock });
+    await bench.ask();
+    await clock.run(4000);
+    await server.idle();
+  });
+
+  it('are closed when the client leaves', async () => {
+    const [arrived, arrive] = signal();
+    let isClosed = false;
+    const bench = await ProxyBench.before((_, response) => {
+      response.on('close', () => (isClosed = true));
+      arrive();
+    });
+    const request = bench.open().on('error', () => {});
+    request.end();
+    await arrived;
+    request.destroy();
+    expect(await soon(() => isClosed)).toBe(true);
+    expect(bench.proxy.status()[0]).toMatchObject({ inFlight: 0, failures: 0 });
+  });
+});
+
+/** Whether it becomes so before all that is under way within this process must have come. */
+async function soon(holds: () => boolean): Promise<boolean> {
+  for (let turns = 0; turns < 1000 && !holds(); turns++) await new Promise((resolve) => setImmediate(resolve));
+  return holds();
+}
+
+/** A promise, and what resolves it. */
+function signal(): [Promise<void>, () => void] {
+  let resolve = (): void => {};
+  const promise = new Promise<void>((done) => (resolve = done));
+  return [promise, resolve];
+}
+
+describe('when a server fails', () => {
+  it('another one answers, before the first byte', async () => {
+    const dead = `127.0.0.1:${await freePort()}`;
+    const cut = await SmallServer.http((request) => request.socket.destroy());
+    const bench = await ProxyBench.start([dead, cut, await SmallServer.http(by('c'))]);
+    expect(await bench.ask()).toMatchObject({ status: 200, body: 'c' });
+    expect(bench.errors).toEqual([]);
+  });
+
+  it('requests pay for the retries of all', async () => {
+    const retryBudget = new RetryBudget({ ratio: 1, minPerSecond: 0 });
+    const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`, await SmallServer.http(by('b'))], {
+      retryBudget,
+    });
+    expect(await bench.ask()).toMatchObject({ status: 200 });
+  });
+
+  it('a body goes to another one if it reached none', async () => {
+    const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`, await SmallServer.http(echo)]);
+    expect(got(await bench.ask({ method: 'POST' }, 'body')).body).toBe('body');
+  });
+
+  it('a POST that may have arrived is not repeated', async () => {
+    let requests = 0;
+    const cut: RequestListener = (request) => {
+      requests++;
+      request.socket.destroy();
+    };
+    const bench = await ProxyBench.start([await SmallServer.http(cut), await SmallServer.http(cut)]);
+    expect(await bench.ask({ method: 'POST' }, 'body')).toMatchObject({ status: 502 });
+    expect(requests).toBe(1);
+  });
+
+  it('an answer that breaks off does so for the client', async () => {
+    const bench = await ProxyBench.before((_, response) => {
+      response.writeHead(200, { 'content-length': 10 });
+      response.write('half', () => response.destroy());
+    });
+    await expect(bench.ask()).rejects.toThrow('aborted');
+    expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
+  });
+
+  it('an answer of unknown length that breaks off does not seem whole', async () => {
+    const bench = await ProxyBench.before((_, response) => void response.write('half', () => response.destroy()));
+    await expect(bench.ask()).rejects.toThrow('aborted');
+  });
+
+  it('a 503 is replaced by the answer of another one', async () => {
+    const full = await SmallServer.http((_, response) => response.writeHead(503).end('full'));
+    const bench = await ProxyBench.start([full, await SmallServer.http(by('b'))]);
+    expect((await bench.ask()).body).toBe('b');
+  });
+
+  it('its 503 is passed on when there is no other', async () => {
+    const bench = await ProxyBench.before((_, response) => response.writeHead(503).end('full'));
+    expect(await bench.ask()).toMatchObject({ status: 503, body: 'full' });
+  });
+
+  it('checks take it out', async () => {
+    const clock = new VirtualClock();
+    const [first, second] = [await SmallServer.http(by('a')), await SmallServer.http(by('b'))];
+    const checks = { path: '/health', intervalMs: 1000, unhealthyThreshold: 1 };
+    const bench = await ProxyBench.start([first, second], { clock, checks });
+    await first.die();
+    await clock.run(1000);
+    while (bench.proxy.status()[0]!.state !== 'down') await new Promise((resolve) => setImmediate(resolve));
+    for (let i = 0; i < 3; i++) expect((await bench.ask()).body).toBe('b');
+    expect(bench.proxy.status()[0]).toMatchObject({ requests: 0 });
+  });
+});
+
+describe('a server that answers before it has read the body, and closes', () => {
+  const refuse: RequestListener = (_, response) => {
+    response.writeHead(413, { connection: 'close' });
+    response.end('too large');
+  };
+
+  async function upload(bench: ProxyBench, headers: Record<string, string | number> = {}): Promise<Answer> {
+    const request = bench.open({ method: 'POST', headers }).on('error', () => {});
+    const answer = answerTo(request);
+    request.end(Buffer.alloc(4 << 20));
+    return await answer;
+  }
+
+  it('has its answer passed on, and stays', async () => {
+    const bench = await ProxyBench.before(refuse);
+    for (let i = 0; i < 20; i++) expect(await upload(bench)).toMatchObject({ status: 413, body: 'too large' });
+    expect(bench.errors).toEqual([]);
+    expect(bench.proxy.status()[0]).toMatchObject({ state: 'up', requests: 20, failures: 0, inFlight: 0 });
+  });
+
+  it('has its answer passed on when the length of the body is not known', async () => {
+    const bench = await ProxyBench.before(refuse);
+    for (let i = 0; i < 20; i++)
+      expect(await upload(bench, { 'transfer-encoding': 'chunked' })).toMatchObject({ status: 413 });
+  });
+
+  it('has its answer passed on over TLS', async () => {
+    const authority = await Authority.create('test');
+    const { cert, key } = await authority.identity('localhost');
+    const server = await SmallServer.https({ cert, key }, refuse);
+    const tls = { ca: authority.pem, servername: 'localhost' };
+    const bench = await ProxyBench.start([`https://${server.node}`], { tls });
+    for (let i = 0; i < 10; i++) expect(await upload(bench)).toMatchObject({ status: 413 });
+  });
+
+  it('has failed when it has closed without an answer', async () => {
+    const bench = await ProxyBench.before((request) => request.socket.destroy());
+    expect(await upload(bench)).toMatchObject({ status: 502 });
+    expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
+  });
+});
+
+describe('the page for errors', () => {
+  it('is JSON for programs and HTML for people, and names no server', async () => {
+    const dead = `127.0.0.1:${await freePort()}`;
+    const bench = await ProxyBench.start([dead]);
+    const { status, headers, body } = await bench.ask();
+    expect([status, headers['content-type'], headers['cache-control']]).toEqual([502, 'application/json', 'no-store']);
+    expect(JSON.parse(body)).toMatchObject({ status: 502, error: 'Bad Gateway' });
+    const page = await bench.ask({ headers: { accept: 'text/html,*/*' } });
+    expect(page.headers['content-type']).toBe('text/html; charset=utf-8');
+    expect(page.body).toContain('<h1>Bad Gateway</h1>');
+    expect(body + page.body).not.toContain('127.0.0.1');
+    expect(bench.errors[0]).toMatchObject({ code: 'no-answer', message: expect.stringContaining(dead) });
+  });
+
+  it('is 503 without servers', async () => {
+    const bench = await ProxyBench.start([]);
+    expect(await bench.ask()).toMatchObject({ status: 503 });
+    expect(bench.errors[0]).toMatchObject({ code: 'no-server' });
+  });
+
+  it('is 504 when none answers in time', async () => {
+    const clock = new VirtualClock();
+    const [arrived, arrive] = signal();
+    const bench = await ProxyBench.before(arrive, { clock, timeoutMs: 1000 });
+    const answer = bench.ask();
+    await arrived;
+    await clock.run(1000);
+    expect(await answer).toMatchObject({ status: 504 });
+    expect(bench.proxy.status()[0]).toMatchObject({ requests: 1, failures: 1 });
+    expect(bench.errors[0]).toMatchObject({ message: expect.stringContaining('no answer within 1000 ms') });
+  });
+
+  it('waits for no longer because another request was repeated meanwhile', async () => {
+    const clock = new VirtualClock();
+    const bench = await ProxyBench.start([await SmallServer.http(() => {}), await SmallServer.http(() => {})], {
+      clock,
+      attemptTimeoutMs: 1000,
+    });
+    const requests = (): number[] => bench.proxy.status().map((server) => server.requests);
+    for (let i = 0; i < 2; i++) {
+      bench
+        .open()
+        .on('error', () => {})
+        .end();
+      await once(bench.server, 'request');
+      await clock.run(500);
+    }
+    expect(requests()).toEqual([1, 2]);
+    await clock.run(500);
+    expect(requests()).toEqual([2, 2]);
+  });
+
+  it('may be another one', async () => {
+    const errorPage = ({ status }: ProxyFailure): ErrorPage => ({ type: 'text/plain', body: `sorry: ${status}, ü` });
+    const bench = await ProxyBench.start([], { errorPage });
+    expect(await (await fetch(`http://127.0.0.1:${bench.port}`)).text()).toBe('sorry: 503, ü');
+  });
+
+  it.each<[string, () => unknown]>([
+    ['throws', () => JSON.parse('{') as unknown],
+    ['has no type', () => ({ body: 'sorry' })],
+    ['has a type that is no header value', () => ({ type: 'text/html\r\nx: y', body: 'sorry' })],
+    ['has no body', () => ({ type: 'text/html' })],
+    ['is not there yet', async () => ({ type: 'text/html', body: 'sorry' })],
+  ])('is the usual one when that one %s, which is reported', async (_, errorPage) => {
+    const bench = await ProxyBench.start([], { errorPage: errorPage as () => ErrorPage });
+    const answer = await fetch(`http://127.0.0.1:${bench.port}`);
+    expect(await answer.json()).toMatchObject({ status: 503 });
+    expect(bench.errors).toMatchObject([expect.any(Error), { code: 'no-server' }]);
+  });
+});
+
+describe('servers that come and go', () => {
+  it('are those that setServers got', async () => {
+    const [a, b] = await Promise.all([SmallServer.http(by('a')), SmallServer.http(by('b'))]);
+    const bench = await ProxyBench.start([a]);
+    expect((await bench.ask()).body).toBe('a');
+    bench.proxy.setServers([b.node]);
+    expect((await bench.ask()).body).toBe('b');
+  });
+});
+
+describe('an answer that stops', () => {
+  it('ends after silenceTimeoutMs', async () => {
+    const clock = new VirtualClock();
+    const bench = await ProxyBench.before((_, response) => void response.write('first'), {
+      clock,
+      silenceTimeoutMs: 5000,
+    });
+    const request = bench.open();
+    request.end();
+    const [message] = (await once(request, 'response')) as [IncomingMessage];
+    await once(message, 'data');
+    const ended = expect(message.toArray()).rejects.toMatchObject({ code: 'ECONNRESET' });
+    await clock.run(5000);
+    await ended;
+  });
+});
+
+describe('a client that says where a request ends in two ways', () => {
+  const lenient = { insecureHTTPParser: true };
+  const smuggled = 'GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n';
+
+  it.each([
+    [
+      'both lengths',
+      `Content-Length: ${smuggled.length + 5}\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n${smuggled}`,
+    ],
+    ['another coding', `Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n`],
+    ['a coding twice', `Transfer-Encoding: chunked\r\nTransfer-Encoding: identity\r\n\r\n0\r\n\r\n`],
+  ])('is refused, and its connection closed: %s', async (_, rest) => {
+    const urls: (string | undefined)[] = [];
+    const server = await SmallServer.http(({ url }, response) => {
+      urls.push(url);
+      response.end();
+    });
+    for (const options of [{}, lenient]) {
+      const bench = await ProxyBench.start([server], {}, options);
+      expect(await bench.raw(`POST / HTTP/1.1\r\nHost: a\r\n${rest}`)).toMatch(/^HTTP\/1\.1 400 [^]*$/);
+    }
+    expect(urls).toEqual([]);
+  });
+});
+
+describe('a server that says where an answer ends in two ways', () => {
+  it.each([
+    ['both lengths', 'Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n'],
+    ['two lengths', 'Content-Length: 1\r\nContent-Length: 2\r\n\r\nab'],
+    ['a length that is no number', 'Content-Length: +1\r\n\r\na'],
+    ['a folded line', 'X-A: 1\r\n Content-Length: 1\r\n\r\na'],
+    ['a space before the colon', 'Content-Length : 1\r\n\r\na'],
+  ])('gets a 502 for it: %s', async (_, rest) => {
+    const server = await SmallServer.tcp((socket) => {
+      socket.once('data', () => socket.write(`HTTP/1.1 200 OK\r\n${rest}`));
+    });
+    const bench = await ProxyBench.start([server], { maxAttempts: 1 });
+    expect(await bench.ask()).toMatchObject({ status: 502 });
+  });
+
+  it('cannot answer the next request before it was asked', async () => {
+    let requests = 0;
+    const server = await SmallServer.tcp((socket: Socket) => {
+      socket.on('data', () => {
+        const body = String(++requests);
+        const answer = `HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\n${body}`;
+        socket.write(requests === 1 ? `${answer}HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nevil` : answer);
+      });
+    });
+    const bench = await ProxyBench.start([server]);
+    expect((await bench.ask()).body).toBe('1');
+    expect((await bench.ask()).body).toBe('2');
+    expect(server.accepted).toBe(2);
+  });
+});
+
+describe('sticky sessions', () => {
+  async function pair(options: Partial<ReverseProxyOptions>): Promise<ProxyBench> {
+    const serve = (name: string): Promise<SmallServer> =>
+      SmallServer.http(({ headers }, response) => {
+        response.setHeader('set-cookie', `app=${name}`);
+        response.end(`${name} ${headers.cookie ?? 'none'}`);
+      });
+    return await ProxyBench.start([await serve('a'), await serve('b')], options);
+  }
+
+  it('are kept by a cookie of the proxy, which servers do not see and which shows no address', async () => {
+    const bench = await pair({ sticky: { cookie: 'SRV' } });
+    const first = await bench.ask();
+    const [app, cookie] = first.headers['set-cookie']!;
+    expect(app).toBe('app=a');
+    expect(cookie).toMatch(/^SRV=[^;]+; Path=\/; HttpOnly$/);
+    expect(cookie).not.toContain('127.0.0.1');
+    const cookies = `theme=dark; ${cookie!.split(';')[0]}`;
+    for (let i = 0; i < 4; i++) {
+      const { body, headers } = await bench.ask({ headers: { cookie: cookies } });
+      expect(body).toBe('a theme=dark');
+      expect(headers['set-cookie']).toEqual(['app=a']);
+    }
+    expect((await bench.ask()).body).toBe('b none');
+  });
+
+  it('are kept by a field of the client', async () => {
+    const bench = await pair({ sticky: { header: 'x-user' } });
+    const ask = async (user: string): Promise<string> => (await bench.ask({ headers: { 'x-user': user } })).body[0]!;
+    const users = [await ask('1'), await ask('2')];
+    expect(users).toEqual(['a', 'b']);
+    for (let i = 0; i < 3; i++) expect([await ask('1'), await ask('2')]).toEqual(users);
+  });
+});
+
+describe('WebSockets', () => {
+  async function webSockets(options: Partial<ReverseProxyOptions> = {}): Promise<ProxyBench> {
+    const server = await SmallServer.http(by('page'));
+    const sockets = new WebSocketServer({ noServer: true });
+    sockets.on('connection', (socket, { headers }) => {
+      socket.send(`from ${headers['x-forwarded-for'] as string}`);
+      socket.on('message', (data: Buffer) => socket.send(data.toString().toUpperCase()));
+    });
+    server.onUpgrade((request, socket, head) =>
+      sockets.handleUpgrade(request, socket, head, (client) => sockets.emit('connection', client, request)),
+    );
+    return await ProxyBench.start([`127.0.0.1:${await freePort()}`, server], options);
+  }
+
+  it('pass both ways, and their server is busy until they end', async () => {
+    const bench = await webSockets();
+    const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/chat`);
+    const [greeting] = (await once(socket, 'message')) as [Buffer];
+    expect(greeting.toString()).toBe('from 127.0.0.1');
+    socket.send('hello');
+    const [answer] = (await once(socket, 'message')) as [Buffer];
+    expect(answer.toString()).toBe('HELLO');
+    expect(bench.proxy.status()[1]!.inFlight).toBe(1);
+    socket.close();
+    await once(socket, 'close');
+    while (bench.proxy.status()[1]!.inFlight > 0) await new Promise((resolve) => setImmediate(resolve));
+  });
+
+  it('are refused in the words of the server', async () => {
+    const bench = await ProxyBench.before((_, response) => response.writeHead(403).end('no'));
+    const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/`);
+    const [, response] = (await once(socket, 'unexpected-response')) as [unknown, IncomingMessage];
+    expect(response.statusCode).toBe(403);
+    expect((await response.toArray()).join('')).toBe('no');
+  });
+
+  it('get a 502 when no server is there', async () => {
+    const bench = await ProxyBench.start([`127.0.0.1:${await freePort()}`]);
+    const socket = new WebSocket(`ws://127.0.0.1:${bench.port}/`);
+    const [, response] = (await once(socket, 'unexpected-response')) as [unknown, IncomingMessage];
+    expect(response.statusCode).toBe(502);
+    response.resume();
+  });
+});
+
+describe('a client that asks for another protocol', () => {
+  const upgrade = 'GET /chat HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
+  const agreed = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: chat\r\n\r\n';
+
+  it('and leaves before the answer takes its request along', async () => {
+    const [arrived, arrive] = signal();
+    const server = await SmallServer.tcp((socket) => void socket.once('data', arrive));
+    const bench = await ProxyBench.start([server]);
+    const client = bench.connect();
+    client.write(upgrade);
+    await arrived;
+    client.destroy();
+    expect(await soon(() => bench.proxy.status()[0]!.inFlight === 0)).toBe(true);
+    await server.idle();
+    await bench.ended();
+    expect(bench.proxy.status()[0]).toMatchObject({ requests: 1, failures: 0 });
+    expect(bench.errors).toEqual([]);
+  });
+
+  it('and leaves before there is a list of servers asks none', async () => {
+    const server = await SmallServer.tcp();
+    let list = (_: string[]): void => {};
+    async function* source(): AsyncGenerator<string[]> {
+      yield await new Promise<string[]>((resolve) => (list = resolve));
+    }
+    const bench = await ProxyBench.start([], { servers: source() });
+    const client = bench.connect();
+    client.write(upgrade);
+    await once(bench.server, 'upgrade');
+    client.destroy();
+    await bench.ended();
+    list([server.node]);
+    while (bench.proxy.status().length === 0) await new Promise((resolve) => setImmediate(resolve));
+    expect(bench.proxy.status()[0]).toMatchObject({ requests: 0 });
+  });
+
+  it.each([
+    ['no server is there', [] as SmallServer[], 503],
+    ['the server does not want to', undefined, 403],
+  ])('and leaves when %s has its connection closed', async (_, servers, status) => {
+    servers ??= [await SmallServer.http((_, response) => response.writeHead(403).end())];
+    const bench = await ProxyBench.start(servers);
+    const client = bench.connect();
+    client.write(upgrade);
+    await once(bench.server, 'upgrade');
+    client.write('early');
+    expect((await client.toArray()).join('')).toContain(`HTTP/1.1 ${status} `);
+    await bench.ended();
+  });
+
+  it('and leaves after it went on already takes its request along', async () => {
+    const [arrived, arrive] = signal();
+    const server = await SmallServer.tcp((socket) => void socket.once('data', arrive));
+    const bench = await ProxyBench.start([server]);
+    const client = bench.connect();
+    client.write(upgrade);
+    await arrived;
+    client.end('early');
+    await server.idle();
+    await bench.ended();
+  });
+
+  it('has its connection closed when the server refuses and then says no more', async () => {
+    const clock = new VirtualClock();
+    const bench = await ProxyBench.before((_, response) => void response.writeHead(403).write('no'), {
+      clock,
+      silenceTimeoutMs: 5000,
+    });
+    const client = bench.connect();
+    client.write(upgrade);
+    while (!String((await once(client, 'data'))[0]).endsWith('no'));
+    await clock.run(5000);
+    expect(bench.proxy.status()[0]).toMatchObject({ failures: 1, inFlight: 0 });
+    await bench.ended();
+  });
+
+  it('may go on before the server agrees, which fills no memory', async () => {
+    const [arrived, arrive] = signal();
+    const length = 64 << 20;
+    let agree = (): void => {};
+    let received = 0;
+    const server = await SmallServer.http(by('page'));
+    server.onUpgrade((_, socket) => {
+      agree = () => void socket.write(agreed);
+      socket.on('data', (data) => {
+        received += data.length;
+        if (received === length) socket.end('all');
+      });
+      arrive();
+    });
+    const bench = await ProxyBench.start([server]);
+    const client = bench.connect();
+    client.write(upgrade);
+    await arrived;
+    let sent = 0;
+    const chunk = Buffer.alloc(1 << 20);
+    for (let i = 0; i < length; i += chunk.length) client.write(chunk, () => (sent += chunk.length));
+    await bench.untilStill(() => sent);
+    expect(sent).toBeLessThan(length);
+    agree();
+    expect((await client.toArray()).join('')).toMatch(/\r\n\r\nall$/);
+  });
+});
+
+describe('the end', () => {
+  it('waits for answers, and asks clients to leave', async () => {
+    const [arrived, arrive] = signal();
+    let end = (): void => {};
+    const bench = await ProxyBench.before((_, response) => {
+      end = () => void response.end('all');
+      arrive();
+    });
+    const agent = new Agent({ keepAlive: true });
+    const answer = bench.ask({ agent });
+    await arrived;
+    let closed = false;
+    const closing = bench.proxy.close().then(() => (closed = true));
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(closed).toBe(false);
+    end();
+    expect(await answer).toMatchObject({ body: 'all', headers: { connection: 'close' } });
+    await closing;
+    expect(await bench.ask()).toMatchObject({ status: 503 });
+    agent.destroy();
+  });
+});
+
+describe('reverseProxy', () => {
+  it.each<[string, unknown]>([
+    ['options is undefined', undefined],
+    ['servers is undefined', {}],
+    ['trustedProxies[0] is "10.1.0.0/8"', { servers: [], trustedProxies: ['10.1.0.0/8'] }],
+    ['errorPage is 1', { servers: [], errorPage: 1 }],
+    ['silenceTimeoutMs is 0', { servers: [], silenceTimeoutMs: 0 }],
+    ['preserveHost is "a"', { servers: [], preserveHost: 'a' }],
+    ['sticky is an object', { servers: [], sticky: {} }],
+    ['length of secret is 5', { servers: [], sticky: { cookie: 'a', secret: 'short' } }],
+  ])('refuses what is wrong: %s', (message, options) => {
+    expect(() => reverseProxy(options as ReverseProxyOptions)).toThrow(message);
+  });
+
+  it('leaves no checks running when its cookie is refused', async () => {
+    const clock = new VirtualClock();
+    let checks = 0;
+    const check = (): Promise<void> => Promise.resolve(void checks++);
+    const options = { servers: ['a:80'], checks: { path: '/', check }, clock };
+    expect(() => reverseProxy({ ...options, sticky: { cookie: 'a', secret: 'short' } })).toThrow('length of secret');
+    await clock.run(60_000);
+    expect(checks).toBe(0);
+  });
+});

@@ -1,0 +1,141 @@
+import { describe, expect, it } from 'vitest';
+import { OverloadedError } from 'quorate/core';
+import { Failover, type FailoverOptions } from 'quorate/resilience';
+import { VirtualClock } from 'quorate/testing';
+import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
+
+class Regions {
+  readonly clock = new VirtualClock();
+  readonly switches: string[] = [];
+  readonly down = new Set<string>();
+  readonly failover: Failover;
+
+  constructor(options: Partial<FailoverOptions> = {}) {
+    this.failover = new Failover({
+      targets: ['eu', 'us', 'asia'],
+      breaker: { clock: this.clock, windowCalls: 2, openMs: 1000, random: () => 0 },
+      idempotent: true,
+      onSwitch: (target) => this.switches.push(target),
+      ...options,
+    });
+  }
+
+  /** Which target answered each of some calls. */
+  async call(times: number): Promise<string[]> {
+    const answers: string[] = [];
+    const task = (target: string): Promise<string> =>
+      this.down.has(target) ? Promise.reject(new Error(`${target} is down`)) : Promise.resolve(target);
+    for (let i = 0; i < times; i++) answers.push(await this.failover.run(task).catch((error: Error) => error.message));
+    return answers;
+  }
+}
+
+describe('Failover', () => {
+  it('sends all calls to the first target, to the next while that is down, and back', async () => {
+    const regions = new Regions();
+    expect(await regions.call(2)).toEqual(['eu', 'eu']);
+    regions.down.add('eu');
+    expect(await regions.call(3)).toEqual(['us', 'us', 'us']);
+    expect(regions.failover.status()).toEqual({
+      active: ['us'],
+      targets: { eu: 'open', us: 'closed', asia: 'closed' },
+    });
+    regions.clock.advance(1000);
+    expect(await regions.call(2)).toEqual(['us', 'us']);
+    regions.down.clear();
+    regions.clock.advance(2000);
+    expect(await regions.call(2)).toEqual(['eu', 'eu']);
+    expect(regions.switches).toEqual(['us', 'eu']);
+  });
+
+  it('answers when its listener throws, too', async () => {
+    const onSwitch = (): never => {
+      throw new Error('listener');
+    };
+    const regions = new Regions({ onSwitch });
+    regions.down.add('eu');
+    const uncaught = await uncaughtDuring(async () => expect(await regions.call(2)).toEqual(['us', 'us']));
+    expect(uncaught).toMatchObject([{ message: 'listener' }]);
+  });
+
+  it('goes back only by hand when it is told so', async () => {
+    const regions = new Regions({ failback: 'manual' });
+    regions.down.add('eu');
+    await regions.call(3);
+    regions.down.clear();
+    regions.clock.advance(100_000);
+    expect(await regions.call(3)).toEqual(['us', 'us', 'us']);
+    regions.failover.setAvailable('eu', true); // that it is well does not bring it back
+    expect(await regions.call(1)).toEqual(['us']);
+    regions.failover.switchTo('eu');
+    expect(await regions.call(1)).toEqual(['eu']);
+    expect(regions.switches).toEqual(['us', 'eu']);
+  });
+
+  it('spreads calls over all that work when all are active', async () => {
+    const regions = new Regions({ mode: 'active' });
+    expect(await regions.call(6)).toEqual(['eu', 'us', 'asia', 'eu', 'us', 'asia']);
+    regions.down.add('us');
+    await regions.call(6);
+    expect(new Set(await regions.call(6))).toEqual(new Set(['eu', 'asia']));
+    expect(regions.failover.status().active).toEqual(['eu', 'asia']);
+  });
+
+  it('sends a call on only when that is safe', async () => {
+    const regions = new Regions({ idempotent: false });
+    regions.down.add('eu');
+    expect(await regions.call(3)).toEqual(['eu is down', 'eu is down', 'us']);
+    const refuse = (target: string): Promise<string> =>
+      target === 'us' ? Promise.reject(new OverloadedError('us', 1)) : Promise.resolve(target);
+    expect(await regions.failover.run(refuse)).toBe('asia');
+  });
+
+  it('says what the last target said when all are down, and then that they are', async () => {
+    const regions = new Regions();
+    for (const target of ['eu', 'us', 'asia']) regions.down.add(target);
+    expect(await regions.call(3)).toEqual(['asia is down', 'asia is down', expect.stringContaining('breaker is open')]);
+  });
+
+  it('leaves out what is taken out by hand', async () => {
+    const regions = new Regions();
+    regions.failover.setAvailable('eu', false);
+    regions.clock.advance(1e9);
+    expect(await regions.call(1)).toEqual(['us']);
+    regions.failover.setAvailable('eu', true);
+    expect(await regions.call(1)).toEqual(['eu']);
+  });
+
+  it('refuses wrong options and unknown targets', () => {
+    expect(() => new Regions({ targets: [] })).toThrow('targets is an array; it must be a list of at least one name');
+    expect(() => new Regions({ mode: 'both' as 'active' })).toThrow('mode is "both"');
+    expect(() => new Regions().failover.setAvailable('mars', true)).toThrow('one of: eu, us, asia');
+    expect(() => new Regions().failover.switchTo('us')).toThrow("only failback: 'manual'");
+  });
+});
+
+describe('Failover, when no target answers', () => {
+  it('rejects with the error of the last target that was asked, not with that of one that is out', async () => {
+    const regions = new Regions({ breaker: {} });
+    regions.down.add('eu').add('us');
+    regions.failover.setAvailable('asia', false);
+    expect(await regions.call(1)).toEqual(['us is down']);
+    regions.failover.setAvailable('us', false);
+    expect(await regions.call(1)).toEqual(['eu is down']);
+    regions.failover.setAvailable('eu', false);
+    regions.failover.setAvailable('us', true);
+    expect(await regions.call(1)).toEqual(['us is down']);
+  });
+
+  it('asks no third target when the second may have done the work', async () => {
+    const asked: string[] = [];
+    const task = (target: string): Promise<never> =>
+      Promise.reject(asked.push(target) === 1 ? new OverloadedError('it', 1) : new Error('lost'));
+    await expect(new Regions({ idempotent: false }).failover.run(task)).rejects.toThrow('lost');
+    expect(asked).toEqual(['eu', 'us']);
+  });
+
+  it('refuses a wrong failback and a wrong onSwitch', () => {
+    expect(() => new Regions({ failback: 'never' as 'manual' })).toThrow('failback is "never"');
+    expect(() => new Regions({ onSwitch: 1 as never })).toThrow('onSwitch is 1');
+  });
+});

@@ -1,0 +1,237 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { OverloadedError, TimeoutError } from 'quorate/core';
+import { Bulkhead, CircuitBreaker, type CircuitBreakerOptions } from 'quorate/resilience';
+import { VirtualClock } from 'quorate/testing';
+import { uncaughtDuring } from '../../../replication/raft/node-cluster.js';
+import { NaiveBreaker } from './naive-breaker.js';
+
+function make(options: CircuitBreakerOptions = {}): { clock: VirtualClock; breaker: CircuitBreaker } {
+  const clock = new VirtualClock();
+  return { clock, breaker: new CircuitBreaker({ minCalls: 2, openMs: 1000, random: () => 0, clock, ...options }) };
+}
+
+const fail = (): Promise<never> => Promise.reject(new Error('no'));
+
+async function failTwice(breaker: CircuitBreaker): Promise<void> {
+  for (let i = 0; i < 2; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
+  expect(breaker.status().state).toBe('open');
+}
+
+describe('CircuitBreaker', () => {
+  it.each([{ windowCalls: 5 }, { windowMs: 100 }])('does what its naive twin does, with %o', (window) => {
+    const settings = fc.record({
+      failureRate: fc.constantFrom(0.25, 0.5, 1),
+      minCalls: fc.integer({ min: 1, max: 5 }),
+      probes: fc.integer({ min: 1, max: 3 }),
+    });
+    const steps = fc.array(
+      fc.record({
+        pause: fc.nat(30),
+        begin: fc.boolean(),
+        which: fc.nat(5),
+        // Few failures, or it would be open most of the time.
+        result: fc.constantFrom('succeeded', 'succeeded', 'succeeded', 'succeeded', 'failed', 'ignored'),
+      }),
+      { maxLength: 150, size: 'max' },
+    );
+    fc.assert(
+      fc.property(settings, steps, (drawn, all) => {
+        const options = { ...drawn, ...window, openMs: 50, maxOpenMs: 1e9, probeTimeoutMs: 60 };
+        const { clock, breaker } = make(options);
+        const twin = new NaiveBreaker(options);
+        const open: (readonly [number, NonNullable<ReturnType<NaiveBreaker['enter']>>])[] = [];
+        for (const { pause, begin, which, result } of all) {
+          clock.advance(pause);
+          if (begin) {
+            const [pass, call] = [breaker.enter(), twin.enter(clock.now())];
+            expect(pass !== 0).toBe(call !== null);
+            if (call !== null) open.push([pass, call]);
+          } else if (open.length > 0) {
+            const [[pass, call]] = open.splice(which % open.length, 1) as [(typeof open)[number]];
+            breaker.leave(pass, result);
+            twin.leave(call, result, clock.now());
+          }
+          expect(breaker.status().state).toBe(twin.state);
+        }
+      }),
+    );
+  });
+
+  it('gives callers what the task threw when the listener throws, too', async () => {
+    const onStateChange = (): never => {
+      throw new Error('listener');
+    };
+    const { breaker } = make({ onStateChange });
+    expect(await uncaughtDuring(() => failTwice(breaker))).toMatchObject([{ message: 'listener' }]);
+  });
+
+  it('refuses while it is open, and says for how long; then one success closes it', async () => {
+    const { clock, breaker } = make();
+    await failTwice(breaker);
+    clock.advance(400);
+    await expect(breaker.run(() => 1)).rejects.toMatchObject({
+      code: 'circuit-open',
+      outcome: 'failed',
+      retryAfterMs: 600,
+    });
+    clock.advance(600);
+    expect(await breaker.run(() => 1)).toBe(1);
+    expect(breaker.status()).toEqual({
+      state: 'closed',
+      forced: false,
+      calls: 0,
+      failures: 0,
+      refused: 1,
+      retryAfterMs: 0,
+    });
+  });
+
+  it('stays open for twice as long after each probe that fails, and up to a fifth less, by lot', async () => {
+    const { clock, breaker } = make({ maxOpenMs: 3000, random: () => 0.5 });
+    await failTwice(breaker);
+    for (const ms of [900, 1800, 2700, 2700]) {
+      expect(breaker.status().retryAfterMs).toBeCloseTo(ms);
+      clock.advance(ms + 0.001);
+      await expect(breaker.run(fail)).rejects.toThrow('no');
+    }
+  });
+
+  it('counts slow calls as failed, when it is told which are slow', async () => {
+    const { clock, breaker } = make({ slowCallMs: 100 });
+    for (let i = 0; i < 2; i++) await breaker.run(() => clock.advance(101));
+    expect(breaker.status().state).toBe('open');
+  });
+
+  it('counts tasks that throw before they return a promise', async () => {
+    const { breaker } = make();
+    const task = (): never => {
+      throw new Error('no');
+    };
+    for (let i = 0; i < 2; i++) await expect(breaker.run(task)).rejects.toThrow('no');
+    expect(breaker.status().state).toBe('open');
+  });
+
+  it('ignores a probe whose error judge cannot judge', async () => {
+    const judge = (error: unknown): 'failed' => {
+      if ((error as Error).message === 'no') return 'failed';
+      throw new Error('what is this?');
+    };
+    const { clock, breaker } = make({ judge });
+    await failTwice(breaker);
+    clock.advance(1000);
+    await expect(breaker.run(() => Promise.reject(new Error('odd')))).rejects.toThrow('what is this?');
+    expect(await breaker.run(() => 1)).toBe(1);
+  });
+
+  it('can be kept open and closed by hand, and tells of changes', async () => {
+    const states: string[] = [];
+    const { clock, breaker } = make({ onStateChange: (state) => states.push(state) });
+    breaker.force('open');
+    clock.advance(1e9);
+    await expect(breaker.run(() => 1)).rejects.toThrow('the circuit breaker is open');
+    breaker.force('closed');
+    for (let i = 0; i < 5; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
+    expect(breaker.status()).toMatchObject({ state: 'closed', forced: true, failures: 5 });
+    breaker.force(null);
+    await failTwice(breaker);
+    expect(states).toEqual(['open', 'closed', 'closed', 'open']);
+    expect(() => breaker.force('half-open' as 'open')).toThrow('state is "half-open"; it must be \'open\'');
+  });
+
+  it('opens at 7 of 100 with a rate of 0.07', () => {
+    const { breaker } = make({ windowCalls: 100, minCalls: 100, failureRate: 0.07 });
+    for (let i = 0; i < 100; i++) breaker.leave(breaker.enter(), i < 7 ? 'failed' : 'succeeded');
+    expect(breaker.status().state).toBe('open');
+  });
+
+  it.each([
+    [{ failureRate: 0 }, 'failureRate is 0'],
+    [{ windowMs: 1, windowCalls: 1 }, 'windowCalls is 1; it must be left out'],
+    [{ windowCalls: 5, minCalls: 6 }, 'minCalls is 6'],
+    [{ openMs: 100, maxOpenMs: 50 }, 'maxOpenMs is 50'],
+    [{ judge: true }, 'judge is true'],
+  ])('refuses %o', (options, message) => {
+    expect(() => make(options as CircuitBreakerOptions)).toThrow(message);
+  });
+});
+
+describe('traps of breakers', () => {
+  it('a probe that hangs does not keep it half-open', async () => {
+    const { clock, breaker } = make({ probeTimeoutMs: 500 });
+    await failTwice(breaker);
+    clock.advance(1000);
+    void breaker.run(() => new Promise(() => {}));
+    clock.advance(499);
+    await expect(breaker.run(() => 1)).rejects.toMatchObject({ code: 'circuit-open', retryAfterMs: 1 });
+    clock.advance(1);
+    await expect(breaker.run(() => 1)).rejects.toMatchObject({ retryAfterMs: 2000 });
+    clock.advance(2000);
+    expect(await breaker.run(() => 1)).toBe(1);
+    expect(breaker.status().state).toBe('closed');
+  });
+
+  it('after a probe whose error is ignored, or that was refused further in, the next call is one', async () => {
+    const { clock, breaker } = make();
+    await failTwice(breaker);
+    clock.advance(1000);
+    await expect(breaker.run(() => Promise.reject(new OverloadedError('a limit', 1)))).rejects.toThrow('a limit');
+    expect(breaker.status().state).toBe('half-open');
+    expect(await breaker.run(() => 1)).toBe(1);
+    expect(breaker.status().state).toBe('closed');
+  });
+
+  it('results of calls from before it opened decide nothing', async () => {
+    for (const result of ['succeeded', 'failed'] as const) {
+      const { clock, breaker } = make();
+      const old = breaker.enter();
+      await failTwice(breaker);
+      clock.advance(1000);
+      const probe = breaker.enter();
+      breaker.leave(old, result);
+      expect(breaker.status().state).toBe('half-open');
+      breaker.leave(probe, 'succeeded');
+      breaker.leave(old, result);
+      expect(breaker.status()).toMatchObject({ state: 'closed', calls: 0 });
+    }
+  });
+
+  it('a probe that the caller gives up is no success, and one whose time was up has failed', async () => {
+    const giveUp = async (reason: Error): Promise<string> => {
+      const { clock, breaker } = make();
+      await failTwice(breaker);
+      clock.advance(1000);
+      const controller = new AbortController();
+      const { signal } = controller;
+      const task = (): Promise<never> => {
+        controller.abort(reason);
+        return Promise.reject(reason);
+      };
+      await expect(breaker.run(task, { signal })).rejects.toBe(reason);
+      return breaker.status().state;
+    };
+    expect(await giveUp(new Error('enough'))).toBe('half-open');
+    expect(await giveUp(new TimeoutError('the call', 10))).toBe('open');
+  });
+
+  it('refusals of a bulkhead inside are no failures', async () => {
+    const { breaker } = make();
+    const bulkhead = new Bulkhead({ maxConcurrent: 1 });
+    const call = (): Promise<unknown> => breaker.run(() => bulkhead.run(() => new Promise(() => {})));
+    void call();
+    for (let i = 0; i < 4; i++) await expect(call()).rejects.toThrow('the bulkhead');
+    expect(breaker.status()).toMatchObject({ state: 'closed', failures: 0 });
+  });
+
+  it.each([0, -400_000, -100_000])(
+    '14: failures five minutes old do not open it, by a clock from %d',
+    async (startMs) => {
+      const clock = new VirtualClock(startMs);
+      const { breaker } = make({ minCalls: 3, clock });
+      for (let i = 0; i < 2; i++) await expect(breaker.run(fail)).rejects.toThrow('no');
+      clock.advance(300_000);
+      await expect(breaker.run(fail)).rejects.toThrow('no');
+      expect(breaker.status()).toMatchObject({ state: 'closed', calls: 1 });
+    },
+  );
+});

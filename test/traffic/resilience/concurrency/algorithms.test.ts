@@ -1,0 +1,97 @@
+import { describe, expect, it } from 'vitest';
+import { aimd, gradient2, vegas, type ConcurrencyAlgorithm } from 'quorate/resilience';
+import { nextLimit } from '../../../../src/traffic/resilience/concurrency/algorithm.js';
+
+const busy = { inFlight: 1000, dropped: false };
+
+/** A server that works on `capacity` calls at a time, each for 10 ms, and lets others wait. */
+function timeOf(calls: number, capacity: number): number {
+  return 10 * Math.max(1, calls / capacity);
+}
+
+function settle(algorithm: ConcurrencyAlgorithm, capacity: number, windows: number): number[] {
+  return Array.from({ length: windows }, () => {
+    const inFlight = Math.floor(algorithm.limit);
+    algorithm.update({ rttMs: timeOf(inFlight, capacity), inFlight, dropped: false });
+    return algorithm.limit;
+  });
+}
+
+describe('vegas', () => {
+  it.each([
+    [20, [26, 21, 20, 19]],
+    [100, [112, 100, 98, 98]],
+  ])('from %d goes to %o when calls take 10, 11, 12 and 15 ms, and 10 at best', (initial, limits) => {
+    const after = [10, 11, 12, 15].map((rttMs) => {
+      const algorithm = vegas({ initial, min: 1 });
+      algorithm.update({ rttMs: 10, inFlight: 0, dropped: false });
+      algorithm.update({ rttMs, ...busy });
+      return algorithm.limit;
+    });
+    expect(after).toEqual(limits);
+  });
+
+  it('finds what a server bears, also after that changed', () => {
+    const algorithm = vegas({ random: () => 0 });
+    const usual = (limits: readonly number[]): number => limits.slice(-100).sort((a, b) => a - b)[50]!;
+    expect(usual(settle(algorithm, 100, 400))).toBeGreaterThan(95);
+    expect(algorithm.limit).toBeLessThan(120);
+    expect(usual(settle(algorithm, 30, 3000))).toBeLessThan(40);
+  });
+
+  it('its shortest time does not drift up with its own queue', () => {
+    const limits = settle(vegas({ random: () => 0.5 }), 100, 50_000);
+    expect(Math.max(...limits)).toBeLessThan(125);
+  });
+});
+
+describe('gradient2', () => {
+  it.each([
+    [10, 100.8],
+    [20, 95.8],
+    [30, 90.8],
+  ])('from 100 with a long average of 10 ms and calls of %d ms goes to %d', (shortMs, limit) => {
+    expect(nextLimit(100, 10, shortMs)).toBeCloseTo(limit);
+  });
+
+  it('lowers the limit while calls become slower, and raises it again', () => {
+    const algorithm = gradient2({ initial: 100 });
+    for (let i = 0; i < 100; i++) algorithm.update({ rttMs: 10, inFlight: 0, dropped: false });
+    for (let i = 0; i < 10; i++) algorithm.update({ rttMs: 50, ...busy });
+    expect(algorithm.limit).toBeLessThan(60);
+    for (let i = 0; i < 100; i++) algorithm.update({ rttMs: 10, ...busy });
+    expect(algorithm.limit).toBeGreaterThan(100);
+  });
+
+  it('it learns from drops', () => {
+    const algorithm = gradient2({ initial: 100 });
+    algorithm.update({ rttMs: 10, inFlight: 100, dropped: true });
+    expect(algorithm.limit).toBe(90);
+  });
+});
+
+describe('aimd', () => {
+  it('adds one after a good window, takes a tenth after a bad one, and stays in its range', () => {
+    const algorithm = aimd({ initial: 21, max: 23 });
+    const after = (sample: { rttMs?: number; dropped?: boolean }): number => {
+      algorithm.update({ rttMs: 10, ...busy, ...sample });
+      return algorithm.limit;
+    };
+    expect([after({}), after({}), after({})]).toEqual([22, 23, 23]);
+    expect([after({ dropped: true }), after({ rttMs: 5001 }), after({})]).toEqual([20, 20, 21]);
+  });
+});
+
+it.each([aimd, vegas, gradient2])('%o does not grow while fewer than half of its calls are made', (algorithm) => {
+  const one = algorithm({ initial: 100 });
+  for (let i = 0; i < 100; i++) one.update({ rttMs: 10, inFlight: 49, dropped: false });
+  expect(one.limit).toBe(100);
+  one.update({ rttMs: 10, inFlight: 50, dropped: false });
+  expect(one.limit).toBeGreaterThan(100);
+});
+
+it('vegas lowers its limit after drops, down to min', () => {
+  const algorithm = vegas({ initial: 12, min: 10 });
+  const limits = [1, 2, 3].map(() => (algorithm.update({ rttMs: 10, inFlight: 12, dropped: true }), algorithm.limit));
+  expect(limits).toEqual([11, 10, 10]);
+});

@@ -1,0 +1,121 @@
+import { describe, expect, it } from 'vitest';
+import {
+  AdaptiveThrottle,
+  Bulkhead,
+  CircuitBreaker,
+  Fallback,
+  RateLimiter,
+  RequestScheduler,
+  Retry,
+  TimeLimit,
+  wrap,
+  type Policy,
+} from 'quorate/resilience';
+import { VirtualClock } from 'quorate/testing';
+import { catchWarnings } from '../../warnings.js';
+
+const clock = new VirtualClock();
+const fallback = new Fallback({ use: () => 'stored' });
+const total = new TimeLimit({ timeoutMs: 1000, scope: 'total', clock });
+const retry = new Retry({ idempotent: true, backoffMs: 0, clock });
+const throttle = new AdaptiveThrottle({ clock, random: () => 0.99 }); // passes all
+const breaker = new CircuitBreaker({ clock });
+const limiter = new RateLimiter({ limit: 100, windowMs: 1000, clock });
+const attempt = new TimeLimit({ timeoutMs: 100, clock });
+const bulkhead = new Bulkhead({ maxConcurrent: 10 });
+const all = [fallback, total, retry, throttle, breaker, limiter, attempt, bulkhead];
+
+describe('wrap', () => {
+  it('runs a task within all policies, with what the caller said', async () => {
+    const seen: unknown[] = [];
+    const own: Policy = {
+      run: async (task, options) => {
+        seen.push([options?.key, options?.priority]);
+        return await task(options?.signal);
+      },
+    };
+    expect(await wrap(...all, own).run(() => 'done', { key: 'a', priority: 3 })).toBe('done');
+    expect(seen).toEqual([['a', 3]]);
+    let calls = 0;
+    const fail = (): Promise<string> => Promise.reject(new Error(`${++calls}`));
+    expect(await wrap(...all).run(fail)).toBe('stored');
+    expect(calls).toBe(3);
+  });
+
+  it('stops the task when an outer policy gives up', async () => {
+    const seen: string[] = [];
+    const call = wrap(total, bulkhead).run((signal) => {
+      signal!.addEventListener('abort', () => seen.push('aborted'));
+      return new Promise(() => {});
+    });
+    const ended = call.catch((error: Error) => seen.push(error.message));
+    await clock.run(1000);
+    await ended;
+    expect(seen).toEqual(['aborted', 'the call had no answer within 1000 ms']);
+  });
+
+  it('says what each part does', () => {
+    const parts = wrap(retry, wrap(breaker, bulkhead)).status();
+    expect(parts.map(({ kind }) => kind)).toEqual(['retry', 'breaker', 'concurrency-limit']);
+    expect(parts[1]!.status).toMatchObject({ state: 'closed' });
+  });
+
+  it('takes any two in the order of the guide, and refuses them the other way round', () => {
+    for (const [i, outer] of all.entries())
+      for (const inner of all.slice(i + 1)) {
+        expect(() => wrap(outer, inner)).not.toThrow();
+        if (outer === throttle && inner === breaker) expect(() => wrap(inner, outer)).not.toThrow();
+        else expect(() => wrap(inner, outer)).toThrow('cannot be inside');
+      }
+  });
+
+  it.each([
+    ['trap 15: a fallback inside a breaker', [breaker, fallback], 'wrap(fallback, breaker)', 'hide failures'],
+    ['trap 15: a fallback inside a retry', [retry, fallback], 'wrap(fallback, retry)', 'hide failures'],
+    ['a retry outside of a total time limit', [retry, total], 'wrap(total time limit, retry)', 'for each attempt'],
+    [
+      'a breaker outside of a retry',
+      [total, breaker, retry],
+      'wrap(total time limit, retry, breaker)',
+      'like one call',
+    ],
+    [
+      'a time limit for each attempt outside of a retry',
+      [attempt, retry],
+      'wrap(retry, attempt time limit)',
+      "use scope: 'total'",
+    ],
+    ['a retry in a retry', [retry, wrap(retry)], 'wrap(retry)', 'multiplies the attempts'],
+  ])('refuses %s, and names the right order', (_, policies, order, reason) => {
+    expect(() => wrap(...policies)).toThrow(expect.objectContaining({ code: 'policy-order' }));
+    expect(() => wrap(...policies)).toThrow(`the right order is ${order}`);
+    expect(() => wrap(...policies)).toThrow(reason);
+  });
+
+  it('refuses what is not a policy', () => {
+    expect(() => wrap(retry, 5 as never)).toThrow('policy 2 is 5; it must be a policy');
+  });
+
+  it.each(all.map((policy: Policy) => [policy.kind, policy] as const))(
+    'begins no task for a caller that has given up: %s',
+    async (_, policy) => {
+      await expect(policy.run(() => 1, { signal: AbortSignal.abort('gone') })).rejects.toBe('gone');
+    },
+  );
+});
+
+describe('the options of a call', () => {
+  it('are checked once, and timeoutMs reaches a scheduler through other policies', async () => {
+    const [warnings, clock] = [catchWarnings(), new VirtualClock()];
+    const scheduler = new RequestScheduler({ maxConcurrent: 1, clock });
+    await scheduler.acquire();
+    const options = { key: 'a', priority: 1, timeoutMs: 7 };
+    const ended = wrap(new CircuitBreaker(), scheduler)
+      .run(() => 1, options)
+      .catch(String);
+    await clock.run(7);
+    expect([await ended, warnings]).toEqual([expect.stringContaining('within 7 ms'), []]);
+    await wrap(new CircuitBreaker()).run(() => 1, options);
+    expect(warnings).toMatchObject([{ message: expect.stringContaining('timeoutMs is not an option of run') }]);
+  });
+});

@@ -1,0 +1,310 @@
+import protobuf from 'protobufjs';
+import { describe, expect, it } from 'vitest';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import type { Codec } from '../../../src/entries/core.js';
+import { openRequests, RequestError } from '../../../src/entries/host.js';
+import {
+  defineService,
+  implement,
+  jsonCodec,
+  method,
+  protobufCodec,
+  rpcServer,
+  type,
+  type CallCodec,
+  type RpcClientOptions,
+  type RpcServerOptions,
+} from '../../../src/entries/rpc.js';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { Negotiation } from '../../../src/traffic/rpc/negotiation.js';
+import { Scene } from './scene.js';
+
+interface Item {
+  readonly name: string;
+  readonly count?: number;
+  readonly color?: string;
+  readonly data?: Uint8Array;
+  readonly parts?: readonly Item[];
+  readonly box?: Item;
+}
+
+const stock = defineService('stock', {
+  reserve: method({ input: type<Item>(), output: type<{ left: number }>() }),
+  echo: method({ input: type<Item>(), output: type<Item>() }),
+  pass: method({ input: type<Item>(), output: type<Item>(), stream: 'both' }),
+  plain: method({ input: type<string>(), output: type<string>() }),
+  stop: method(),
+});
+
+const handlers = {
+  reserve: ({ count }: Item) => ({ left: 5 - (count ?? 0) }),
+  echo: (item: Item) => item,
+  pass: (items: AsyncIterable<Item>) => items,
+  plain: (text: string) => text,
+  stop: () => {},
+};
+
+const { root } = protobuf.parse(`
+  syntax = "proto3";
+  package shop;
+  enum Color { RED = 0; BLUE = 1; }
+  message Item {
+    string name = 1; int64 count = 2; Color color = 3; bytes data = 4; repeated Item parts = 5; Item box = 6;
+  }
+  message Left { int32 left = 1; }
+  message Nothing {}
+  service Stock {
+    rpc Reserve(Item) returns (Left);
+    rpc Echo(Item) returns (Item);
+    rpc Pass(stream Item) returns (stream Item);
+    rpc Stop(Nothing) returns (Nothing);
+  }
+`);
+
+/** MessagePack under another name, which counts what it writes. */
+function counting(name: string): CallCodec & { written: number } {
+  const inner = messagePackCodec();
+  const codec: Codec = {
+    encode(value) {
+      counted.written++;
+      return inner.encode(value);
+    },
+    decode: (bytes) => inner.decode(bytes),
+  };
+  const counted = { type: name, written: 0, of: () => ({ input: codec, output: codec }) };
+  return counted;
+}
+
+async function scene(server: Partial<RpcServerOptions> = {}, client: Partial<RpcClientOptions> = {}) {
+  const time = new Scene();
+  await time.server('server', implement(stock, handlers), server);
+  return { time, client: (await time.client(['server'], client)).service(stock) };
+}
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+describe('the codec of a call', () => {
+  it.each([
+    ['JSON', jsonCodec()],
+    ['Protobuf', protobufCodec(root)],
+  ])('can be %s, also for each item of streams', async (_, codec) => {
+    const { time, client } = await scene({ codecs: [codec] }, { codecs: [codec] });
+    expect(await time.settled(client.reserve({ name: 'a', count: 2 }))).toEqual({ left: 3 });
+    const items = await time.settled(all(client.pass([{ name: 'a' }, { name: 'b' }])));
+    expect(items).toMatchObject([{ name: 'a' }, { name: 'b' }]);
+    await time.settled(client.stop());
+  });
+
+  it('is the first of the client that the server knows, too', async () => {
+    const [best, second, third] = [counting('x/best'), counting('x/second'), counting('x/third')];
+    const { time, client } = await scene({ codecs: [third, second] }, { codecs: [best, second, third] });
+    for (let i = 0; i < 10; i++) await time.settled(client.plain('a'));
+    expect([best.written, second.written, third.written]).toEqual([1, 20, 0]); // it tried the best one once
+  });
+
+  it('is another one for methods that the first does not have', async () => {
+    const codecs = [protobufCodec(root), counting('x/other')] as const;
+    const { time, client } = await scene({ codecs }, { codecs });
+    expect(await time.settled(client.plain('a'))).toBe('a');
+    expect(codecs[1].written).toBe(2);
+  });
+
+  it('is MessagePack for servers of earlier versions', async () => {
+    const time = new Scene();
+    const calls: string[] = [];
+    const earlier = (body: unknown): unknown => {
+      const [head, input] = body as [string, unknown];
+      const path = head.split('\n')[0]!;
+      calls.push(path);
+      if (path === 'stock/plain') return input;
+      throw new RequestError('unknown-method', `the server has no method ${path}`);
+    };
+    openRequests(time.transport('server').channel('rpc'), { clock: time.clock, handler: earlier });
+    const client = (await time.client(['server'], { codecs: [jsonCodec()] })).service(stock);
+    expect(await time.settled(client.plain('a'))).toBe('a');
+    expect(await time.settled(client.plain('b'))).toBe('b');
+    expect(calls).toEqual(['stock/plain application/json', 'stock/plain', 'stock/plain']);
+  });
+
+  it('is tried again after a minute, since the server may have been upgraded', async () => {
+    const codec = counting('x/new');
+    const { time, client } = await scene({}, { codecs: [codec] });
+    await time.settled(client.plain('a'));
+    await time.server('server', implement(stock, handlers), { codecs: [codec] });
+    await time.settled(client.plain('a'));
+    expect(codec.written).toBe(1);
+    await time.clock.run(60_000);
+    await time.settled(client.plain('a'));
+    expect(codec.written).toBe(3);
+  });
+
+  it('is remembered for a limited number of servers', () => {
+    const negotiation = new Negotiation([counting('x/a')], new VirtualClock());
+    const call = { service: 'stock', method: 'plain', metadata: {} };
+    const codec = negotiation.choose('0', call)!;
+    const refusal = new RequestError('unsupported-type', '');
+    for (let i = 0; i < 10_000; i++) negotiation.isRefusal(refusal, String(i), call, codec);
+    expect(negotiation.choose('0', call)).toBeUndefined();
+    negotiation.isRefusal(refusal, '10000', call, codec);
+    expect(negotiation.choose('0', call)).toBe(codec);
+    expect(negotiation.choose('1', call)).toBeUndefined();
+  });
+
+  it('refuses input that it cannot hold, before it is sent', async () => {
+    const { time, client } = await scene({}, { codecs: [jsonCodec()] });
+    const call = client.echo({ name: 'a', data: new Uint8Array(1) });
+    expect(await time.rejection(call)).toMatchObject({ code: 'not-encodable', outcome: 'failed' });
+  });
+
+  it('does not say that a call had no effect whose output it cannot hold', async () => {
+    const time = new Scene();
+    await time.server('server', implement(stock, { ...handlers, plain: () => 1n as never }));
+    const client = (await time.client(['server'], { codecs: [jsonCodec()] })).service(stock);
+    expect(await time.rejection(client.plain('a'))).toMatchObject({ code: 'internal', outcome: 'unknown' });
+  });
+
+  it.each([
+    ['is not bytes', 'x'],
+    ['is not what the codec writes', new Uint8Array([1, 2, 3])],
+  ])('refuses input from outside that %s', async (_, input) => {
+    const { time } = await scene();
+    const requests = openRequests(time.transport('stranger').channel('rpc'), { clock: time.clock });
+    await time.clock.run(0);
+    const call = requests.request('server', ['stock/plain application/json', input, 1000]);
+    expect(await time.rejection(call)).toMatchObject({ code: 'malformed', outcome: 'failed' });
+  });
+
+  it.each([
+    ['codecs is a codec', { codecs: jsonCodec() as never }, /codecs is an object; it must be a list/],
+    ['one is none', { codecs: [{}] as never }, /a codec in codecs is an object; it must be one such as jsonCodec/],
+    ['its type is none', { codecs: [{ ...jsonCodec(), type: 'JSON' }] }, /"JSON"; it must be a content type/],
+  ])('is refused when %s', (_, options, message) => {
+    expect(() => rpcServer({ services: [], ...options })).toThrow(message);
+  });
+});
+
+describe('protobufCodec', () => {
+  const codecs = protobufCodec(root).of('stock', 'echo')!.output;
+  const through = (value: unknown): unknown => codecs.decode(codecs.encode(value));
+
+  it('gives values as other codecs do', () => {
+    const item = { name: 'a', count: 2 ** 40, color: 'BLUE', data: new Uint8Array([1, 2]) };
+    expect(through({ ...item, parts: [item] })).toEqual({ ...item, parts: [{ ...item, parts: [] }] });
+    expect(Object.getPrototypeOf((through(item) as Item).data)).toBe(Uint8Array.prototype);
+  });
+
+  it('gives defaults for what is not sent, and leaves messages out that are not there', () => {
+    expect(through({})).toEqual({ name: '', count: 0, color: 'RED', data: new Uint8Array(0), parts: [] });
+  });
+
+  it.each(['shop.Stock', 'shop.stock', 'Stock', 'stock'])('finds the service by the name %s', (name) => {
+    expect(protobufCodec(root).of(name, 'reserve')).toBeDefined();
+  });
+
+  it.each([
+    ['service', 'sale', 'echo'],
+    ['service, but a message of that name', 'item', 'echo'],
+    ['method', 'stock', 'sell'],
+  ])('has no codec when there is no such %s', (_, service, name) => {
+    expect(protobufCodec(root).of(service, name)).toBeUndefined();
+  });
+
+  it('refuses what is no message', () => {
+    expect(() => codecs.encode('a')).toThrow('Protobuf holds plain objects only');
+    expect(() => codecs.encode({ parts: 5 })).toThrow('does not fit its message: .shop.Item.parts: array expected');
+  });
+
+  it('refuses integers that are not safe', () => {
+    expect(() => through({ count: '9007199254740993' })).toThrow('beyond the safe range');
+  });
+
+  it('refuses bytes that are no message, and messages that are nested too deep', () => {
+    expect(() => codecs.decode(new Uint8Array([10, 200]))).toThrow('not the message that it must be');
+    let nested = new Uint8Array(0);
+    for (let i = 0; i < 10_000; i++) nested = protobuf.Writer.create().uint32(50).bytes(nested).finish().slice();
+    expect(() => codecs.decode(nested)).toThrow('not the message that it must be');
+  });
+
+  it('says what it takes', () => {
+    expect(() => protobufCodec('item.proto' as never)).toThrow(
+      'root is "item.proto"; it must be the root of protobufjs',
+    );
+  });
+});
+
+describe('over HTTP', () => {
+  const protobufCalls = protobufCodec(root);
+  const withProtobuf = httpHandler(rpcServer({ services: [implement(stock, handlers)], codecs: [protobufCalls] }));
+  const without = httpHandler(rpcServer({ services: [implement(stock, handlers)] }));
+  const types = { json: 'application/json', protobuf: 'application/protobuf', msgpack: 'application/msgpack' };
+
+  async function ask(path: string, headers: Record<string, string>, body: Uint8Array | string): Promise<Response> {
+    return withProtobuf(new Request(`http://api/stock/${path}`, { method: 'POST', headers, body: body as string }));
+  }
+
+  it.each([
+    ['that of the request', undefined, types.json],
+    ['that of the request when the client takes any', 'text/plain, */*', types.json],
+    ['what the client accepts', types.protobuf, types.protobuf],
+    ['the first known of what the client accepts', `text/html, ${types.msgpack};q=0.9`, types.msgpack],
+    ['that of the request when no other is known', 'text/html', types.json],
+  ])('the type of the answer is %s', async (_, accept, expected) => {
+    const headers = { 'content-type': types.json, ...(accept !== undefined && { accept }) };
+    const response = await ask('reserve', headers, '{"name":"a"}');
+    expect(response.headers.get('content-type')).toBe(expected);
+  });
+
+  it('errors are JSON when the request is Protobuf', async () => {
+    const response = await ask('reserve', { 'content-type': types.protobuf }, new Uint8Array([10, 200]));
+    expect(response.status).toBe(400);
+    expect(await response.json()).toMatchObject({ code: 'malformed', outcome: 'failed' });
+  });
+
+  it.each([
+    ['with Protobuf', withProtobuf, [types.protobuf, types.protobuf]],
+    ['without it, by JSON from the second request on', without, [types.protobuf, types.json, types.json]],
+  ])('a client with Protobuf calls a server %s', async (_, handler, expected) => {
+    const sent: (string | null)[] = [];
+    const fetch = (path: unknown, init?: RequestInit): Promise<Response> => {
+      const request = new Request(`http://api${path as string}`, init);
+      sent.push(request.headers.get('content-type'));
+      return handler(request);
+    };
+    const client = httpClient({ fetch, codecs: [protobufCalls] }).service(stock);
+    expect(await client.reserve({ name: 'a', count: 5 })).toEqual({ left: 0 });
+    expect(await client.reserve({ name: 'a', count: 1 })).toEqual({ left: 4 });
+    expect(sent).toEqual(expected);
+    await client.stop();
+    expect(await client.plain('a')).toBe('a');
+  });
+});
+
+describe('jsonCodec', () => {
+  const { input: json } = jsonCodec().of('stock', 'echo')!;
+
+  it.each([
+    ['a Uint8Array', new Uint8Array(1)],
+    ['a Buffer', Buffer.from([1])],
+    ['a Buffer in a list in an object', { parts: [Buffer.from([1])] }],
+    ['a Buffer in what toJSON returns', { toJSON: () => ({ data: Buffer.from([1]) }) }],
+    ['bytes that toJSON returns', { toJSON: () => Buffer.from([1]) }],
+    ['an ArrayBuffer', new ArrayBuffer(1)],
+    ['a Float32Array', new Float32Array(1)],
+  ])('refuses %s, and says how to send bytes', (_, value) => {
+    expect(() => json.encode(value)).toThrow(/JSON has no bytes.*application\/msgpack/);
+  });
+
+  it.each([new Map([['a', 1]]), new Set(['a'])])('refuses %o, which would arrive empty', (value) => {
+    expect(() => json.encode({ value })).toThrow('JSON has no Map or Set');
+  });
+
+  it('sends what toJSON makes of other values', () => {
+    const value = { at: new Date(0), price: { toJSON: () => ({ cents: 5 }) } };
+    expect(json.decode(json.encode(value))).toEqual({ at: '1970-01-01T00:00:00.000Z', price: { cents: 5 } });
+  });
+});

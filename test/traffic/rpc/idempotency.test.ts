@@ -1,0 +1,110 @@
+import { describe, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { RequestError } from '../../../src/entries/host.js';
+import { defineService, idempotencyKeys, implement, method, type } from '../../../src/entries/rpc.js';
+import { Scene } from './scene.js';
+
+const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<number>() }) });
+
+async function scene(options = {}) {
+  const time = new Scene();
+  let payments = 0;
+  const pay = async (amount: number): Promise<number> => {
+    await pauseInBackground(time.clock, 100);
+    if (amount === 0) throw new RequestError('refused', `attempt ${++payments}`);
+    if (amount < 0) throw new RequestError('lost', `attempt ${++payments}`, { outcome: 'unknown' });
+    return ++payments;
+  };
+  const middleware = [idempotencyKeys({ clock: time.clock, ...options })];
+  await time.server('server', implement(bank, { pay }), { middleware });
+  const client = (await time.client(['server'])).service(bank);
+  const keyed = (amount: number, key: string, user = 'a'): Promise<number> =>
+    client.pay(amount, { metadata: { 'idempotency-key': key, authorization: user } });
+  return { time, client, keyed };
+}
+
+/** The middleware alone, around a handler that counts its calls. */
+function direct(options = {}): (key: string, input: unknown) => Promise<unknown> {
+  let calls = 0;
+  const handle = idempotencyKeys(options)((input) => (++calls && input === 'hangs' ? new Promise(() => {}) : calls));
+  return async (key, input) => handle(input, { metadata: { 'idempotency-key': key } } as never);
+}
+
+describe('a call with an idempotency key', () => {
+  it('has the same answer when it is repeated, while it is under way and afterwards', async () => {
+    const { time, keyed } = await scene();
+    expect(await time.settled(Promise.all([keyed(5, 'k'), keyed(5, 'k')]))).toEqual([1, 1]);
+    expect(await time.settled(keyed(5, 'k'))).toBe(1);
+    expect(await time.settled(keyed(5, 'other'))).toBe(2);
+  });
+
+  it('has the same error, too, unless it had no effect', async () => {
+    const { time, keyed } = await scene();
+    for (const message of ['attempt 1', 'attempt 1'])
+      expect(await time.rejection(keyed(-1, 'k'))).toMatchObject({ message });
+    for (const message of ['attempt 2', 'attempt 3'])
+      expect(await time.rejection(keyed(0, 'l'))).toMatchObject({ message });
+  });
+
+  it('is refused with another input', async () => {
+    const { time, keyed } = await scene();
+    await time.settled(keyed(5, 'k'));
+    expect(await time.rejection(keyed(6, 'k'))).toMatchObject({ code: 'key-reused', outcome: 'failed' });
+  });
+
+  it('has nothing to do with the same key of others', async () => {
+    const { time, keyed } = await scene();
+    expect(await time.settled(keyed(5, 'k', 'a'))).toBe(1);
+    expect(await time.settled(keyed(5, 'k', 'b'))).toBe(2);
+    expect(await time.settled(keyed(5, 'k', 'a b'))).toBe(3);
+    expect(await time.settled(keyed(5, 'b k', 'a'))).toBe(4);
+  });
+
+  it('has nothing to do with the same key and input of another method or service', async () => {
+    const middleware = idempotencyKeys();
+    const run = (service: string, method: string): unknown =>
+      middleware(() => `${service}/${method}`)(1, { service, method, metadata: { 'idempotency-key': 'k' } } as never);
+    const answers = [await run('stock', 'reserve'), await run('stock', 'cancel'), await run('seats', 'reserve')];
+    expect(answers).toEqual(['stock/reserve', 'stock/cancel', 'seats/reserve']);
+  });
+
+  it('is forgotten after its time', async () => {
+    const { time, keyed } = await scene({ ttlMs: 1000 });
+    await time.settled(keyed(5, 'k'));
+    await time.clock.run(1000);
+    expect(await time.settled(keyed(5, 'k'))).toBe(2);
+  });
+
+  it('makes room for later ones, but not while it is under way', async () => {
+    const { time, keyed } = await scene({ maxKeys: 2 });
+    const first = Promise.all([keyed(5, 'a'), keyed(5, 'b')]);
+    expect(await time.rejection(keyed(5, 'c'))).toMatchObject({ code: 'overloaded', outcome: 'failed' });
+    await time.settled(first);
+    expect(await time.settled(keyed(5, 'c'))).toBe(3);
+    expect(await time.settled(keyed(5, 'b'))).toBe(2);
+  });
+
+  it('makes room behind an older one that is under way', async () => {
+    const run = direct({ maxKeys: 2 });
+    void run('a', 'hangs');
+    await run('b', 1);
+    expect(await run('c', 1)).toBe(3);
+  });
+
+  it('has the same input when only the order of its fields differs', async () => {
+    const run = direct();
+    await run('k', { a: 1, list: [{ b: 2, c: 3 }] });
+    expect(await run('k', { list: [{ c: 3, b: 2 }], a: 1 })).toBe(1);
+  });
+
+  it('has another input when the order of a list differs', async () => {
+    const run = direct();
+    await run('k', [1, 2]);
+    await expect(run('k', [2, 1])).rejects.toMatchObject({ code: 'key-reused' });
+  });
+
+  it('has no key when that is empty', async () => {
+    const run = direct();
+    expect([await run('', 1), await run('', 1)]).toEqual([1, 2]);
+  });
+});

@@ -1,0 +1,105 @@
+import type { Mutant } from '../../mutants.js';
+
+/** Bugs by the test file that must find them: name, file in `src/traffic/rpc`, passage, and what replaces it. */
+const bugs: Readonly<Record<string, readonly (readonly [string, string, string, string])[]>> = {
+  repeating: [
+    [
+      'a call that is not idempotent is hedged',
+      'attempts.ts',
+      'hedgeMs !== undefined && call.idempotent &&',
+      'hedgeMs !== undefined &&',
+    ],
+    ['what may have happened is sent again', 'attempts.ts', " && (idempotent || outcome === 'failed')", ''],
+    ['a stream that has begun is sent again', 'attempts.ts', 'isAnswer(error) || isTaken ||', 'isAnswer(error) ||'],
+    [
+      'a call that a handler saw is repeated without limit',
+      'attempts.ts',
+      "error.outcome === 'failed' && meaningOf",
+      'meaningOf',
+    ],
+    [
+      'a refusal counts against the server',
+      'attempts.ts',
+      "meaningOf(error).fault !== 'server'",
+      "meaningOf(error).fault === 'caller'",
+    ],
+    ['a retry may go to the server that failed', 'attempts.ts', '        nodes.note(this.#lease.node);\n', ''],
+    ['rounds of all servers have no pause', 'attempts.ts', 'backoffMs: 10,', 'backoffMs: 0,'],
+  ],
+  'what-the-caller-got': [
+    [
+      'a reply that was dropped counts as sent',
+      'endpoint.ts',
+      'if (reason === null) return null;',
+      "if (reason !== 'cancelled') return null;",
+    ],
+    ['a call that was given up counts as answered', 'endpoint.ts', 'throw context.givenUp();', 'return null;'],
+    [
+      'the log does not wait for the reply',
+      'call-context.ts',
+      'if (this.#isOver) return false;',
+      'if (!this.#isOver) return false;',
+    ],
+    ['the code is lost at the second service', 'errors.ts', 'isPassedOn ? inner : error.code', 'error.code'],
+    ['a logged error is a warning, too', 'call-context.ts', '    this.isLogged ||= isLog;\n', ''],
+  ],
+  idempotency: [
+    [
+      'one key serves all methods',
+      'middleware/idempotency.ts',
+      '[context.service, context.method, owner',
+      '[context.service, owner',
+    ],
+    [
+      'one key serves all services',
+      'middleware/idempotency.ts',
+      '[context.service, context.method, owner',
+      '[context.method, owner',
+    ],
+    ['what may have happened runs again', 'middleware/idempotency.ts', " && error.outcome === 'failed'", ''],
+  ],
+  guards: [
+    [
+      'a signal that is read late never aborts',
+      'call-context.ts',
+      '    if (signal.aborted) controller.abort(signal.reason);\n',
+      '',
+    ],
+    [
+      'a second server takes over a transport',
+      'endpoint.ts',
+      'this.#server !== null && !this.#server.isClosed',
+      'this.#server?.isClosed === null',
+    ],
+    [
+      'a client that closes stops the server of its transport',
+      'endpoint.ts',
+      ' || this.#server !== null) return;',
+      ') return;',
+    ],
+    ['items of streams are not checked', 'contract.ts', 'isUnchecked(schema) ? item :', 'schema ? item :'],
+    [
+      'callers that are still there are forgotten',
+      'server.ts',
+      'if (!connected.has(id)) callers',
+      'if (connected.has(id)) callers',
+    ],
+    [
+      'authentication that answers later lets everybody in',
+      'middleware/authentication.ts',
+      '(later) => begin(later,',
+      "(later) => begin(later ?? 'anybody',",
+    ],
+  ],
+};
+
+/** Bugs that clients and servers of calls have had, or might. Each must be found by its suite. */
+export const rpcMutants: readonly Mutant[] = Object.entries(bugs).flatMap(([suite, list]) =>
+  list.map(([name, file, find, replace]) => ({
+    name,
+    suite: `test/traffic/rpc/${suite}.test.ts`,
+    file: `traffic/rpc/${file}`,
+    find,
+    replace,
+  })),
+);

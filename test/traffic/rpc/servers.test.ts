@@ -1,0 +1,289 @@
+import { describe, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { RoundRobin } from '../../../src/entries/balancer.js';
+import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/layers.js';
+import type { Clock } from '../../../src/entries/core.js';
+import { RequestError } from '../../../src/entries/host.js';
+import { defineService, implement, method, type, type CallContext } from '../../../src/entries/rpc.js';
+import { Scene } from './scene.js';
+
+const names = defineService('names', {
+  who: method({ output: type<string>() }),
+  look: method({ output: type<string>(), idempotent: true }),
+});
+
+/** Servers that answer with their id, after `ms` milliseconds. */
+async function serve(time: Scene, ids: readonly string[], ms = 0, called: string[] = []) {
+  const servers = ids.map((id) => {
+    const who = async (): Promise<string> => {
+      called.push(id);
+      if (ms > 0) await pauseInBackground(time.clock, ms);
+      return id;
+    };
+    return time.server(id, implement(names, { who, look: who }));
+  });
+  return Promise.all(servers);
+}
+
+const never = (): Promise<never> => new Promise(() => {});
+
+describe('a client', () => {
+  it('spreads calls over its servers, as its balancer says', async () => {
+    const time = new Scene();
+    await serve(time, ['a', 'b']);
+    const { who } = (await time.client(['a', 'b'], { balancer: new RoundRobin() })).service(names);
+    const answers = [await time.settled(who()), await time.settled(who()), await time.settled(who())];
+    expect(new Set(answers.slice(0, 2))).toEqual(new Set(['a', 'b']));
+    expect(answers[2]).toBe(answers[0]);
+  });
+
+  it('rejects a call with what its balancer throws when the answer has come', async () => {
+    const time = new Scene();
+    await serve(time, ['a']);
+    const mistake = new Error('a mistake of the balancer');
+    const done = (): never => {
+      throw mistake;
+    };
+    const balancer = Object.assign(new RoundRobin(), { pick: () => ({ node: 'a', done }) });
+    const { who } = (await time.client(['a'], { balancer })).service(names);
+    await expect(time.settled(who())).rejects.toBe(mistake);
+  });
+
+  it('follows a source of servers', async () => {
+    const time = new Scene();
+    await serve(time, ['a', 'b']);
+    let change!: () => void;
+    const changed = new Promise<void>((resolve) => (change = resolve));
+    async function* source(): AsyncGenerator<string[]> {
+      yield ['a'];
+      await changed;
+      yield ['b'];
+      await never();
+    }
+    const { who } = (await time.client(source())).service(names);
+    expect(await time.settled(who())).toBe('a');
+    change();
+    await time.clock.run(10);
+    expect(await time.settled(who())).toBe('b');
+  });
+
+  it('waits for a server that is not there yet', async () => {
+    const time = new Scene();
+    const { who } = (await time.client(['a'])).service(names);
+    const call = who();
+    await time.clock.run(1000);
+    await serve(time, ['a']);
+    expect(await time.settled(call)).toBe('a');
+  });
+
+  it('says that nothing has happened when no server could be reached in time', async () => {
+    const time = new Scene();
+    const { who } = (await time.client(['a'])).service(names);
+    expect(await time.rejection(who())).toMatchObject({ code: 'unreachable', outcome: 'failed' });
+  });
+
+  it('says the same when timers are late, as on a busy machine', async () => {
+    const time = new Scene();
+    const { clock } = time;
+    const late: Clock = {
+      now: () => clock.now(),
+      wall: () => clock.wall(),
+      after: (ms, callback) => clock.after(ms + 50, callback),
+    };
+    const { who } = (await time.client(['a'], { clock: late })).service(names);
+    await expect(time.settled(who(undefined, { timeoutMs: 100 }))).rejects.toMatchObject({ code: 'unreachable' });
+  });
+
+  it('says the same when its time ends between two steps', async () => {
+    const time = new Scene();
+    const { clock } = time;
+    let steps = 0;
+    const running: Clock = {
+      now: () => clock.now() + steps++,
+      wall: () => clock.wall(),
+      after: (ms, callback) => clock.after(ms, callback),
+    };
+    const { who } = (await time.client(['a', 'b', 'c'], { clock: running })).service(names);
+    for (let timeoutMs = 1; timeoutMs <= 12; timeoutMs++) {
+      const code = expect.stringMatching(/^(unreachable|timeout)$/) as unknown;
+      await expect(time.settled(who(undefined, { timeoutMs }))).rejects.toMatchObject({ code });
+    }
+  });
+
+  it('counts the wait for a place at a server as a part of its time', async () => {
+    const time = new Scene();
+    await serve(time, ['a'], 900);
+    const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: time.clock });
+    const { who } = (await time.client(['a'], { balancer })).service(names);
+    const start = time.clock.now();
+    const calls = [who(undefined, { timeoutMs: 1000 }), who(undefined, { timeoutMs: 1000 })];
+    calls[1]!.catch(() => {});
+    expect(await time.settled(calls[0]!)).toBe('a');
+    await expect(time.settled(calls[1]!)).rejects.toMatchObject({ code: 'timeout' });
+    expect(time.clock.now() - start).toBeLessThan(1010);
+  });
+
+  it('asks another server at once when one is away', async () => {
+    const time = new Scene();
+    await serve(time, ['b']);
+    const { who } = (await time.client(['a', 'b'], { balancer: new RoundRobin() })).service(names);
+    const before = time.clock.now();
+    for (let i = 0; i < 4; i++) expect(await time.settled(who())).toBe('b');
+    expect(time.clock.now() - before).toBeLessThanOrEqual(40); // no pause
+  });
+
+  it('repeats an idempotent call whose connection was lost, and no other', async () => {
+    const time = new Scene();
+    const called: string[] = [];
+    await serve(time, ['a', 'b'], 100, called);
+    const client = (await time.client(['a', 'b'])).service(names);
+    for (const [name, answered] of [
+      ['look', true],
+      ['who', false],
+    ] as const) {
+      called.length = 0;
+      const call = client[name]().catch((error: unknown) => error);
+      await time.clock.run(10);
+      const [first] = called;
+      time.network.disconnect('client', first!);
+      const other = first === 'a' ? 'b' : 'a';
+      const lost = { code: 'connection-lost', outcome: 'unknown' };
+      expect(await time.settled(call)).toEqual(answered ? other : expect.objectContaining(lost));
+      time.network.connect('client', first!);
+    }
+  });
+
+  it('keeps no place at a server for calls that cannot be sent', async () => {
+    const time = new Scene();
+    await serve(time, ['a']);
+    const balancer = new ConnectionLimits(new RoundRobin(), { maxPerNode: 1, clock: time.clock });
+    const { who } = (await time.client(['a'], { balancer })).service(names);
+    const wrong = who(undefined, { metadata: { 'line\nbreak': '' } });
+    expect(await time.rejection(wrong)).toMatchObject({ code: 'invalid-option' });
+    expect(await time.settled(who())).toBe('a');
+  });
+
+  it('hedges idempotent calls', async () => {
+    const time = new Scene();
+    const called: string[] = [];
+    await time.server('slow', implement(names, { who: never, look: never }));
+    await serve(time, ['quick'], 0, called);
+    const options = { hedgeMs: 20, balancer: new RoundRobin([], { random: () => 0 }) };
+    const { look } = (await time.client(['slow', 'quick'], options)).service(names);
+    expect(await time.settled(Promise.all([look(), look(), look()]))).toEqual(['quick', 'quick', 'quick']);
+  });
+
+  it('gives a hedged attempt only the time that is left of the call', async () => {
+    const time = new Scene();
+    for (const id of ['a', 'b']) await time.server(id, implement(names, { who: never, look: never }));
+    const { look } = (await time.client(['a', 'b'], { hedgeMs: 600 })).service(names);
+    const begunAt = time.clock.now();
+    expect(await time.rejection(look(undefined, { timeoutMs: 1000 }))).toMatchObject({ code: 'timeout' });
+    expect(time.clock.now() - begunAt).toBeLessThan(1100);
+  });
+
+  it('stops repeating when its budget is spent', async () => {
+    const time = new Scene();
+    let calls = 0;
+    const busy = (): never => {
+      calls++;
+      throw new RequestError('overloaded', 'try again');
+    };
+    await time.server('a', implement(names, { who: busy, look: busy }));
+    const budget = new RetryBudget({ ratio: 0, minPerSecond: 0, now: () => time.clock.now() });
+    const { who } = (await time.client(['a'], { budget })).service(names);
+    expect(await time.rejection(who())).toMatchObject({ code: 'overloaded' });
+    expect(calls).toBe(1);
+  });
+
+  it('three layers with three attempts each make three calls, not 27', async () => {
+    const time = new Scene();
+    let calls = 0;
+    const busy = (): never => {
+      calls++;
+      throw new RequestError('overloaded', 'try again');
+    };
+    await time.server('last', implement(names, { who: busy, look: busy }));
+    let next = 'last';
+    for (const id of ['middle', 'first']) {
+      const further = (
+        await time.client([next], { transport: time.transport(`client of ${next}`.replaceAll(' ', '-')) })
+      ).service(names);
+      const look = (_: void, context: CallContext): Promise<string> => further.look(undefined, { within: context });
+      await time.server(id, implement(names, { who: look, look }));
+      next = id;
+    }
+    const { look } = (await time.client(['first'])).service(names);
+    expect(await time.rejection(look())).toMatchObject({ code: 'dependency-failed', outcome: 'unknown' });
+    expect(calls).toBe(3);
+  });
+});
+
+describe('a server that stops', () => {
+  it('fails no call', async () => {
+    const time = new Scene();
+    const called: string[] = [];
+    const [a] = await serve(time, ['a', 'b'], 25, called);
+    const { who } = (await time.client(['a', 'b'], { balancer: new RoundRobin() })).service(names);
+    const calls: Promise<string>[] = [];
+    let closed: Promise<void> | undefined;
+    for (let i = 0; i < 100; i++) {
+      calls.push(who()); // not idempotent: one that may have happened would reject
+      if (i === 50) closed = a!.close();
+      await time.clock.run(1);
+    }
+    await time.settled(closed!);
+    const answers = await time.settled(Promise.all(calls));
+    expect(answers.filter((id) => id === 'a').length).toBeGreaterThan(20);
+    expect(answers.slice(-40)).toEqual(Array(40).fill('b'));
+    expect(called).toHaveLength(100);
+  });
+
+  it('ends the signals of calls that take too long', async () => {
+    const time = new Scene();
+    let signal!: AbortSignal;
+    const who = (_: void, context: CallContext): Promise<never> => {
+      signal = context.signal;
+      return never();
+    };
+    const server = await time.server('a', implement(names, { who, look: who }));
+    const client = (await time.client(['a'])).service(names);
+    client.who(undefined, { timeoutMs: 60_000 }).catch(() => {});
+    await time.clock.run(10);
+    const closed = server.close({ timeoutMs: 100 });
+    await time.clock.run(90);
+    expect(signal.aborted).toBe(false);
+    await time.settled(closed);
+    expect(signal.aborted).toBe(true);
+  });
+
+  it('gets calls again when it comes back and is the only one', async () => {
+    const time = new Scene();
+    const [first] = await serve(time, ['a']);
+    const transport = time.transport('client');
+    const { who } = (await time.client(['a'], { transport })).service(names);
+    expect(await time.settled(who())).toBe('a');
+    await time.settled(first!.close());
+    const call = who();
+    await time.clock.run(100);
+    expect(first!.status()).toEqual({ running: 0, state: 'closed' });
+    await time.server('a', implement(names, { who: () => 'new', look: () => 'new' }));
+    expect(await time.settled(call)).toBe('new');
+  });
+});
+
+describe('a client without servers', () => {
+  it.each([
+    ['plain', {}],
+    ['hedged', { hedgeMs: 10 }],
+  ])('names the service of a %s call', async (_, options) => {
+    const time = new Scene();
+    const { look } = (await time.client([], options)).service(names);
+    expect(await time.rejection(look())).toMatchObject({
+      name: 'NoNodeError',
+      code: 'no-node',
+      nodes: 0,
+      message: expect.stringMatching(/the service names has no servers.*registry\.endpoints/),
+    });
+  });
+});

@@ -1,0 +1,264 @@
+import { describe, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { messagePackCodec } from '../../../src/entries/codec.js';
+import { RequestError } from '../../../src/entries/host.js';
+import {
+  callMetrics,
+  defineService,
+  implement,
+  method,
+  type,
+  type CallContext,
+  type Handlers,
+} from '../../../src/entries/rpc.js';
+import { Scene } from './scene.js';
+
+const numbers = defineService('numbers', {
+  count: method({ input: type<number>(), output: type<number>(), stream: 'server' }),
+  sum: method({ input: type<number>(), output: type<number>(), stream: 'client' }),
+  double: method({ input: type<number>(), output: type<number>(), stream: 'both' }),
+  repeat: method({ input: type<string>(), output: type<string>(), stream: 'both' }),
+  blocks: method({ input: type<number>(), output: type<Uint8Array>(), stream: 'server' }),
+});
+
+type All = Handlers<typeof numbers.methods>;
+
+function* upTo(n: number): Generator<number> {
+  for (let i = 0; i < n; i++) yield i;
+}
+
+const handlers: All = {
+  count: upTo,
+  sum: async (items) => {
+    let sum = 0;
+    for await (const item of items) sum += item;
+    return sum;
+  },
+  double: async function* (items) {
+    for await (const item of items) yield 2 * item;
+  },
+  repeat: (items) => items,
+  blocks: function* (n) {
+    for (const i of upTo(n)) yield new Uint8Array(100_000).fill(i);
+  },
+};
+
+async function scene(own: Partial<All> = {}, options = {}) {
+  const time = new Scene();
+  const server = await time.server('server', implement(numbers, { ...handlers, ...own }), options);
+  return { time, server, client: (await time.client(['server'])).service(numbers) };
+}
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+const never = (): Promise<never> => new Promise(() => {});
+
+describe('a stream', () => {
+  it('of the server has all items in order', async () => {
+    const { time, client } = await scene();
+    expect(await time.settled(all(client.count(1000)))).toEqual([...upTo(1000)]);
+  });
+
+  it('without items ends', async () => {
+    const { time, client } = await scene();
+    expect(await time.settled(all(client.count(0)))).toEqual([]);
+    expect(await time.settled(client.sum([]))).toBe(0);
+  });
+
+  it('of the client has all items in order', async () => {
+    const { time, client } = await scene();
+    expect(await time.settled(client.sum(upTo(1000)))).toBe(499_500);
+  });
+
+  it('goes both ways at once', async () => {
+    const { time, client } = await scene();
+    let answered!: (item: number) => void;
+    async function* questions(): AsyncGenerator<number> {
+      for (let next = 1; next < 100;) {
+        const answer = new Promise<number>((resolve) => (answered = resolve));
+        yield next;
+        next = await answer; // each question is the last answer
+      }
+    }
+    const answers: number[] = [];
+    const talk = async (): Promise<void> => {
+      for await (const item of client.double(questions())) {
+        answers.push(item);
+        answered(item);
+      }
+    };
+    await time.settled(talk());
+    expect(answers).toEqual([2, 4, 8, 16, 32, 64, 128]);
+  });
+
+  it('goes on when the transport has no room for a moment, both ways', async () => {
+    const time = new Scene({ maxQueuedMessages: 2 });
+    await time.server('server', implement(numbers, handlers));
+    const client = (await time.client(['server'])).service(numbers);
+    // So large that each side lets the other one send while its own items fill the transport.
+    const items = Array.from({ length: 40 }, (_, i) => 'x'.repeat(60_000) + i);
+    expect(await time.settled(all(client.repeat(items)))).toEqual(items);
+  });
+
+  it('carries more than its window, and waits for a slow reader', async () => {
+    let made = 0;
+    const blocks = function* (n: number): Generator<Uint8Array> {
+      for (; made < n; made++) yield new Uint8Array(100_000);
+    };
+    const { time, client } = await scene({ blocks });
+    const reader = client.blocks(200)[Symbol.asyncIterator]();
+    await time.settled(reader.next());
+    await time.clock.run(1000);
+    expect(made).toBeLessThan(15); // 768 KiB are under way
+    for (let i = 1; i < 200; i++) expect((await time.settled(reader.next())).done).toBe(false);
+    expect((await time.settled(reader.next())).done).toBe(true);
+  });
+
+  it('outlives the time limit of other calls, and keeps to its own', async () => {
+    const { time } = await scene();
+    const slow = defineService('slow', { tick: method({ output: type<number>(), stream: 'server' }) });
+    const tick = async function* (): AsyncGenerator<number> {
+      for (const i of upTo(3)) {
+        await pauseInBackground(time.clock, 10_000);
+        yield i;
+      }
+    };
+    await time.server('slow', implement(slow, { tick }));
+    const client = (await time.client(['slow'], { transport: time.transport('b'), timeoutMs: 1000 })).service(slow);
+    expect(await time.settled(all(client.tick()))).toEqual([0, 1, 2]);
+    expect(await time.rejection(all(client.tick(undefined, { timeoutMs: 15_000 })))).toMatchObject({ code: 'timeout' });
+  });
+
+  it('gives the items before an error, and then the error', async () => {
+    const count = function* (): Generator<number> {
+      yield 1;
+      throw new RequestError('sold-out', 'no more');
+    };
+    const { time, client } = await scene({ count });
+    const reader = client.count(5);
+    expect(await time.settled(reader.next())).toEqual({ done: false, value: 1 });
+    expect(await time.rejection(reader.next())).toMatchObject({ code: 'sold-out' });
+  });
+
+  it('of the client that throws rejects the call with that error, and ends the handler', async () => {
+    let signal!: AbortSignal;
+    const sum = (_: AsyncIterable<number>, context: CallContext): Promise<never> => {
+      signal = context.signal;
+      return never();
+    };
+    const { time, client } = await scene({ sum });
+    const broken = function* (): Generator<number> {
+      yield 1;
+      throw new Error('broken');
+    };
+    expect(await time.rejection(client.sum(broken()))).toEqual(new Error('broken'));
+    await time.clock.run(10);
+    expect(signal.aborted).toBe(true);
+  });
+
+  it('ends on the server when its reader leaves', async () => {
+    let isOver = false;
+    const count = async function* (): AsyncGenerator<number> {
+      try {
+        for (const i of upTo(1e9)) yield i;
+      } finally {
+        isOver = true;
+      }
+    };
+    const { time, server, client } = await scene({ count });
+    const readOne = async (): Promise<void> => {
+      for await (const item of client.count(0)) if (item === 0) break;
+    };
+    await time.settled(readOne());
+    await time.clock.run(10);
+    expect(isOver).toBe(true);
+    expect(server.status().running).toBe(0);
+  });
+
+  it('breaks off with the connection, and is not repeated', async () => {
+    let calls = 0;
+    const count = async function* (): AsyncGenerator<number> {
+      calls++;
+      yield 1;
+      await never();
+    };
+    const { time, server, client } = await scene({ count });
+    const reader = client.count(0);
+    await time.settled(reader.next());
+    time.network.disconnect('client', 'server');
+    expect(await time.rejection(reader.next())).toMatchObject({ code: 'connection-lost', outcome: 'unknown' });
+    await time.clock.run(10);
+    expect([calls, server.status().running]).toEqual([1, 0]);
+  });
+
+  it('lasts as long for middleware as it does', async () => {
+    const metrics = callMetrics();
+    const { time, client } = await scene({}, { middleware: [metrics] });
+    const reader = client.blocks(100);
+    await time.settled(reader.next());
+    expect(metrics.status()['numbers/blocks']).toMatchObject({ running: 1, calls: 0 });
+    await time.settled(all(reader));
+    expect(metrics.status()['numbers/blocks']).toMatchObject({ running: 0, calls: 1 });
+  });
+});
+
+describe('a peer that breaks the rules of streams', () => {
+  /** Opens a stream by hand, and sends these messages for it. */
+  async function send(messages: readonly object[]): Promise<unknown> {
+    const sum: All['sum'] = async (items, context) => {
+      await pauseInBackground(time.clock, 100);
+      return handlers.sum(items, context);
+    };
+    const { time } = await scene({ sum });
+    const transport = time.transport('stranger');
+    const { openRequests } = await import('../../../src/entries/host.js');
+    const requests = openRequests(transport.channel('rpc'), { clock: time.clock });
+    await time.clock.run(0);
+    const body = ['numbers/sum', null, 5000, { id: 1, window: 1000 }];
+    const call = time.rejection(requests.request('server', body));
+    await time.clock.run(10);
+    for (const message of messages) transport.channel('rpc/streams').send('server', { id: 1, ...message });
+    return call;
+  }
+
+  const item = messagePackCodec().encode(1);
+
+  it('cannot fill the memory of a server', async () => {
+    const large = new Uint8Array(1 << 20);
+    const messages = Array.from({ length: 10 }, (_, n) => ({ n, item: large, raw: true }));
+    expect(await send(messages)).toMatchObject({ code: 'overloaded' });
+  });
+
+  it.each([
+    ['loses an item', 'connection-lost', [{ n: 1, item }]],
+    ['counts wrongly', 'connection-lost', [{ n: 0, item }, { end: 5 }]],
+    ['sends what is no item', 'malformed', [{ n: 0, item: new Uint8Array([0xc1]) }]],
+    ['sends what is no message', 'timeout', [{ n: 0, item: 'x' }, { credit: -1 }, { end: 'x' }]],
+  ])('does no harm when it %s', async (_, code, messages) => {
+    expect(await send(messages)).toMatchObject({ code });
+  });
+});
+
+describe('an item that is too large for a message', () => {
+  async function errorOfSending(): Promise<unknown> {
+    const { time } = await scene();
+    const transport = time.network.transport('small', { maxMessageBytes: 1000 });
+    const { sum } = (await time.client(['server'], { transport })).service(numbers);
+    return time.rejection(sum([1, new Uint8Array(2000) as never]));
+  }
+
+  it('is refused with its size, the limit and the option', async () => {
+    expect(await errorOfSending()).toMatchObject({
+      code: 'too-large',
+      message: expect.stringMatching(/2000 bytes.*1000.*maxFrameBytes/),
+    });
+  });
+
+  it('leaves the outcome unknown, since the handler has begun', async () => {
+    expect(await errorOfSending()).toMatchObject({ outcome: 'unknown' });
+  });
+});

@@ -1,0 +1,230 @@
+import { describe, expect, it, vi } from 'vitest';
+import { pauseInBackground } from '../../../src/base/waiting/index.js';
+import { callSpans } from '../../../src/entries/metrics.js';
+import {
+  callMetrics,
+  defineService,
+  implement,
+  jsonCodec,
+  logging,
+  method,
+  RequestError,
+  rpcServer,
+  tracing,
+  type,
+  type CallContext,
+  type CallRecord,
+  type Middleware,
+  type RpcServerOptions,
+  type Span,
+} from '../../../src/entries/rpc.js';
+import { httpClient, httpHandler } from '../../../src/entries/rpc/http.js';
+import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.js';
+import { catchWarnings } from '../../warnings.js';
+import { Scene } from './scene.js';
+
+const shop = defineService('shop', {
+  get: method({ output: type<unknown>() }),
+  sum: method({ input: type<number>(), output: type<unknown>(), stream: 'client' }),
+  list: method({ output: type<unknown>(), stream: 'server' }),
+});
+
+type Way = 'a transport' | 'a transport with a codec' | 'HTTP';
+
+/** A server of which all methods give what `output` returns, and all that it says of its calls. */
+async function scene(way: Way, output: (time: Scene) => unknown, more: Partial<RpcServerOptions> = {}) {
+  const time = new Scene({ maxMessageBytes: 2000 });
+  const { clock } = time;
+  const [records, spans, metrics, onError] = [[] as CallRecord[], [] as Span[], callMetrics(), vi.fn()];
+  const middleware = [tracing({ onSpan: (span) => spans.push(span) }), logging((one) => records.push(one)), metrics];
+  const get = (): unknown => output(time);
+  const services = [implement(shop, { get, sum: get, list: async () => [await get()] })];
+  const server = await time.server('server', services, { middleware, onError, ...more });
+  const handler = httpHandler(server);
+  const client =
+    way === 'HTTP'
+      ? httpClient({ fetch: (path, init) => handler(new Request(`http://api${path as string}`, init)), clock })
+      : await time.client(['server'], { codecs: way === 'a transport' ? [] : [jsonCodec()] });
+  const { get: unary, sum, list } = client.service(shop);
+  const calls = {
+    get: (options = {}) => unary(undefined, options),
+    sum: (options = {}) => sum([], options),
+    async list(options = {}) {
+      for await (const item of list(undefined, options)) void item;
+    },
+  };
+  /** The code that the caller got, and those of log, span and metrics. */
+  const codes = async (name: keyof typeof calls, options = {}): Promise<unknown[]> => {
+    const got = await time.settled(
+      calls[name](options).then(
+        () => 'ok',
+        (error: RequestError) => error.code,
+      ),
+    );
+    await time.until(() => records.length > 0);
+    const [counted = 'ok'] = Object.keys(metrics.status()[`shop/${name}`]!.errors);
+    expect(server.status().running).toBe(0);
+    return [got, ...records.map(({ code }) => code), ...spans.map(({ code = 'ok' }) => code), counted];
+  };
+  return { time, codes, calls, records, spans, onError };
+}
+
+const all = (code: string): string[] => Array<string>(4).fill(code);
+const bug = (): never => {
+  throw new TypeError('a secret');
+};
+
+describe.each<Way>(['a transport', 'a transport with a codec', 'HTTP'])('log, span and metrics over %s', (way) => {
+  it.each(['get', 'sum', 'list'] as const)('say ok for an answer of %s', async (name) => {
+    expect(await (await scene(way, () => 1)).codes(name)).toEqual(all('ok'));
+  });
+
+  it.each([
+    ['get', 'internal', 1],
+    ['sum', 'internal', 1],
+    ['list', 'not-encodable', 0],
+  ] as const)('say of %s that its output cannot be encoded', async (name, code, reports) => {
+    const { codes, onError } = await scene(way, () => ({ list: new Set() }));
+    expect(await codes(name)).toEqual(all(code));
+    expect(onError).toHaveBeenCalledTimes(reports);
+  });
+
+  it('say that the time was up before the handler answered', async () => {
+    const { codes } = await scene(way, ({ clock }) => pauseInBackground(clock, 100));
+    expect(await codes('get', { timeoutMs: 20 })).toEqual(all('timeout'));
+  });
+
+  it('say that the caller gave up', async () => {
+    const controller = new AbortController();
+    const { codes } = await scene(way, ({ clock }) => {
+      controller.abort(new RequestError('cancelled', 'enough'));
+      return pauseInBackground(clock, 100);
+    });
+    expect(await codes('get', { signal: controller.signal })).toEqual(all('cancelled'));
+  });
+
+  it('have the message of an error as plain data, which the caller does not get', async () => {
+    const { time, calls, records, spans } = await scene(way, bug);
+    expect(String(await time.rejection(calls.get()))).not.toContain('a secret');
+    const plain = JSON.parse(JSON.stringify([records[0], spans[0]])) as unknown;
+    const said = { code: 'internal', message: 'a secret' };
+    expect(plain).toMatchObject([{ ...said, stack: expect.stringContaining('what-the-caller-got') }, said]);
+  });
+});
+
+describe.each<Way>(['a transport', 'a transport with a codec'])('log, span and metrics over %s', (way) => {
+  it.each([
+    ['get', 'reply-dropped'],
+    ['sum', 'reply-dropped'],
+    ['list', 'too-large'],
+  ] as const)('say of %s that its output is too large', async (name, code) => {
+    expect(await (await scene(way, () => 'x'.repeat(2000))).codes(name)).toEqual(all(code));
+  });
+});
+
+describe('the log of a server', () => {
+  it('says what the caller got, also when middleware further out has changed it', async () => {
+    const records: CallRecord[] = [];
+    const refuse: Middleware<CallContext> = (next) => async (input, context) => {
+      await next(input, context);
+      throw new RequestError('refused', 'no');
+    };
+    const { time, calls } = await scene('a transport', () => 1, {
+      middleware: [refuse, logging((record) => records.push(record))],
+    });
+    await time.rejection(calls.get());
+    expect(records).toMatchObject([{ code: 'refused' }]);
+  });
+
+  it('has a line also for work that begins after the caller has its answer', async () => {
+    const records: CallRecord[] = [];
+    const later: Middleware<CallContext> = (next) => (input, context) =>
+      queueMicrotask(() => void next(input, context));
+    const middleware = [later, logging((record) => records.push(record))];
+    const { time, calls } = await scene('a transport', () => 1, { middleware });
+    await time.settled(calls.get());
+    expect(records).toMatchObject([{ code: 'ok' }]);
+  });
+});
+
+describe('a span of OpenTelemetry', () => {
+  it('says what the caller got, with the message and the exception', async () => {
+    const fake = new FakeOpenTelemetry();
+    const { time, calls } = await scene('a transport', () => new Set(), {
+      middleware: [callSpans(fake.api, { side: 'server' })],
+    });
+    await time.rejection(calls.get());
+    expect(fake.spans).toMatchObject([{ attributes: { 'rpc.status_code': 'internal', 'error.type': 'internal' } }]);
+    expect(fake.errors).toEqual([expect.stringContaining('cannot hold'), expect.any(Error)]);
+  });
+});
+
+describe('an error of a further call', () => {
+  it.each([1, 2, 3])('keeps its code through %d services, whose logs say dependency-failed', async (hops) => {
+    const time = new Scene();
+    const codes: string[] = [];
+    const serve = (id: string, get: (_: void, context: CallContext) => unknown): Promise<unknown> =>
+      time.server(id, implement(shop, { get, sum: bug, list: bug }), {
+        middleware: [logging(({ code }) => codes.push(code))],
+      });
+    const clientOf = async (id: string) =>
+      (await time.client([id], { transport: time.transport(`to-${id}`) })).service(shop);
+    await serve('s0', () => Promise.reject(new RequestError('sold-out', 'none is left')));
+    for (let hop = 1; hop <= hops; hop++) {
+      const next = await clientOf(`s${hop - 1}`);
+      await serve(`s${hop}`, (_, within) => next.get(undefined, { within }));
+    }
+    expect(await time.rejection((await clientOf(`s${hops}`)).get())).toMatchObject({
+      code: 'dependency-failed',
+      details: { code: 'sold-out' },
+      message: 'a call that the handler made has failed (sold-out): none is left',
+    });
+    expect(codes).toEqual(['sold-out', ...Array<string>(hops).fill('dependency-failed')]);
+  });
+});
+
+describe('a mistake of a handler, without onError', () => {
+  it.each([
+    ['is one warning that names the method', [], [/service: shop, method: get\): a secret/]],
+    ['is no warning where the middleware logging has it', [logging(() => {})], []],
+  ])('%s', async (_, middleware, expected) => {
+    const [time, warnings] = [new Scene(), catchWarnings()];
+    await time.server('server', implement(shop, { get: bug, sum: bug, list: bug }), { middleware });
+    const { get } = (await time.client(['server'])).service(shop);
+    for (let i = 0; i < 3; i++) await time.rejection(get());
+    expect(warnings.map(({ message }) => message)).toEqual(expected.map((text) => expect.stringMatching(text)));
+  });
+});
+
+describe('the log of a client', () => {
+  it('says how each call ended', async () => {
+    const time = new Scene();
+    const codes: string[] = [];
+    await time.server('server', implement(shop, { get: () => 1, sum: bug, list: bug }), { onError() {} });
+    const client = await time.client(['server'], { middleware: [logging(({ code }) => codes.push(code))] });
+    await time.settled(client.service(shop).get());
+    await time.rejection(client.service(shop).sum([]));
+    expect(codes).toEqual(['ok', 'internal']);
+  });
+});
+
+describe('httpHandler', () => {
+  it('reports a body that the program has read, and not what a client does wrong', async () => {
+    const onError = vi.fn();
+    const handler = httpHandler(rpcServer({ services: [implement(shop, { get: bug, sum: bug, list: bug })] }), {
+      onError,
+    });
+    const request = (): Request =>
+      new Request('http://api/shop/get', {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '{',
+      });
+    expect((await handler(request())).status).toBe(400);
+    expect(onError).not.toHaveBeenCalled();
+    const used = request();
+    await used.text();
+    expect((await handler(used)).status).toBe(500);
+    expect(onError).toHaveBeenCalledOnce();
+  });
+});
