@@ -4,7 +4,7 @@ import { seededRandom } from '../../../src/entries/core.js';
 import { MergeState, set } from '../../../src/entries/merge.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
 import { MAX_EARLY_BYTES, MAX_EARLY_DELTAS } from '../../../src/replication/merge/replica/early-deltas.js';
-import { recordsOf } from '../../../src/replication/merge/replica/records.js';
+import { recordsOf, replayInto } from '../../../src/replication/merge/replica/records.js';
 import { MAX_REMOVALS, Removals } from '../../../src/replication/merge/replica/removals.js';
 import { IncomingTransfers, OutgoingTransfers } from '../../../src/replication/merge/replica/transfers.js';
 import { Group } from './group.js';
@@ -123,6 +123,19 @@ describe('a transfer', () => {
     const b = await group.open('b', ['a', 'b']);
     await group.clock.run(1000);
     expect(Array.from(b.data.tags)).toEqual([]);
+  });
+
+  it('that a crash cut short in the journal is not merged with the whole one that follows it', () => {
+    const recordsFrom = (id: string, first: number): Uint8Array[] => {
+      const { store, data } = newState(id);
+      for (let i = 0; i < 100; i++) data.tags.add(first + i);
+      const { delta, rest } = store.pieceOf(copyContext(store.context), 1000);
+      return recordsOf([delta, store.deltaOf(rest)]);
+    };
+    const { store, data } = newState('c');
+    const replay = replayInto(store);
+    for (const record of [...recordsFrom('a', 0).slice(0, -1), ...recordsFrom('b', 100)]) replay(record);
+    expect([data.tags.size, Math.min(...data.tags)]).toEqual([100, 100]);
   });
 
   it('leaves records that are deltas to programs which know no marks', () => {

@@ -327,4 +327,11 @@ export const mergeMutants: readonly Mutant[] = [
     find: "'a checkpoint of merged values')) replay(data);",
     replace: "'a checkpoint of merged values')) return replay(data);",
   },
+  {
+    name: 'the parts that a crash left of a transfer are merged with the next transfer',
+    suite: 'test/replication/merge/catching-up.test.ts',
+    file: 'replication/merge/replica/records.ts',
+    find: 'if (mark !== NEXT && mark !== LAST) parts = [];',
+    replace: "if (mark === '') parts = [];",
+  },
 ];

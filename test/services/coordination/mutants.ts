@@ -235,4 +235,18 @@ export const coordinationMutants: readonly Mutant[] = [
     find: "(isRepeatable || error.outcome === 'failed')",
     replace: '(isRepeatable || error.outcome !== null)',
   },
+  {
+    name: 'takes an empty value in a restored history for a key that was not there',
+    suite: 'test/services/coordination/embedded/history.test.ts',
+    file: 'services/coordination/embedded/history.ts',
+    find: 'row[0] === null ? null',
+    replace: '!row[0] ? null',
+  },
+  {
+    name: 'takes the number of another call of its session for its own lost attempt',
+    suite: 'test/services/coordination/recipes/node-numbers.test.ts',
+    file: 'services/coordination/recipes/node-numbers.ts',
+    find: 'return entry?.text === value ? entry.revision : null;',
+    replace: 'return entry?.text.includes(session.id) ? entry.revision : null;',
+  },
 ];

@@ -49,6 +49,7 @@ it.each([
   [{}, 'to is undefined; it must be a text: who'],
   [{ to: 'd' }, 'to is "d"; it must be one of "b", "c"'],
   [{ to: 'b', weight: -1 }, 'weight is -1; it must be a number from 0 to 9'],
+  [{ to: 'b', weight: 10 }, 'weight is 10; it must be a number from 0 to 9'],
   [{ to: 'b', now: 'yes' }, 'now is "yes"; it must be true or false'],
   [{ to: 'b', other: 1 }, 'an argument is "other"; it must be one of the command: to, weight, now'],
   [['b'], 'the body is an array; it must be a JSON object with the arguments by name; {} for none'],

@@ -61,6 +61,17 @@ it('gives a sign of life each 15 seconds', async () => {
   expect((await reader.read()).value).toBe(':\n\n');
 });
 
+it('goes on giving signs of life while nothing happens', async () => {
+  const { clock } = new VirtualTime();
+  const inspection = inspect({ part: telling().part }, { clock });
+  const reader = await follow(inspection);
+  await clock.run(10 * 15_000);
+  await inspection.close();
+  let text = '';
+  for (let next = await reader.read(); !next.done; next = await reader.read()) text += next.value;
+  expect(text).toBe(':\n\n'.repeat(1 + 10));
+});
+
 it('keeps the last events only', async () => {
   const { part, tell } = telling();
   const inspection = inspect({ part });

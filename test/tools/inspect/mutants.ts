@@ -52,4 +52,18 @@ export const inspectMutants: readonly Mutant[] = [
     find: "site !== 'none' && site !== 'same-origin'",
     replace: "site === 'cross-site'",
   },
+  {
+    name: 'a command gets a number above the maximum of its argument',
+    suite: 'test/tools/inspect/commands.test.ts',
+    file: 'tools/inspect/commands.ts',
+    find: 'value >= min && value <= max',
+    replace: 'value >= min',
+  },
+  {
+    name: 'a quiet stream gives only one sign of life',
+    suite: 'test/tools/inspect/events.test.ts',
+    file: 'tools/inspect/event-streams.ts',
+    find: 'this.#clock.after(SIGN_OF_LIFE_MS, live)',
+    replace: "this.#clock.after(SIGN_OF_LIFE_MS, () => write(':\\n\\n'))",
+  },
 ];

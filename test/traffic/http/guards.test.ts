@@ -60,6 +60,12 @@ describe('balancedFetch', () => {
     expect(asked()).toEqual(['POST a']);
   });
 
+  it('does not say that a request had no effect when it got a 504 before the other servers refused it', async () => {
+    const replies: Reply[] = [504];
+    const { api } = bench(() => replies.shift() ?? refused);
+    await expect(api.fetch('/', { method: 'DELETE' })).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
+  });
+
   it('does not repeat a body that is an async iterable', async () => {
     const { api, asked } = bench(() => refused);
     const init = { method: 'PUT', body: (async function* () {})(), duplex: 'half' };

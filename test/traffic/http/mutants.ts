@@ -217,4 +217,11 @@ export const httpMutants: readonly Mutant[] = [
     find: ' && others.every((other) => other === first)',
     replace: '',
   },
+  {
+    name: 'a request that a gateway answered with 504 counts as not sent',
+    suite: 'test/traffic/http/guards.test.ts',
+    file: 'traffic/http/attempts.ts',
+    find: 'this.#mayHaveHappened = true;',
+    replace: '',
+  },
 ];

@@ -311,4 +311,11 @@ export const resilienceMutants: readonly Mutant[] = [
     find: "kind === 'refused' || ",
     replace: '',
   },
+  {
+    name: 'all levels fall after one calm time',
+    suite: 'test/traffic/resilience/availability/degradation.test.ts',
+    file: 'traffic/resilience/availability/degradation.ts',
+    find: 'this.#calmSince = now;',
+    replace: '',
+  },
 ];

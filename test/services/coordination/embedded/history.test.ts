@@ -67,6 +67,14 @@ describe('the history of an embedded store', () => {
     },
   );
 
+  it('tells an empty value from a missing key after a restore', async () => {
+    const log = new StateLog(storeState);
+    const revision = log.call('put', 'a', '');
+    log.call('put', 'a', 'x');
+    const restored = await log.restored();
+    expect(restored.query('range', { from: '', revision })).toMatchObject({ rows: [['a', ['', 2, 2, 1, '']]] });
+  });
+
   it('forgets the oldest changes beyond its limit, and says so', () => {
     const log = new StateLog(storeState);
     for (let round = 0; round < 11; round++) {

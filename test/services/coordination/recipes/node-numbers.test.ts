@@ -10,6 +10,13 @@ describe('node numbers', () => {
     expect(numbers.sort()).toEqual([0, 1, 2, 3, 4]);
   });
 
+  it('are different for calls that ask at once in the same session', async () => {
+    const owners = new Owners();
+    const numbers = new NodeNumbers(owners.open(), 'shop');
+    const taken = await owners.settled(Promise.all([numbers.take(), numbers.take(), numbers.take()]));
+    expect(taken.map(({ number }) => number).sort()).toEqual([0, 1, 2]);
+  });
+
   it('are free again once they are released', async () => {
     const owners = new Owners();
     const numbers = new NodeNumbers(owners.open(), 'shop');

@@ -155,4 +155,11 @@ export const coordinatorMutants: readonly Mutant[] = [
     find: 'clock: this.clock, random',
     replace: 'clock: { ...this.clock, after: (ms, call) => this.clock.after(ms, call) }, random',
   },
+  {
+    name: 'writes whose shared commit had no answer are repeated, and then count as refused',
+    suite: 'test/services/transaction/store/shared-writes.test.ts',
+    file: 'services/transaction/store/shared-writes.ts',
+    find: 'if (isQuorateError(error)) for',
+    replace: "if (isQuorateError(error) && error.outcome === 'failed') for",
+  },
 ];

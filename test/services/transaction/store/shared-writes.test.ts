@@ -11,7 +11,7 @@ import {
 import { MAX_BULK_LENGTH, MAX_BULK_STEPS } from '../../../../src/services/transaction/store/bulk-writes.js';
 import { BATCH_SIZE } from '../../../../src/services/transaction/store/shared-writes.js';
 import { onEachDatabase, serversHere } from '../databases.js';
-import { intercept } from '../intercept.js';
+import { cut, intercept } from '../intercept.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -107,6 +107,25 @@ onEachDatabase('writes to a table of transactions that come at once', (here) => 
     statements = [];
     await Promise.all(newIds(5).map((id) => create(store, id, 'x'.repeat(MAX_BULK_LENGTH + 1))));
     expect(counted('INSERT')).toBe(5);
+  });
+
+  it('are not repeated when the answer to their shared commit is lost', async () => {
+    const ids = await created(4);
+    let commits = 0;
+    let isShared = false;
+    const cutting = new TransactionTable(
+      intercept(here.database, async (text, run) => {
+        const rows = await run();
+        if (text === 'COMMIT' && isShared && ++commits === 1) throw cut();
+        return rows;
+      }),
+    );
+    const end = (id: string): Promise<boolean> => cutting.update(id, 1, { state: 'committed' });
+    const [alone, ...shared] = ids.map(end); // the first one finds no queue
+    const ends = Promise.allSettled(shared);
+    isShared = await alone!;
+    expect(await ends).toMatchObject(shared.map(() => ({ reason: { code: 'commit-unknown', outcome: 'unknown' } })));
+    for (const id of ids) expect(await store.get(id)).toMatchObject({ state: 'committed' });
   });
 
   it('do not fail for a wrong name in one of them', async () => {

@@ -26,6 +26,17 @@ describe('Degradation', () => {
     expect(levels).toEqual([2, 1, 0]);
   });
 
+  it('waits a whole calm time again before it falls by the second level', () => {
+    const { clock, degradation } = make();
+    degradation.report(0.95);
+    const levels = [0, 10_000, 9999, 1].map((ms) => {
+      clock.advance(ms);
+      degradation.report(0.1);
+      return degradation.status().level;
+    });
+    expect(levels).toEqual([2, 1, 1, 0]);
+  });
+
   it('does not fall while the load comes back again and again', () => {
     const { clock, degradation, levels } = make();
     for (let second = 0; second < 100; second++) {
