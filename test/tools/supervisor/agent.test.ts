@@ -25,6 +25,15 @@ describe('an agent that starts no process', () => {
     expect(onError.mock.calls).toMatchObject([[{ code: 'cannot-start' }], [{ code: 'program-failed' }]]);
   });
 
+  it('reports nothing when it closes', async () => {
+    const onError = vi.fn();
+    const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 }, onError });
+    await next(agent, 'program-failed');
+    onError.mockClear();
+    await agent.close();
+    expect(onError).not.toHaveBeenCalled();
+  });
+
   it('prints nothing of a failure that a listener gets', async () => {
     const warnings = catchWarnings();
     const agent = await agents.open({ programs: { missing }, giveUp: { restarts: 0, withinMs: 1000 } });

@@ -108,6 +108,8 @@ export class Agent implements AsyncDisposable {
   #wanted: readonly Program[];
   #cancel: Cancel = () => {};
   #isLeaving = false;
+  /** Set before `#closing`, which the first look of `close` would not see yet. */
+  #isClosing = false;
   #problem: string | null = null;
   /** The problem that was reported last, while it lasts. */
   #reported: string | null = null;
@@ -203,7 +205,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #upgrade(): void {
-    if (this.#closing === null) this.#versions.next(this.#members());
+    if (!this.#isClosing) this.#versions.next(this.#members());
   }
 
   /** On purpose, if it is still there. */
@@ -415,6 +417,7 @@ export class Agent implements AsyncDisposable {
 
   async #close(): Promise<void> {
     if (this.#isLeaving) return;
+    this.#isClosing = true;
     this.#setWanted([]);
     this.#look();
     while (this.#supervision.names.length > 0) await pause(this.#clock, LOOK_MS / 4);
