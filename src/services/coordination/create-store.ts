@@ -8,7 +8,15 @@ import { keepOptions, randomOf, reporterOf, SESSION_FAILED, WATCH_FAILED, type S
 import { checkKey, checkPrefix, checkRevision, checkValue, checkWriteOptions } from './checks.js';
 import type { StoreEngine } from './engine.js';
 import type { Entry } from './entry.js';
-import { checkTtl, KeptSession, loseSession, type Session, type SessionOptions } from './session.js';
+import {
+  checkTtl,
+  KeptSession,
+  LATE_SHARE,
+  loseSession,
+  renewedAt,
+  type Session,
+  type SessionOptions,
+} from './session.js';
 import type {
   CoordinationStore,
   Enqueued,
@@ -73,8 +81,10 @@ class EngineStore implements CoordinationStore {
     const signal = this.#begin(checkOptionKeys('openSession', options, 'ttlMs signal onError log'));
     const ttlMs = checkTtl(options, minTtlMs);
     const report = reporterOf(this, options, SESSION_FAILED);
-    const openedAt = clock.now();
+    const askedAt = clock.now();
     const opened = await this.#engine.openSession(ttlMs, signal);
+    const isLate = clock.now() - askedAt >= opened.ttlMs * LATE_SHARE;
+    const openedAt = (isLate ? await renewedAt(opened, clock) : null) ?? askedAt;
     const session = new KeptSession({ clock, openedAt, session: opened, report, random: randomOf(this) });
     this.#sessions.add(session);
     onAbort(session.signal, () => this.#sessions.delete(session));

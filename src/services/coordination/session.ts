@@ -76,6 +76,16 @@ export function loseSession(session: Session): void {
 /** Why a session is lost when the engine says so. */
 const ENDED = 'the engine has ended it';
 
+/** A session whose opening took this share of its time, as during an election, would be lost before its first renewal is answered. */
+export const LATE_SHARE = 0.9;
+
+/** Renews a session before anybody has it. Resolves with when that was asked; `null` if it has failed, so the session will be lost. */
+export async function renewedAt(session: EngineSession, clock: Clock): Promise<number | null> {
+  const sentAt = clock.now();
+  const limit = { clock, timeoutMs: session.ttlMs / RENEWALS, what: 'a renewal of the session' };
+  return (await withLimit(limit, (signal) => session.renew(signal)).catch(() => false)) ? sentAt : null;
+}
+
 /** Keeps a session alive that was just opened. */
 export class KeptSession implements Session {
   readonly id: string;

@@ -39,6 +39,17 @@ describe('a session', () => {
     expect(session.signal.aborted).toBe(false);
   });
 
+  it('is valid when opening it took longer than its time, as before the first election', async () => {
+    const owners = new Owners();
+    const { openSession } = owners.client();
+    const store = owners.open({
+      openSession: (ttlMs) => pauseInBackground(owners.clock, 4000).then(() => openSession(ttlMs)),
+    });
+    const session = await owners.settled(store.openSession({ ttlMs: 3000 }));
+    await owners.clock.run(5000);
+    expect(session.signal.aborted).toBe(false);
+  });
+
   it('does not give up a renewal whose answer the process was too busy to read', async () => {
     const owners = new Owners();
     let read = (): void => {};
