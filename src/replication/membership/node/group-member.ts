@@ -1,4 +1,3 @@
-import { QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.js';
 import { checkSignal } from '../../../base/waiting/index.js';
 import { stopOnSignals } from '../../../base/waiting/shutdown.js';
@@ -7,7 +6,7 @@ import type { Secret } from '../../../io/transport/stream/prover.js';
 import type { QueryOptions } from '../broadcasts.js';
 import { Membership, type MembershipOptions } from '../membership.js';
 import { followKeys, noKeys, rotateKey, type KeyRotation } from './rotate-key.js';
-import { Seeds } from './seeds.js';
+import { noSeed, READY_MS, Seeds } from './seeds.js';
 
 /** Options of {@link GroupMember.ready}. */
 export interface ReadyOptions {
@@ -52,7 +51,7 @@ export class GroupMember extends Membership {
   async ready(options: ReadyOptions = {}): Promise<void> {
     checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs');
     const signal = checkSignal(options.signal);
-    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, max: 0x7fff_ffff });
+    const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? READY_MS, { min: 1, max: 0x7fff_ffff });
     if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeed(this.#addresses, timeoutMs);
   }
 
@@ -83,11 +82,4 @@ export class GroupMember extends Membership {
     await super.close();
     await this.transport.close();
   }
-}
-
-function noSeed(addresses: readonly string[], timeoutMs: number): QuorateError {
-  const message = `no seed answered within ${timeoutMs} ms (${addresses.join(', ')}); they are tried further`;
-  const remedy =
-    'start one; if one runs, compare addresses, cluster and secret, look at refused in its transport.status(), and check that no other process has this name';
-  return new QuorateError('no-seed', `${message}: ${remedy}`);
 }

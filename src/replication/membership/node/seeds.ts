@@ -1,12 +1,13 @@
 import { parseAddress } from '../../../base/core/address.js';
 import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkList } from '../../../base/core/options.js';
 import { systemClock, systemRandom } from '../../../base/core/system.js';
 import {
   backOffMs,
   deferred,
+  pauseInBackground,
   waitAtMost,
   WakeablePause,
   withAnySignal,
@@ -27,6 +28,9 @@ const LONGEST_REST_MS = 20_000;
 
 /** How long one that looks so waits for an answer, and one that could not join waits before it tries again. */
 const LOOK_MS = 1000;
+
+/** How long seeds have to answer: those that start at the same time are up by then. */
+export const READY_MS = 10_000;
 
 /** What is known of who is at an address. */
 type Finding = 'nothing' | 'this process' | 'a member' | QuorateError;
@@ -54,6 +58,8 @@ export class Seeds {
   readonly #platform: Platform;
   readonly #findings = new Map<string, Finding>();
   readonly #waiting = new Set<Deferred<true>>();
+  /** Whether `ready` was called: its caller hears of seeds that do not answer. */
+  #isAsked = false;
 
   constructor(
     membership: Membership,
@@ -66,6 +72,17 @@ export class Seeds {
     this.#transport = transport;
     for (const address of addresses) this.#findings.set(address, 'nothing');
     for (const address of this.#findings.keys()) void this.#follow(address);
+    void this.#reportIfAlone();
+  }
+
+  /** With a wrong secret or address, a member whose program never calls `ready` would stay alone in silence. */
+  async #reportIfAlone(): Promise<void> {
+    const membership = this.#membership;
+    await pauseInBackground(this.#platform.clock, READY_MS, membership.ended);
+    if (this.#isAsked || membership.ended.aborted || membership.hasLeft || membership.living > 1) return;
+    const findings = [...this.#findings.values()];
+    if (findings.includes('nothing') && !findings.includes('a member'))
+      membership.unheard(noSeed([...this.#findings.keys()], READY_MS));
   }
 
   /**
@@ -76,6 +93,7 @@ export class Seeds {
   async ready(timeoutMs: number, given?: AbortSignal): Promise<boolean> {
     const { ended } = this.#membership;
     ended.throwIfAborted();
+    this.#isAsked = true;
     const answer = deferred<true>();
     this.#waiting.add(answer);
     this.#answer();
@@ -175,4 +193,12 @@ export class Seeds {
     this.#findings.set(address, finding);
     this.#answer();
   }
+}
+
+/** The error for seeds that have not answered. */
+export function noSeed(addresses: readonly string[], timeoutMs: number): QuorateError {
+  const message = `no seed answered within ${timeoutMs} ms (${addresses.join(', ')}); they are tried further`;
+  const remedy =
+    'start one; if one runs, compare addresses, cluster and secret, look at refused in its transport.status(), and check that no other process has this name';
+  return new QuorateError('no-seed', `${message}: ${remedy}`);
 }

@@ -1,10 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { onAbort } from '../../../../src/base/waiting/index.js';
+import { onAbort, pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { Membership } from '../../../../src/entries/membership.js';
 import type { GossipTransport } from '../../../../src/entries/transport/gossip.js';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.js';
 import { Seeds } from '../../../../src/replication/membership/node/seeds.js';
 import { VirtualTime } from '../../../virtual-time.js';
+import { catchWarnings } from '../../../warnings.js';
 
 /** Members on a virtual clock. `web` has one seed, and its random pauses are the longest. */
 class Scene extends VirtualTime {
@@ -103,4 +104,18 @@ describe('a member whose seed is gone', () => {
     await scene.clock.run(60_000);
     expect(web.status().self.state).toBe('left');
   });
+});
+
+it.each([
+  [false, [{ code: 'no-seed' }]],
+  [true, []],
+])('reports once that no seed answers, unless ready says so (%s)', async (asks, expected) => {
+  const [scene, warnings] = [new Scene(), catchWarnings()];
+  const { membership, crash } = scene.start('web');
+  onTestFinished(crash);
+  const platform = { clock: scene.clock, random: () => 0.5 };
+  const seeds = new Seeds(membership, { id: 'web', identify: () => new Promise(() => {}) }, ['seed:1'], platform);
+  if (asks) await scene.settled(seeds.ready(100));
+  await scene.settled(pauseInBackground(scene.clock, 30_000));
+  expect(warnings).toMatchObject(expected);
 });
