@@ -5,6 +5,7 @@ import { openRequests } from 'quorate/host';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { uncaughtDuring } from '../../replication/raft/node-cluster.js';
+import { catchWarnings } from '../../warnings.js';
 
 const ids = ['a', 'b', 'c'];
 const owned = (owner: string, members = ids): string =>
@@ -35,6 +36,15 @@ function setUp(options: Partial<FleetCacheOptions<string>> = {}) {
 }
 
 describe('a fleet of caches', () => {
+  it('warns the process of an owner that stays away, not of one that restarts', async () => {
+    const warnings = catchWarnings();
+    const { a, clock } = setUp({ members: ['a', 'd'], onError: undefined, hotTtlMs: 0 });
+    const key = owned('d', ['a', 'd']);
+    expect([await a.fetch(key), warnings]).toEqual(['old', []]);
+    clock.advance(10_000);
+    expect([await a.fetch(key), warnings]).toMatchObject(['old', [{ code: 'unreachable' }]]);
+  });
+
   it('loads a key once, at its owner', async () => {
     const { a, b, c, loads } = setUp();
     const key = owned('b');

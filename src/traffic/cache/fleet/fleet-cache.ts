@@ -72,6 +72,9 @@ export interface FleetCacheStatus {
 /** Room for what came from others, beside that for what this member loaded. */
 const HOT_SHARE = 1 / 8;
 
+/** How long a member may be away before the process is warned, in milliseconds. */
+const RESTART_MS = 10_000;
+
 /**
  * A cache that several processes share. Each key belongs to one of them by consistent hashing: all others ask it, and keep its answer for a
  * moment. So the fleet loads a key once, and has room for as many keys as all members together.
@@ -89,6 +92,10 @@ export class FleetCache<Value> implements AsyncDisposable {
   readonly #requests: Requests;
   readonly #deletes: Deletes;
   readonly #following = new AbortController();
+  readonly #clock: Clock;
+  readonly #warnsOnly: boolean;
+  /** Since when owners have not answered. */
+  readonly #awaySince = new Map<NodeId, number>();
   readonly #onError: (error: unknown) => void;
   #ownersAway = 0;
 
@@ -110,6 +117,8 @@ export class FleetCache<Value> implements AsyncDisposable {
     const clock = checkClock(options.clock);
     this.#id = transport.id;
     this.#onError = onError;
+    this.#clock = clock;
+    this.#warnsOnly = options.onError === undefined && options.log === undefined;
     this.#own = new Cache({ ...pickOptions(options, CACHE_KEYS), onError });
     this.#hot = this.#makeHot(options, timeoutMs);
     if (!isSource(members)) for (const id of checkList('members', members, 'ids')) this.#ring.add(id);
@@ -198,14 +207,28 @@ export class FleetCache<Value> implements AsyncDisposable {
   }
 
   async #ask(key: string, { signal }: LoadContext): Promise<Value | undefined> {
+    const owner = this.#ownerOf(key);
     try {
-      return parseAnswer(await this.#requests.request(this.#ownerOf(key), { type: 'fetch', key }, { signal })) as Value;
+      const answer = await this.#requests.request(owner, { type: 'fetch', key }, { signal });
+      this.#awaySince.delete(owner);
+      return parseAnswer(answer) as Value;
     } catch (error) {
       if (signal.aborted || isQuorateError(error, 'load-failed')) throw error;
       this.#ownersAway++;
-      this.#onError(error);
+      if (!(this.#warnsOnly && this.#mayBeRestarting(owner, error))) this.#onError(error);
       return this.#own.fetch(key, { signal });
     }
+  }
+
+  /** A member that starts or restarts is not worth a warning of the process. */
+  #mayBeRestarting(owner: NodeId, error: unknown): boolean {
+    if (!isQuorateError(error, 'unreachable') && !isQuorateError(error, 'connection-lost')) return false;
+    const now = this.#clock.now();
+    if (!this.#awaySince.has(owner)) {
+      for (const id of this.#awaySince.keys()) if (!this.#ring.nodes.includes(id)) this.#awaySince.delete(id);
+      this.#awaySince.set(owner, now);
+    }
+    return now - this.#awaySince.get(owner)! < RESTART_MS;
   }
 
   /** Never asks another member, also for keys of which this one is not the owner: members may disagree about that for a while. */
