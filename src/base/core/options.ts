@@ -123,7 +123,13 @@ type AllKeys<Options, Keys> = [Differing<KeysOf<Options>, Words<Keys>>] extends 
 const PROTECTING: readonly string[] = ['secret', 'tls', 'token', 'keys', 'password', 'encryption'];
 
 /** Other libraries' words for ours. */
-const SYNONYMS: Readonly<Record<string, string>> = { ssl: 'tls', logger: 'log', pass: 'password', pwd: 'password' };
+const SYNONYMS: Readonly<Record<string, string>> = {
+  ssl: 'tls',
+  logger: 'log',
+  pass: 'password',
+  pwd: 'password',
+  encrypted: 'encryption',
+};
 
 /** By their text: as many as there are lists in the sources. */
 const lists = /* @__PURE__ */ new Map<string, ReadonlySet<string>>();
@@ -161,6 +167,15 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
     );
   }
   return options;
+}
+
+/** Options of TLS that go to Node.js, which ignores what it does not know. It has many more, so only near misses of these are warned of. */
+export function checkTlsKeys(tls: object | undefined, options: LogOptions = {}): void {
+  const usual = ['ca', 'cert', 'key', 'pfx', 'passphrase', 'servername', 'rejectUnauthorized', 'minVersion'];
+  for (const key of Object.keys(tls ?? {})) {
+    const meant = usual.find((name) => isWithin(key.toLowerCase().replace(/_?file$/, ''), name.toLowerCase(), 1));
+    if (meant !== undefined && meant !== key) warn(options, 'unknown-option', describeUnknown('tls', key, meant));
+  }
 }
 
 /** Those of the options that an inner part takes, so that it does not warn of the others. */

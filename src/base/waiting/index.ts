@@ -10,6 +10,6 @@ export { Interruptible } from './interruptible.js';
 export { deferred, unlessAborted, waitAtMost, watchLimit, withLimit } from './limit.js';
 export type { Deferred, Limit } from './limit.js';
 export { pause, pauseInBackground, WakeablePause } from './pause.js';
-export { holdProcess, whileHeld } from './process-hold.js';
+export { forBackground, holdProcess, isOfBackground, whileHeld } from './process-hold.js';
 export { checkSignal, linkAbort, noteError, onAbort, withAnySignal } from './signals.js';
 export { onDeadline, soon } from './timers.js';

@@ -38,3 +38,16 @@ export function whileHeld<Result>(clock: Clock, promise: Promise<Result>): Promi
 export function processHolds(): number {
   return holds;
 }
+
+const ofBackground = /* @__PURE__ */ new WeakSet<AbortSignal>();
+
+/** Marks the signal of work that no caller awaits, so that the sockets of that work can let the process end. */
+export function forBackground(signal: AbortSignal): AbortSignal {
+  ofBackground.add(signal);
+  return signal;
+}
+
+/** Whether {@link forBackground} has marked the signal. */
+export function isOfBackground(signal: AbortSignal): boolean {
+  return ofBackground.has(signal);
+}

@@ -5,6 +5,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { isShortage } from '../../base/core/reason.js';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
+import { forBackground } from '../../base/waiting/index.js';
 import { onFairTimeout } from './fair-timeout.js';
 import type { HealthSource } from './health-source.js';
 
@@ -304,7 +305,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
       end();
       controller.abort(new ClosedError(what));
     };
-    new Promise((resolve) => resolve(this.#check(checked.node, { signal: controller.signal }))).then(
+    new Promise((resolve) => resolve(this.#check(checked.node, { signal: forBackground(controller.signal) }))).then(
       () => end({ error: null }),
       (error: unknown) => end({ error: error ?? new Error('the check failed without a reason') }),
     );

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { checkOptionKeys, nearest, pickOptions } from '../../../src/base/core/options.js';
+import { checkOptionKeys, checkTlsKeys, nearest, pickOptions } from '../../../src/base/core/options.js';
 import { checkOptionNames } from '../../../src/entries/core.js';
 import { catchWarnings } from '../../warnings.js';
 
@@ -79,4 +79,19 @@ it('pickOptions leaves out what the list lacks', () => {
 it('checkOptionNames throws for any unknown option', () => {
   expect(() => checkOptionNames('open', { id: 'a' }, { id: true })).not.toThrow();
   expect(() => checkOptionNames('open', { colour: 1 }, { id: true })).toThrow('colour is not an option of open');
+});
+
+it('warns of near misses among the options of TLS, and lets the others of Node.js through', () => {
+  const log = vi.fn();
+  checkTlsKeys({ ca: '', crl: '', ciphers: '', maxVersion: '', privateKeyEngine: '' }, { log });
+  checkTlsKeys({ serverName: '', caFile: '', rejectUnauthorised: true }, { log });
+  expect(log.mock.calls.map(([, text]) => /mean (\w+)/.exec(text as string)?.[1])).toEqual([
+    'servername',
+    'ca',
+    'rejectUnauthorized',
+  ]);
+});
+
+it('refuses encrypted in place of encryption', () => {
+  expect(() => checkOptionKeys('open', { encrypted: true }, 'encryption' as never)).toThrow('did you mean encryption?');
 });

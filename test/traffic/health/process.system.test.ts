@@ -11,3 +11,16 @@ it('a rolling restart keeps the process of a script alive, which would leave a n
   `;
   await endsByItself(program);
 });
+
+it('checks of a server that hangs let the process end', async () => {
+  const program = `
+    import { createServer } from 'node:net';
+    import { HealthChecks } from './src/entries/health.ts';
+    import { httpCheck } from './src/entries/health/node.ts';
+
+    const server = createServer((socket) => void (socket.unref(), server.unref())).listen(0, '127.0.0.1', () => {
+      new HealthChecks({ check: httpCheck(), intervalMs: 50, timeoutMs: 60_000 }).add('127.0.0.1:' + server.address().port);
+    });
+  `;
+  await endsByItself(program);
+});

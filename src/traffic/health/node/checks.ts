@@ -3,7 +3,7 @@ import { parseAddress, type HostPort } from '../../../base/core/address.js';
 import { QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import { onAbort } from '../../../base/waiting/index.js';
+import { isOfBackground, onAbort } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 
 /** Where a check connects to, with options of its socket. */
@@ -63,6 +63,7 @@ export function tcpCheck(options: TcpCheckOptions = {}): HealthCheck {
     new Promise<void>((resolve, reject) => {
       signal.throwIfAborted();
       const socket = connect(target(node));
+      if (isOfBackground(signal)) socket.unref();
       // The option `signal` of sockets leaves its listener there for ever.
       const unwatch = onAbort(signal, () => {
         reject(signal.reason);

@@ -2,8 +2,16 @@ import { request as requestHttp, validateHeaderName, validateHeaderValue, type I
 import { request as requestHttps, type RequestOptions } from 'node:https';
 import type { HostPort } from '../../../base/core/address.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkList, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
+import {
+  checkList,
+  checkNumber,
+  checkOptionKeys,
+  checkOptions,
+  checkRecord,
+  checkTlsKeys,
+} from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { isOfBackground } from '../../../base/waiting/index.js';
 import type { HealthCheck } from '../health-checks.js';
 import { HealthCheckError, targetOf } from './checks.js';
 
@@ -36,6 +44,7 @@ export interface HttpCheckOptions extends HttpExpectation {
 export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
   const { path = '/', method = 'GET', headers = {}, tls, address } = checkOptions('options', options);
   checkOptionKeys('httpCheck', options, 'path method headers tls address expectedStatus bodyMatch maxBodyBytes');
+  checkTlsKeys(tls);
   const target = targetOf(address);
   checkRequest(method, path, headers);
   const expect = httpExpectation(options);
@@ -57,6 +66,7 @@ export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
           .then(resolve, fail)
           .finally(() => response.destroy());
       };
+      if (isOfBackground(signal)) request.on('socket', (socket) => socket.unref());
       request.on('error', fail);
       request.on('response', answered);
       request.on('upgrade', answered); // a status like others; without a listener no event would say that it came

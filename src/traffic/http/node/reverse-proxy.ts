@@ -10,6 +10,7 @@ import {
   checkNumber,
   checkOptionKeys,
   checkOptions,
+  checkTlsKeys,
   pickOptions,
 } from '../../../base/core/options.js';
 import { reporter } from '../../../base/core/report.js';
@@ -158,6 +159,7 @@ export class ProxyHost {
     checkOptions('options', options, 'an object with servers');
     checkOptionKeys('reverseProxy', options, KEYS);
     const { sticky, tls, signal, ...others } = options;
+    checkTlsKeys(tls, options);
     const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
     this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
     this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);
