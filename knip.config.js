@@ -8,6 +8,8 @@ export default {
         'scripts/matrix/programs/*',
         'scripts/{build-when-needed,count-tests,site-plugin}.js',
         'examples/*/main.ts',
+        'test/**/*.test.ts',
+        'test/house/tables/*.ts',
         'test/commands/*.ts',
         'test/browser/page.ts',
         'test/loader/*.js',
@@ -23,5 +25,7 @@ export default {
       ignoreDependencies: ['quorate'],
     },
   },
+  // A deprecated name is a second export of the same value.
+  exclude: ['duplicates'],
   ignoreExportsUsedInFile: { interface: true, type: true },
 };

@@ -61,7 +61,8 @@ function testMaking(make: (more: object, scene: Scene) => unknown, protects: rea
     const holds = processHolds();
     const handle = await made({});
     if (isHandle(handle)) {
-      await (handle[Symbol.asyncDispose] ?? handle[Symbol.dispose])!.call(handle);
+      const dispose: (() => unknown) | undefined = handle[Symbol.asyncDispose] ?? handle[Symbol.dispose];
+      await dispose!.call(handle);
       await Promise.all([handle.close(), handle.close()]);
     }
     await expect.poll(processHolds).toBeLessThanOrEqual(holds);

@@ -1,6 +1,7 @@
 /*
  * A program with three parts that stop on signals: `shutdown-program.ts WORD...`, where each word adds something to it.
  */
+import { createServer } from 'node:net';
 import { ClosedError } from '../../src/entries/core.js';
 import { stopOnSignals } from '../../src/entries/state/node.js';
 
@@ -8,15 +9,15 @@ const has = (word: string): boolean => process.argv.includes(word);
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 /** Resolves when the test ends the input. */
 const released = new Promise((resolve) => process.stdin.resume().on('end', resolve));
-/** As a server does, it keeps the process alive. */
-const server = setInterval(() => {}, 60_000);
+/** Keeps the process alive. */
+const server = createServer().listen(0, '127.0.0.1');
 
 /** Finishes a request that takes longer than all parts need to stop. */
 async function finishRequests(): Promise<void> {
   say('handler');
   await released;
   say('request finished');
-  clearInterval(server);
+  server.close();
 }
 
 if (has('once')) process.once('SIGTERM', () => void finishRequests());

@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from './errors.js';
-import { warn, type LogOptions } from './report.js';
+import { warn } from './report.js';
 
 /** The range that {@link checkNumber} accepts. */
 export interface NumberRange {
@@ -160,11 +160,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
     const protecting = PROTECTING.filter((name) => known.has(name) && given[name] === undefined);
     const missed = nearest(key, protecting);
     if (missed !== undefined) throw new QuorateError('unknown-option', describeUnknown(call, key, missed));
-    warn(
-      known.has('log') ? (options as LogOptions) : {},
-      'unknown-option',
-      describeUnknown(call, key, nearest(key, [...known])),
-    );
+    warn(known.has('log') ? options : {}, 'unknown-option', describeUnknown(call, key, nearest(key, [...known])));
   }
   return options;
 }

@@ -1,4 +1,3 @@
-import { createRequire } from 'node:module';
 import { parseArgs } from 'node:util';
 import { readTextFile } from '../../base/config/node/text-file.js';
 import { meaningOf } from '../../base/core/error-meaning.js';
@@ -61,7 +60,7 @@ function commandFirst(args: readonly string[]): readonly string[] {
 
 /** The file is as far from here in the sources as it is from the program that is built of them. */
 async function version(): Promise<string> {
-  const text = await readTextFile(createRequire(import.meta.url).resolve('quorate/package.json'));
+  const text = await readTextFile(new URL(import.meta.resolve('quorate/package.json')));
   return (JSON.parse(text) as { readonly version: string }).version;
 }
 

@@ -137,7 +137,8 @@ export async function rollingRestart(
   checkOptionKeys('rollingRestart', options, KEYS);
   const names = checkList('nodes', nodes, 'names');
   checkOptions('actions', actions, 'an object of functions');
-  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const) checkFunction(`actions.${name}`, actions[name]);
+  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const)
+    checkFunction(`actions.${name}`, Reflect.get(actions, name));
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'names, each once');
   const restart = new Restart(names, actions, options);
   await whileHeld(checkClock(options.clock), restartAll(restart, names, options.signal));

@@ -17,7 +17,7 @@ const client = { id: 'a', cluster: 'test' };
 const server = { ...client, listen: { host: '127.0.0.1', port: 0 } };
 const tcp = (more: object) => openTcpTransport({ ...server, ...more });
 const ws = (more: object) => openWebSocketTransport({ ...server, ...more });
-const browser = (more: object) => openBrowserTransport({ ...client, WebSocket: WebSocket as never, ...more });
+const browser = (more: object) => openBrowserTransport({ ...client, WebSocket, ...more });
 const udp = (more: object) => openUdpTransport({ ...server, ...more });
 const gossip = (more: object) => openGossipTransport({ ...server, ...more });
 const ports = (more: object) => openPortTransport({ ...client, ...more });

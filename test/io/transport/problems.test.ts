@@ -70,7 +70,7 @@ describe('a transport without onConnectionProblem', () => {
     await run(15_000);
     wire.resume('b');
     await close(b);
-    expect(new Set(log.mock.calls.map(([level]) => level))).toEqual(new Set(['debug']));
+    expect(new Set(log.mock.calls.map(([level]) => String(level)))).toEqual(new Set(['debug']));
     expect(warnings).toEqual([]);
   });
 });
@@ -107,7 +107,7 @@ it('a custom transport reports the first failure of each series, and no peer tha
   const [onError, bug] = [vi.fn(), new TypeError('a bug')];
   const down = new TypeError('fetch failed', { cause: Object.assign(new Error('down'), { code: 'ECONNREFUSED' }) });
   const results = [down, null, bug, bug, null, bug, null, bug];
-  const send = (): unknown => (results[0] ? Promise.reject(results.shift()) : results.shift());
+  const send = (): unknown => (results[0] ? Promise.reject(results.shift() as Error) : results.shift());
   const transport = createTransport({ id: 'a', send, onError });
   while (results.length > 1) {
     transport.channel('c').send('b', 1);

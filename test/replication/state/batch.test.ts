@@ -104,7 +104,7 @@ describe('a batch of commands', () => {
     const log = begun();
     const unknown = log.callOf('unknown');
     const refusal = expect.objectContaining({ code: 'unknown-function' });
-    expect(() => log.machine.checkCommand!(encodeBatch([log.callOf('note', 'x').data, unknown.data]))).toThrow(refusal);
+    expect(() => log.machine.checkCommand(encodeBatch([log.callOf('note', 'x').data, unknown.data]))).toThrow(refusal);
   });
 
   it.each<[string, number[]]>([

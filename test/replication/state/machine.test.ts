@@ -250,7 +250,7 @@ describe('programs that differ', () => {
   it('refuse calls of functions that the member lacks before they get into the log', () => {
     const { data } = new StateLog(newer).callOf('name', 'x');
     const refusal = expect.objectContaining({ code: 'unknown-function' });
-    expect(() => new StateLog(older).machine.checkCommand!(data)).toThrow(refusal);
+    expect(() => new StateLog(older).machine.checkCommand(data)).toThrow(refusal);
   });
 
   it('end a member that meets in the log what only others can do', () => {
@@ -268,7 +268,7 @@ describe('bytes that are no call', () => {
     ['an argument of an unknown kind', Uint8Array.of(1, 3, 97, 100, 100, 1, 9)],
   ])('are refused, and harm no member that has them in its log: %s', (_, payload) => {
     const command = log.command(payload);
-    expect(() => log.machine.checkCommand!(command.data)).toThrow(expect.objectContaining({ code: 'malformed' }));
+    expect(() => log.machine.checkCommand(command.data)).toThrow(expect.objectContaining({ code: 'malformed' }));
     expect(log.apply([command, log.callOf('add')])).toEqual([
       expect.objectContaining({ code: 'malformed' }),
       expect.any(Number),
@@ -278,7 +278,7 @@ describe('bytes that are no call', () => {
   it('are refused in a later format, which ends a member that has them in its log', () => {
     const command = log.command(Uint8Array.of(2, 3, 97, 100, 100, 0));
     const refusal = expect.objectContaining({ code: 'unknown-format' });
-    expect(() => log.machine.checkCommand!(command.data)).toThrow(refusal);
+    expect(() => log.machine.checkCommand(command.data)).toThrow(refusal);
     expect(() => log.apply([command])).toThrow(refusal);
   });
 

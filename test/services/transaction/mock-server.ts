@@ -83,7 +83,7 @@ export class MockServer {
       const work = name === '' ? session.work : this.#branches.get(name);
       const isOthers = work !== session.work && (work?.preparedAt === undefined || work.isAttached === true);
       if (isOthers) throw this.#isMysql ? refusal('ER_XAER_NOTA', 1397) : refusal('42704');
-      this.#end(work!, text.includes('COMMIT'));
+      this.#end(work, text.includes('COMMIT'));
       session.work = null;
     } else if (/^(XA RECOVER|SELECT gid)/.test(text)) return this.#prepared();
     return [];

@@ -163,7 +163,7 @@ it('a name has one type, and a label stands once', () => {
     collector(() => 1, [gauge('jobs', 'Jobs.', (n) => n)]),
     { queue: 'a' },
   );
-  expect(() => metrics.add(collector(() => 1, [histogram('jobs', 'Jobs.', () => null as never)]))).toThrow(
+  expect(() => metrics.add(collector(() => 1, [histogram('jobs', 'Jobs.', () => null)]))).toThrow(
     'another collector has jobs',
   );
   expect(() => metrics.add(collector(() => 1, [counter('runs_total', 'Runs.', ['worker'], () => [])]))).toThrow(

@@ -105,7 +105,7 @@ describe('followEndpoints without onError', () => {
   ])('%s', async (_, skipInvalid, list, count) => {
     const warnings = catchWarnings();
     const source = (async function* () {
-      yield list as string[];
+      yield list;
     })();
     await followEndpoints(new RoundRobin(), Object.assign(source, { skipInvalid }));
     expect(warnings).toHaveLength(count);

@@ -115,10 +115,10 @@ describe('a stream is refused', () => {
     const time = new Scene();
     const transport = time.transport('client');
     const channel = transport.channel.bind(transport);
-    vi.spyOn(transport, 'channel').mockImplementation(((name: string) => {
+    vi.spyOn(transport, 'channel').mockImplementation((name: string) => {
       const own = channel(name);
       return Object.defineProperty(own, 'supports', { value: { ...own.supports, ordered: false } });
-    }) as Transport['channel']);
+    });
     const { halves } = (await time.client(['server'], { transport })).service(math);
     expect(await time.rejection(halves([]).next())).toMatchObject({ code: 'not-supported' });
   });

@@ -192,7 +192,9 @@ describe('a mistake of a handler, without onError', () => {
     await time.server('server', implement(shop, { get: bug, sum: bug, list: bug }), { middleware });
     const { get } = (await time.client(['server'])).service(shop);
     for (let i = 0; i < 3; i++) await time.rejection(get());
-    expect(warnings.map(({ message }) => message)).toEqual(expected.map((text) => expect.stringMatching(text)));
+    expect(warnings.map(({ message }) => message)).toEqual(
+      expected.map((text): unknown => expect.stringMatching(text)),
+    );
   });
 });
 

@@ -6,6 +6,7 @@ import type { Membership } from '../../../replication/membership/membership.js';
 import type { Endpoint } from '../../../traffic/health/endpoint.js';
 import { checkName } from '../checks.js';
 import { signalOf } from '../waits.js';
+import type { Registration } from './registration.js';
 import { skippingInvalid, toEndpoint } from './registry-endpoints.js';
 import {
   checkOwnInstance,
@@ -49,7 +50,7 @@ export class MemberRegistry implements ServiceRegistry {
     service: string,
     instance: ServiceInstance,
     options: CallOptions = {},
-  ): Promise<ServiceRegistration & { close(): Promise<void> }> {
+  ): Promise<ServiceRegistration & Pick<Registration, 'close'>> {
     const signal = signalOf('register', options);
     const checked = checkOwnInstance(instance);
     this.#membership.ended.throwIfAborted();

@@ -25,11 +25,10 @@ export interface RoundOptions {
 }
 
 /** @throws InvalidOptionError */
-export function resolveRoundOptions({
-  prepareTimeoutMs = 5000,
-  retryMs = 500,
-  maxTransactions = 10_000,
-}): RoundOptions {
+export function resolveRoundOptions(
+  options: Readonly<Partial<Record<'prepareTimeoutMs' | 'retryMs' | 'maxTransactions', number>>>,
+): RoundOptions {
+  const { prepareTimeoutMs = 5000, retryMs = 500, maxTransactions = 10_000 } = options;
   checkNumber('retryMs', retryMs, { min: 1, integer: false });
   checkNumber('prepareTimeoutMs', prepareTimeoutMs, { min: 1, integer: false });
   checkNumber('maxTransactions', maxTransactions, { min: 1 });
