@@ -2,7 +2,7 @@
  * Draws `cold-cache.svg`: the loads that a source has not answered after a cache in front of it was emptied, with and without coalescing. A
  * run on virtual time. Run: npx tsx docs/pictures/draw-cold-cache.ts
  */
-import { coldCache, EMPTIED_SECOND, SECONDS, type Loading, type Moment } from '../../test/cache/cold-cache.js';
+import { coldCache, EMPTIED_SECOND, SECONDS, type Loading, type Moment } from '../../test/traffic/cache/cold-cache.js';
 import { Picture } from './svg.js';
 
 /** With colors that differ in lightness, too, and the second at which the name stands. */

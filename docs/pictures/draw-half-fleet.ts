@@ -2,7 +2,7 @@
  * Draws `half-fleet.svg`: which part of requests fails while half of a fleet of 100 is dead, by what keeps requests from dead
  * nodes. A seeded run on virtual time. Run: npx tsx docs/pictures/draw-half-fleet.ts
  */
-import { DEAD_SECONDS, halfFleet, type Protection, type Slice } from '../../test/balancer/layers/half-fleet.js';
+import { DEAD_SECONDS, halfFleet, type Protection, type Slice } from '../../test/traffic/balancer/layers/half-fleet.js';
 import { Picture } from './svg.js';
 
 /** With colors that differ in lightness, too. */

@@ -2,7 +2,7 @@
  * Draws `overload-....svg`: how many calls of users are answered in each second of an overload, with and without the parts of
  * `quorate/resilience`. Seeded runs on virtual time. Run: npx tsx docs/pictures/draw-overload.ts
  */
-import { overload, SECONDS, TROUBLE, type Overload, type Second } from '../../test/resilience/overload.js';
+import { overload, SECONDS, TROUBLE, type Overload, type Second } from '../../test/traffic/resilience/overload.js';
 import { Picture } from './svg.js';
 
 const TITLES: Readonly<Record<Overload, readonly [title: string, trouble: string, protection: string]>> = {

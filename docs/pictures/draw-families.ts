@@ -1,0 +1,42 @@
+/** Draws `families.svg` from the order that lint holds. Run: npx tsx docs/pictures/draw-families.ts */
+import { families } from '../../scripts/families.js';
+import { Picture } from './svg.js';
+
+const PURPOSES: Readonly<Record<string, string>> = {
+  base: 'seams, errors, waiting, and small primitives',
+  io: 'bytes on networks and disks',
+  traffic: 'which server gets a call, and how many calls',
+  replication: 'the same data in several processes',
+  services: 'what applications call',
+  tools: 'for operators and tests',
+};
+const [WIDTH, ROW, LETTER] = [1000, 78, 7.3];
+
+const rows = Object.entries(families).reverse();
+const picture = new Picture(WIDTH, rows.length * ROW + 44, 'The six families of quorate, and their folders');
+rows.forEach(([family, lists], row) => {
+  const top = 12 + row * ROW;
+  picture.box(44, top, WIDTH - 56, ROW - 10);
+  picture.text(56, top + 20, family, { bold: true, size: 15 });
+  picture.text(160, top + 20, PURPOSES[family] ?? '', { color: '#57606a' });
+  let left = 56;
+  for (const folders of lists) {
+    for (const folder of folders) {
+      const width = Math.round(folder.length * LETTER) + 14;
+      picture.box(left, top + 32, width, 26, '#ddf4ff', '#0969da');
+      picture.text(left + width / 2, top + 49, folder, { anchor: 'middle', mono: true, size: 12 });
+      left += width + 3;
+    }
+    left += 20;
+  }
+});
+picture.line(
+  [
+    [24, 16],
+    [24, rows.length * ROW],
+  ],
+  { arrow: true },
+);
+const rule = 'A folder imports from the families below it, and from the groups to its left in its own family.';
+picture.text(44, rows.length * ROW + 28, rule, { color: '#57606a' });
+picture.save('families.svg');
