@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { RoundRobin } from '../../../src/entries/balancer.js';
-import type { StandardSchema, Transport } from '../../../src/entries/core.js';
+import type { StandardSchema } from '../../../src/entries/core.js';
 import {
   authentication,
   defineService,
