@@ -37,6 +37,8 @@ import { stateMutants } from './replication/state/mutants.js';
 import { storageMutants } from './io/storage/mutants.js';
 import { tooLargeMutants } from './replication/raft/too-large-mutants.js';
 import { supervisorMutants } from './tools/supervisor/mutants.js';
+import { metricsMutants } from './tools/metrics/mutants.js';
+import { cliMutants } from './tools/cli/mutants.js';
 import { testingMutants } from './tools/testing/mutants.js';
 import { branchesMutants } from './services/transaction/branches-mutants.js';
 import { coordinatorMutants } from './services/transaction/coordinator/mutants.js';
@@ -73,6 +75,8 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   rpc: rpcMutants,
   inspect: inspectMutants,
   supervisor: supervisorMutants,
+  metrics: metricsMutants,
+  cli: cliMutants,
   cache: cacheMutants,
   clock: clockMutants,
   'merge-ranges': rangesMutants,

@@ -135,4 +135,11 @@ export const clockMutants: readonly Mutant[] = [
     find: "checkNodeId('node', id).length",
     replace: 'id.length',
   },
+  {
+    name: 'a restarted member of a broadcast uses numbers again',
+    suite: 'test/replication/broadcast/causal-broadcast.test.ts',
+    file: 'replication/broadcast/causal-broadcast.ts',
+    find: 'time.wall() * 1000',
+    replace: 'time.wall()',
+  },
 ];

@@ -238,3 +238,11 @@ describe('a config, in rare cases', () => {
     await expect(open([{ port: 1 } as never])).rejects.toThrow('sources is an object');
   });
 });
+
+it('a config names an unknown setting that is added later, though its value stays the same', async () => {
+  const source = new ChangingSource({ port: 1 });
+  const { config } = await open([source]);
+  source.said = { port: 1, prot: 2 };
+  await config.reload();
+  expect(config.status()).toMatchObject({ version: 1, ignored: ['prot (changing)'] });
+});

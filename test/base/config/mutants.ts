@@ -136,4 +136,11 @@ export const configMutants: readonly Mutant[] = [
     find: '{ end: maxBytes }',
     replace: '{ end: maxBytes - 1 }',
   },
+  {
+    name: 'unknown settings are named only when the value changes',
+    suite: 'test/base/config/config.test.ts',
+    file: 'base/config/config.ts',
+    find: '{ ...this.#status, error: null, ignored }',
+    replace: '{ ...this.#status, error: null }',
+  },
 ];

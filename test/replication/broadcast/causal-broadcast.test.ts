@@ -49,6 +49,17 @@ describe('CausalBroadcast', () => {
     expect(await resumed).toBe('a');
   });
 
+  it('brings the values of a restarted member, which had sent more than one in each millisecond', async () => {
+    const { clock, open, got } = setup();
+    const [a] = [open('a'), open('b'), open('c')];
+    for (let i = 0; i < 50; i++) a.send(i);
+    await clock.run(10);
+    await a.close();
+    open('a').send('anew');
+    await clock.run(5000);
+    expect(got).toContain('b got anew of a');
+  });
+
   it('brings the others what was sent right before it closes', async () => {
     const { clock, open, got } = setup();
     const [a] = [open('a'), open('b')];

@@ -280,4 +280,11 @@ export const membershipMutants: readonly Mutant[] = [
     find: '        this.#leaving = null;\n',
     replace: '',
   },
+  {
+    name: 'a listener for restarts cannot be taken off',
+    suite: 'test/replication/membership/reports.test.ts',
+    file: 'replication/membership/endpoints.ts',
+    find: "return () => void membership.off('restarted', hear);",
+    replace: 'return () => {};',
+  },
 ];

@@ -57,6 +57,17 @@ describe('a member that is cut off twice', () => {
 });
 
 describe('health by membership', () => {
+  it('tells of no restart after the listener was taken off', async () => {
+    const scene = new Scene();
+    const [a, transport, restarted] = [scene.start('a'), scene.network.transport('b'), vi.fn()];
+    memberHealth(a).onRecovery!(restarted)();
+    for (let i = 0; i < 2; i++) {
+      await using b = scene.start('b', { transport });
+      await scene.settled(b.join(['a']));
+    }
+    expect(restarted).not.toHaveBeenCalled();
+  });
+
   it('tells of a restart, and takes strangers for healthy', async () => {
     const scene = new Scene();
     const [a, transport] = [scene.start('a'), scene.network.transport('b')];

@@ -209,6 +209,16 @@ describe('an early delta', () => {
     expect(merge).toHaveBeenCalledTimes(merges);
   });
 
+  it('is merged at once after the one that it waits for, though that came later', () => {
+    const store = new MergeStore();
+    const early = new EarlyDeltas(store);
+    for (const runs of [3, 2, 1]) early.add('a', eventsOf(runs), { context: eventsOf(runs + 1), entries: [] });
+    store.merge({ context: eventsOf(1), entries: [] });
+    const merge = vi.fn((delta: Parameters<MergeStore['merge']>[0]) => void store.merge(delta));
+    early.release(merge);
+    expect(merge).toHaveBeenCalledTimes(3);
+  });
+
   it('is fetched beyond that', () => {
     const { early } = waitingFor(MAX_EARLY_RUNS + 1);
     early.release(() => {});

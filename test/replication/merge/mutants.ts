@@ -334,4 +334,11 @@ export const mergeMutants: readonly Mutant[] = [
     find: 'if (mark !== NEXT && mark !== LAST) parts = [];',
     replace: "if (mark === '') parts = [];",
   },
+  {
+    name: 'early deltas are looked through only once',
+    suite: 'test/replication/merge/limits.test.ts',
+    file: 'replication/merge/replica/early-deltas.ts',
+    find: 'count = this.#waiting.length;',
+    replace: 'count = 0;',
+  },
 ];

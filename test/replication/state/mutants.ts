@@ -270,4 +270,11 @@ export const stateMutants: readonly Mutant[] = [
     find: 'if (before === undefined) this.#values.delete(number);',
     replace: 'if (before === undefined) return;',
   },
+  {
+    name: 'a snapshot is read into a collection of another kind',
+    suite: 'test/replication/state/snapshot.test.ts',
+    file: 'replication/state/snapshot.ts',
+    find: 'known.name === name && known.kind === kind',
+    replace: 'known.name === name',
+  },
 ];

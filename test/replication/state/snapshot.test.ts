@@ -87,3 +87,10 @@ describe('a snapshot of a state', () => {
     );
   });
 });
+
+it('a snapshot is refused by a program whose collection of that name is of another kind', async () => {
+  const chunks = encodeSnapshot(head, [{ ...valuesWith(1, 1), kind: 'queue' }]);
+  await expect(readSnapshot(from([...chunks]), [valuesWith(0, 0)], rest)).rejects.toMatchObject({
+    code: 'unknown-collection',
+  });
+});

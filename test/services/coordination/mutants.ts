@@ -249,4 +249,18 @@ export const coordinationMutants: readonly Mutant[] = [
     find: 'return entry?.text === value ? entry.revision : null;',
     replace: 'return entry?.text.includes(session.id) ? entry.revision : null;',
   },
+  {
+    name: 'a change of an instance during a write counts as written',
+    suite: 'test/services/coordination/recipes/registry.test.ts',
+    file: 'services/coordination/recipes/registration.ts',
+    find: 'this.#written = instance;',
+    replace: 'this.#written = this.#instance;',
+  },
+  {
+    name: 'the end of a watch makes another one with a prefix of the same length deaf',
+    suite: 'test/services/coordination/embedded/watches.test.ts',
+    file: 'services/coordination/embedded/watch-hub.ts',
+    find: 'if (left === 0) this.#lengths',
+    replace: 'if (left <= 1) this.#lengths',
+  },
 ];

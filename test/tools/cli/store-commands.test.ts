@@ -57,6 +57,11 @@ describe('the commands that use a store', () => {
     expect((await store.get(key))?.text).toBe(value);
   });
 
+  it('tell an empty value from a missing key', async () => {
+    await store.put('empty', '');
+    expect(await quorate('kv', 'get', 'empty')).toEqual({ code: 0, out: '\n', error: '' });
+  });
+
   it('give up when another process holds the lock for too long', async () => {
     const grant = await new Mutex(store, 'busy').lock();
     const { code, error } = await quorate('lock', 'busy', '--wait', '0.1', '--', 'true');

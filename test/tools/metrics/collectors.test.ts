@@ -221,3 +221,12 @@ describe('the metrics of the library', () => {
     expect(all.filter((metric) => !isGood(metric))).toEqual([]);
   });
 });
+
+it('raftMetrics have series for members, and none for the clients of their transport', async () => {
+  const { node } = (await StoreCluster.start()).members.get('a')!;
+  const withAddresses = { status: () => ({ ...node.status(), addresses: { b: 'b:1' } }) };
+  const counts = { connected: true, sent: 1, sentBytes: 1, dropped: 0, received: 1, receivedBytes: 1, queuedBytes: 0 };
+  const transport = { status: () => ({ peers: ['b', 'client'].map((id) => ({ id, ...counts })) }) };
+  const series = Object.keys(valuesOf(raftMetrics({ node: withAddresses, transport } as never)));
+  expect(series.filter((name) => name.includes('peer_connected'))).toEqual(['quorate_raft_peer_connected{to="b"}']);
+});

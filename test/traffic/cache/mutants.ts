@@ -190,4 +190,11 @@ export const cacheMutants: readonly Mutant[] = [
     find: '[...(missed ?? []), ...keys]',
     replace: 'keys',
   },
+  {
+    name: 'a member that must forget everything forgets only what it misses later',
+    suite: 'test/traffic/cache/fleet.test.ts',
+    file: 'traffic/cache/fleet/fleet-cache.ts',
+    find: 'missed === null || keys === null ?',
+    replace: 'keys === null ?',
+  },
 ];

@@ -318,4 +318,11 @@ export const resilienceMutants: readonly Mutant[] = [
     find: 'this.#calmSince = now;',
     replace: '',
   },
+  {
+    name: 'a calm time goes on while the level is set by hand',
+    suite: 'test/traffic/resilience/availability/degradation.test.ts',
+    file: 'traffic/resilience/availability/degradation.ts',
+    find: 'this.#isFixed = level !== null;\n    this.#calmSince = null;',
+    replace: 'this.#isFixed = level !== null;',
+  },
 ];

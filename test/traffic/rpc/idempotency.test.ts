@@ -108,3 +108,9 @@ describe('a call with an idempotency key', () => {
     expect([await run('', 1), await run('', 1)]).toEqual([1, 2]);
   });
 });
+
+it('a call that has ended with an unknown outcome makes room for another idempotency key', async () => {
+  const { time, keyed } = await scene({ maxKeys: 1 });
+  await time.rejection(keyed(-1, 'k'));
+  expect(await time.settled(keyed(5, 'l'))).toBe(2);
+});

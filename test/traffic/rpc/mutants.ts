@@ -45,6 +45,12 @@ const bugs: Readonly<Record<string, readonly (readonly [string, string, string, 
   ],
   idempotency: [
     [
+      'a call that has failed keeps its key as if it were under way',
+      'middleware/idempotency.ts',
+      'kept.isOver = true;\n',
+      '\n',
+    ],
+    [
       'one key serves all methods',
       'middleware/idempotency.ts',
       '[context.service, context.method, owner',

@@ -78,3 +78,16 @@ it('the status of a store comes from its leader, and is given up without one', a
   cluster.cut(id);
   expect(isTemporary(await cluster.rejection(storeStatus(store)))).toBe(true);
 });
+
+it('a watch still hears of its keys after another one, whose prefix is as long, was answered', async () => {
+  const cluster = await StoreCluster.start();
+  const leader = cluster.members.get(cluster.leader!)!;
+  const after = Number(await cluster.settled(leader.put('other', '')));
+  const answers = [
+    { from: 'a', to: 'b' },
+    { from: 'b', to: 'c' },
+  ].map((range) => accessOf(leader).watch({ ...range, after }));
+  for (const key of ['a', 'b']) await cluster.settled(leader.put(key, ''));
+  const told = await cluster.settled(Promise.all(answers));
+  expect(told.map(({ changes }) => changes!.map(([key]) => key))).toEqual([['a'], ['b']]);
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { LeastOutstanding } from '../../../../src/entries/balancer.js';
 import { followEndpoints } from '../../../../src/entries/balancer/layers.js';
 import { Registry } from '../../../../src/entries/coordination.js';
@@ -216,4 +217,15 @@ describe('endpoints of a registry', () => {
     expect(await next).toEqual({ done: true, value: undefined });
     expect(await endpoints.next()).toEqual({ done: true, value: undefined });
   });
+});
+
+it('a registry gets a change that was made while the one before was being written', async () => {
+  const owners = new Owners();
+  const engine = owners.client();
+  const slow = owners.open({ put: (...args) => pauseInBackground(owners.clock, 10).then(() => engine.put(...args)) });
+  const registration = await owners.settled(new Registry(slow).register('api', { address: 'a:1' }));
+  const first = registration.update({ weight: 2 });
+  await owners.run(5, 1);
+  await owners.settled(Promise.all([first, registration.drain()]));
+  expect(await new Registry(owners.open()).list('api')).toMatchObject([{ weight: 2, isDraining: true }]);
 });

@@ -93,3 +93,18 @@ it('the last 10,000 commits are remembered, also through a checkpoint, and much 
   expect(names.map((name) => committedBefore(third, name))).toEqual([undefined, 1, 1]);
   expect(names.map((name) => remembers(fourth, name))).toEqual([false, true, true]);
 });
+
+it('a checkpoint keeps what an operator did also after the real decision has come', async () => {
+  const [protocol, store] = [twoPhaseCommit(), new MemoryStore()];
+  const journal = new MemoryJournal({ store });
+  const checkpoint = vi.spyOn(journal, 'checkpoint');
+  const { opened } = await recover(journal, protocol, 'a');
+  const settlement = { transaction: 't', settled: 'aborted', reason: 'stuck', at: 1, decided: 'committed' } as const;
+  await opened.addSettlement(settlement);
+  const filler = { ...settlement, type: 'settlement', transaction: 'u', reason: 'x'.repeat(1000) } as const;
+  while (checkpoint.mock.calls.length === 0) await opened.append(Array.from({ length: 500 }, () => filler));
+  await checkpoint.mock.results[0]!.value;
+  await journal.close();
+  const again = await recover(new MemoryJournal({ store }), protocol, 'a');
+  expect(again.opened.settlements.get('t')).toEqual(settlement);
+});

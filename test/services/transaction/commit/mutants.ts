@@ -129,4 +129,11 @@ export const commitMutants: readonly Mutant[] = [
     find: 'throw problemOf(what, cause);',
     replace: 'throw cause;',
   },
+  {
+    name: 'a checkpoint leaves out settlements whose decision has come',
+    suite: 'test/services/transaction/commit/journal.test.ts',
+    file: 'services/transaction/commit/journal.ts',
+    find: 'of this.settlements.all)',
+    replace: 'of this.settlements.all.filter(({ decided }) => decided === null))',
+  },
 ];

@@ -2,6 +2,8 @@ import { beforeEach, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../../src/base/waiting/index.js';
 import { QuorateError } from '../../../../src/entries/core.js';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.js';
+import { Beginning } from '../../../../src/services/transaction/coordinator/beginning.js';
+import { Waiters } from '../../../../src/services/transaction/coordinator/waiters.js';
 import { dyingStore, Scene } from './scene.js';
 
 let scene: Scene;
@@ -246,4 +248,22 @@ it('does not leave a transaction to the next poll when room has come while it wa
   await scene.clock.run(1000);
   expect(await scene.store.get('second')).toMatchObject({ state: 'committed' });
   await scene.settle(both.then(() => coordinator.close()));
+});
+
+it.each([
+  [1, true],
+  [2, false],
+])(
+  'a beginning that finds its transaction under its own name with token %i takes it for its own: %s',
+  async (token, isOurs) => {
+    const transaction = { id: 't1', name: 'transfer', input: '5', owner: 'a', dueInMs: 1000 };
+    const store = { create: async () => ({ ...transaction, token }) };
+    expect(await new Beginning(transaction, store as never).create()).toBe(isOurs);
+  },
+);
+
+it('all transactions that calls wait for are looked up in turn, when they are more than one look takes', () => {
+  const waiters = new Waiters(10);
+  for (const id of ['a', 'b', 'c']) void waiters.wait(id);
+  expect([waiters.next(2), waiters.next(2), waiters.next(2)].flat().join('')).toBe('abcabc');
 });

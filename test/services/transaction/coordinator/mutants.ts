@@ -162,4 +162,18 @@ export const coordinatorMutants: readonly Mutant[] = [
     find: 'if (isQuorateError(error)) for',
     replace: "if (isQuorateError(error) && error.outcome === 'failed') for",
   },
+  {
+    name: 'a transaction that was claimed again is begun from its start',
+    suite: 'test/services/transaction/coordinator/coordinator.test.ts',
+    file: 'services/transaction/coordinator/beginning.ts',
+    find: 'existing.owner === owner && existing.token === 1',
+    replace: 'existing.owner === owner',
+  },
+  {
+    name: 'only the first transactions that calls wait for are looked up',
+    suite: 'test/services/transaction/coordinator/coordinator.test.ts',
+    file: 'services/transaction/coordinator/waiters.ts',
+    find: 'this.#waiters.delete(id); // to the end',
+    replace: '',
+  },
 ];

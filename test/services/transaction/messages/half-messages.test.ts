@@ -55,6 +55,24 @@ onEachDatabase('half messages', (here) => {
     expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
   });
 
+  it('sends the message when a transaction is repeated that had committed, but could not submit it', async () => {
+    const failing = intercept(
+      local,
+      (text, run) => (/^INSERT.* INTO half_outbox/.test(text) ? Promise.reject(cut()) : run()),
+      clock,
+    );
+    const errors: unknown[] = [];
+    const options = {
+      producer: `p${number}`,
+      fence: new BranchFence(local),
+      onError: (error: unknown) => errors.push(error),
+    };
+    await order(new HalfMessages({ ...options, outbox: new Outbox(failing, { table: `half_outbox_${number}` }) }));
+    expect(errors).toHaveLength(1);
+    await order(producer());
+    expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
+  });
+
   it('sends nothing when the local transaction fails, which can be repeated', async () => {
     const failing = producer().send({ id: `order-${number}`, key: 'a', body: 1 }, () => {
       throw new Error('sold out');

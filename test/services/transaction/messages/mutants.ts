@@ -64,4 +64,18 @@ export const messagesMutants: readonly Mutant[] = [
     find: 'if (pauseMs === null) tell(() => onAlarm(failed));',
     replace: 'void failed;',
   },
+  {
+    name: 'a repeated transaction discards the message that was never submitted',
+    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    file: 'services/transaction/messages/half-messages.ts',
+    find: "answer.verdict === 'repeated' && isNew",
+    replace: "answer.verdict === 'repeated'",
+  },
+  {
+    name: 'a lease of ranges counts from the answer of the database',
+    suite: 'test/services/transaction/messages/relay.test.ts',
+    file: 'services/transaction/messages/range-leases.ts',
+    find: 'this.#heldUntil = now + this.#ttlMs;',
+    replace: 'this.#heldUntil = this.#database.clock.now() + this.#ttlMs;',
+  },
 ];

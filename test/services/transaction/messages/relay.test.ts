@@ -2,6 +2,7 @@ import Sqlite from 'libsql';
 import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Notifications, Outbox, sqliteDatabase } from '../../../../src/entries/transaction.js';
+import { leaseTable, RangeLeases } from '../../../../src/services/transaction/messages/range-leases.js';
 import { catchWarnings } from '../../../warnings.js';
 import { cut, intercept } from '../intercept.js';
 import { Moment } from '../moment.js';
@@ -106,4 +107,21 @@ it('refuses wrong messages and pauses, and warns of unknown options', async () =
   await outbox.relay(send, { pollMss: 1 } as object).close();
   await outbox.failing({ limitt: 1 } as object);
   expect(warnings.map(({ message }) => message.split('mean ')[1])).toEqual(['pollMs?', 'limit?']);
+});
+
+it('the lease of a relay counts from when it was asked for, however late the answer comes', async () => {
+  const slow = intercept(
+    outbox.database,
+    (text, run) => {
+      if (text === 'COMMIT') clock.advance(600);
+      return run();
+    },
+    clock,
+  );
+  await leaseTable(outbox.database, 'leases').create();
+  const leases = new RangeLeases(slow, 'leases', 'a', 1000);
+  await leases.renew(() => false);
+  expect(leases.has(0)).toBe(true);
+  clock.advance(400);
+  expect(leases.has(0)).toBe(false);
 });

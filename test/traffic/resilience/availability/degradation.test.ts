@@ -80,3 +80,13 @@ describe('Degradation', () => {
     await expect(degradation.run(() => 1)).rejects.toThrow('key is ""; it must be one of: recommendations, search');
   });
 });
+
+it('a calm time from before a level was set by hand does not count afterwards', () => {
+  const { clock, degradation } = make();
+  for (const load of [0.95, 0.1]) degradation.report(load);
+  degradation.setLevel(2);
+  clock.advance(10_000);
+  degradation.setLevel(null);
+  degradation.report(0.1);
+  expect(degradation.status().level).toBe(2);
+});
