@@ -197,4 +197,18 @@ export const cacheMutants: readonly Mutant[] = [
     find: 'missed === null || keys === null ?',
     replace: 'keys === null ?',
   },
+  {
+    name: 'a caller who gave up gets the old value',
+    suite: 'test/traffic/cache/rare-cases.test.ts',
+    file: 'traffic/cache/cache.ts',
+    find: 'signal?.aborted || ',
+    replace: '',
+  },
+  {
+    name: 'the second outage of an owner is warned of at once',
+    suite: 'test/traffic/cache/rare-cases.test.ts',
+    file: 'traffic/cache/fleet/fleet-cache.ts',
+    find: 'this.#awaySince.delete(owner);',
+    replace: '',
+  },
 ];

@@ -2,6 +2,41 @@ import type { Mutant } from '../../mutants.js';
 
 /** Bugs by the test file that must find them: name, file in `src/traffic/rpc`, passage, and what replaces it. */
 const bugs: Readonly<Record<string, readonly (readonly [string, string, string, string])[]>> = {
+  'rare-cases': [
+    [
+      'callers on two nodes share an idempotency key',
+      'middleware/idempotency.ts',
+      '`${from} ${metadata',
+      '`${metadata',
+    ],
+    [
+      'a call gets metadata of the call before that it has left out',
+      'metadata.ts',
+      'return at === lastEntries.length',
+      'return at > 0 || lastEntries.length === 0',
+    ],
+    ['global metadata replaces that of the call', 'metadata.ts', 'to[name] ??= value', 'to[name] = value'],
+    [
+      'an error without an outcome had no effect',
+      'http/wire.ts',
+      "outcome === 'failed' ? 'failed' : 'unknown'",
+      "outcome === 'unknown' ? 'unknown' : 'failed'",
+    ],
+    ['a path with a third part is a call', 'http/handler.ts', 'more !== undefined || ', ''],
+    [
+      'a server that leaves twice comes back at the first time',
+      'servers.ts',
+      'this.#leaving.get(id)?.();\n    this.#balancer.setAvailable(id, false)',
+      'this.#balancer.setAvailable(id, false)',
+    ],
+    ['a gateway that ran out of time is no RPC server', 'http/wire.ts', 'status <= 504', 'status < 504'],
+    [
+      'an empty line with a carriage return breaks a stream',
+      'http/lines.ts',
+      ' || (line.length === 1 && line[0] === 13)',
+      '',
+    ],
+  ],
   repeating: [
     [
       'a call that is not idempotent is hedged',

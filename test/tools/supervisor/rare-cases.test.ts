@@ -1,0 +1,98 @@
+import { expect, it } from 'vitest';
+import { membersOf, type HostRecord } from '../../../src/tools/supervisor/fleet/view.js';
+import {
+  Supervision,
+  type RestartKind,
+  type RestartStrategy,
+} from '../../../src/tools/supervisor/restarts/supervision.js';
+import {
+  checkRollout,
+  Rollout,
+  type RolloutMember,
+  type RolloutRecord,
+} from '../../../src/tools/supervisor/rollout/rollout.js';
+
+const CRASH = { code: 1, signal: null };
+
+const FORWARD: RolloutRecord = { to: '2', from: { a: '1', b: '1' }, phase: 'forward', reason: null };
+
+/** Two programs that are ready: a, which is permanent, and b. */
+function running(strategy: RestartStrategy, restart: RestartKind): Supervision {
+  const supervision = new Supervision({ strategy, waits: () => 0, resetMs: 1000, giveUp: undefined });
+  supervision.set(
+    [
+      { name: 'a', restart: 'permanent' },
+      { name: 'b', restart },
+    ],
+    0,
+  );
+  for (const name of ['a', 'b']) {
+    supervision.next(0);
+    supervision.ready(name, true);
+  }
+  return supervision;
+}
+
+/** Two members, of which a is upgraded. */
+function canary(isReady: boolean): RolloutMember[] {
+  const rest = { isLeader: false, isFinished: false, ends: 0, group: '', isAway: false };
+  return [
+    { ...rest, name: 'a', version: '2', isReady },
+    { ...rest, name: 'b', version: '1', isReady: true },
+  ];
+}
+
+/** A member of a fleet that is to run version 2, and whose host still tells of version 1. */
+function stillOld(facts: Partial<HostRecord['programs'][number]>): RolloutMember | undefined {
+  const program = { name: 'web', state: 'ready', version: '1', leader: false, ends: 0, ...facts } as const;
+  return membersOf({
+    plan: { programs: { web: { command: ['web'], hosts: ['a'] } } },
+    record: { versions: { 'a/web': '2' }, rollout: null },
+    revision: 1n,
+    hosts: new Map([['a', { programs: [program], controls: null }]]),
+  })[0];
+}
+
+it('a temporary program that is stopped with the others is not started again', () => {
+  const supervision = running('all', 'temporary');
+  supervision.exited('a', CRASH, 0);
+  supervision.next(0);
+  supervision.exited('b', CRASH, 0);
+  expect(supervision.stateOf('b')).toBe('stopped');
+});
+
+it('a program follows the kind of restart that it was given last', () => {
+  const supervision = running('one', 'permanent');
+  supervision.set([{ name: 'b', restart: 'temporary' }], 0);
+  supervision.exited('b', CRASH, 0);
+  expect(supervision.stateOf('b')).toBe('exited');
+});
+
+it('a canary must run well for the whole time again after it was not ready', () => {
+  const rollout = new Rollout(FORWARD, checkRollout({ canaryMs: 1000 }), false, 0);
+  rollout.next(canary(true), 0);
+  rollout.next(canary(false), 500);
+  rollout.next(canary(true), 600);
+  expect(rollout.next(canary(true), 1599)).toEqual([]);
+  expect(rollout.next(canary(true), 1600)).toEqual([{ name: 'b', version: '2' }]);
+});
+
+it('a member that is not ready for a second time has all of readyMs again', () => {
+  const rollout = new Rollout(FORWARD, checkRollout({ readyMs: 1000 }), false, 0);
+  rollout.next(canary(false), 0);
+  rollout.next(canary(true), 100);
+  rollout.next(canary(false), 2000);
+  expect(rollout.record.phase).toBe('forward');
+});
+
+it('a member of a fleet that still runs the old version is not ready', () => {
+  expect(stillOld({ state: 'ready' })).toMatchObject({ version: '2', isReady: false });
+});
+
+it('ends of the old version do not count against the new one', () => {
+  expect(stillOld({ state: 'waiting', ends: 5 })).toMatchObject({ version: '2', ends: 0 });
+});
+
+it('a job that has finished in the old version has not in the new one', () => {
+  expect(stillOld({ state: 'exited', finished: true })).toMatchObject({ isReady: false, isFinished: false });
+});
