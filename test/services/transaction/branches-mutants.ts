@@ -104,4 +104,25 @@ export const branchesMutants: readonly Mutant[] = [
     find: "if (this.#open.size >= this.#options.maxOpen) throw new OverloadedError('HeldBranches', this.#options.maxOpen);",
     replace: '',
   },
+  {
+    name: 'an undo changes rows that share a part of the key',
+    suite: 'test/services/transaction/at/branches.test.ts',
+    file: 'services/transaction/at/undo.ts',
+    find: "key.map((column) => `t.${column.name} = u.${column[image]}`).join(' AND ')",
+    replace: "key.map((column) => `t.${column.name} = u.${column[image]}`).join(' OR ')",
+  },
+  {
+    name: 'the end of a branch frees the rows of other transactions',
+    suite: 'test/services/transaction/at/branches.test.ts',
+    file: 'services/transaction/at/undo.ts',
+    find: 'quorate_lock_${bareName} WHERE transaction_id = $1 AND branch = $2',
+    replace: 'quorate_lock_${bareName} WHERE transaction_id = $1 OR branch = $2',
+  },
+  {
+    name: 'a change of case is not undone in a column that ignores case',
+    suite: 'test/services/transaction/at/branches.test.ts',
+    file: 'services/transaction/at/recorder.ts',
+    find: ' COLLATE BINARY IS NEW',
+    replace: ' IS NEW',
+  },
 ];

@@ -91,4 +91,43 @@ describe('a transaction on an embedded store', () => {
   it('is refused by other stores', async () => {
     await expect(transact(memoryStore(), { then: [] })).rejects.toMatchObject({ code: 'not-supported' });
   });
+
+  it('writes a key that ends with its session', async () => {
+    const session = await store.openSession();
+    await transact(store, { then: [{ put: 'leased', value: '', session }] });
+    await session.close();
+    expect(await store.get('leased')).toBeNull();
+  });
+
+  it('compares values that are not ASCII', async () => {
+    for (const value of ['größer', Uint8Array.of(0, 255)]) {
+      await store.put('odd', value);
+      expect(await transact(store, { if: [{ key: 'odd', value }], then: [] })).toMatchObject({ succeeded: true });
+    }
+  });
+
+  it('leaves the first revision to be read, when nothing was there', async () => {
+    await store.put('later', '');
+    expect((await listAt(store, '', 1n)).entries).toEqual([]);
+  });
+
+  it('is seen by a watch when it deletes a key that is not ASCII', async () => {
+    await store.put('größe', '');
+    const events = store.watch('grö')[Symbol.asyncIterator]();
+    await events.next();
+    await transact(store, { then: [{ delete: 'größe' }] });
+    expect((await events.next()).value).toMatchObject({ type: 'delete', key: 'größe' });
+    await events.return?.();
+  });
+
+  it('gives a revision that guards writes, also of a key that is not ASCII', async () => {
+    const { revision } = await transact(store, { then: [{ put: 'tür', value: '' }] });
+    expect(await store.put('guarded', '', { guard: { key: 'tür', token: revision } })).toBe(revision + 1n);
+  });
+
+  it('makes a key the last of its queue by writing it again', async () => {
+    for (const key of ['queue/a', 'queue/b']) await store.put(key, '');
+    const { revision } = await transact(store, { then: [{ put: 'queue/a', value: '' }] });
+    expect(await store.previous('queue/', revision + 1n)).toMatchObject({ key: 'queue/a' });
+  });
 });

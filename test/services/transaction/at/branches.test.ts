@@ -327,4 +327,25 @@ onEachDatabase('a branch that undoes itself', (here) => {
     await expect(at.install('nowhere')).rejects.toThrow(/table is "nowhere"/);
     await expect(at.install('a; b')).rejects.toMatchObject({ code: 'invalid-option' });
   });
+
+  it('leaves rows alone that share a part of their key with one that it restores', async () => {
+    await create('seats', 'line int, seat int, price int, PRIMARY KEY (line, seat)');
+    await run('INSERT INTO seats VALUES (1, 1, 5)');
+    await undone('INSERT INTO seats VALUES (1, 2, 6)');
+    expect(await rowsOf('seats')).toEqual([[1, 1, 5]]);
+  });
+
+  it('keeps its rows locked when a branch of the same name ends in another transaction', async () => {
+    await create('seats', 'id int PRIMARY KEY');
+    await at.branch(statements('INSERT INTO seats VALUES (1)')).run(await start());
+    await undone('INSERT INTO seats VALUES (2)');
+    await expect(run('DELETE FROM seats WHERE id = 1')).rejects.toThrow(/has not ended/);
+  });
+
+  it('undoes a change of case in a column that ignores case', async () => {
+    await create('names', `id int PRIMARY KEY, name varchar(9) ${here.dialect === 'sqlite' ? 'COLLATE NOCASE' : ''}`);
+    await run("INSERT INTO names VALUES (1, 'Ann')");
+    await undone("UPDATE names SET name = 'ANN'");
+    expect(await rowsOf('names')).toEqual([[1, 'Ann']]);
+  });
 });

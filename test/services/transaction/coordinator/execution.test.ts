@@ -212,3 +212,80 @@ it('an operator settles as was decided, keeps the first reason to abort, and giv
   vi.spyOn(scene.store, 'update').mockResolvedValue(false);
   await expect(operator.settle('no')).rejects.toMatchObject({ code: 'conflict' });
 });
+
+it('refuses the id of another saga, also with the same input', async () => {
+  const [pay, refund] = [saga('pay', () => 'paid'), saga('refund', () => 'refunded')];
+  await using coordinator = scene.open([pay, refund]);
+  await scene.settle(coordinator.run(pay, 't1', 5));
+  await expect(scene.settle(coordinator.run(refund, 't1', 5))).rejects.toMatchObject({ code: 'id-reused' });
+});
+
+it('undoes a step that is refused after a crash, since it may have happened before', async () => {
+  let calls = 0;
+  const pay = () => (calls++ === 0 ? new Promise<never>(() => {}) : Promise.reject(new FinalError('no')));
+  const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
+  void scene.open([kind], { store: dyingStore(scene.store, 1, true) }).start(kind, 't1');
+  await scene.clock.run(100);
+  await using next = scene.open([kind], { pollMs: 2500 });
+  await expect(scene.settle(next.result('t1'))).rejects.toMatchObject({ code: 'transaction-aborted' });
+  expect([calls, scene.log]).toEqual([2, ['undo pay']]);
+});
+
+it('undoes after a crash a step whose stored failure may have had an effect', async () => {
+  const pay = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
+  const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
+  void scene.openDying([kind], 2).start(kind, 't1');
+  await scene.clock.run(100);
+  await using next = scene.open([kind]);
+  await expect(scene.settle(next.result('t1'))).rejects.toMatchObject({ code: 'transaction-aborted' });
+  expect(scene.log).toEqual(['undo pay']);
+});
+
+it('gives a step all its attempts after the step before has paused', async () => {
+  const failingOnce = (name: string) => () => {
+    const isFirst = !scene.log.includes(name);
+    scene.log.push(name);
+    if (isFirst) throw new Error('away');
+  };
+  const both = async (step: Step): Promise<void> => {
+    await step('a', failingOnce('a'));
+    await step('b', failingOnce('b'), { maxAttempts: 2 });
+  };
+  const kind = saga('test', both, { firstPauseMs: 2100, maxPauseMs: 2100 });
+  await using coordinator = scene.open([kind]);
+  await scene.settle(coordinator.run(kind, 't1', undefined));
+  expect(scene.log).toEqual(['a', 'a', 'b', 'b']);
+});
+
+it('does not confirm a branch that failed and whose error the function handled', async () => {
+  const run = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
+  const kind = saga('test', (step: Step) => step('seat', { run, confirm: scene.note('confirm') }).catch(() => 'none'));
+  await using coordinator = scene.open([kind]);
+  expect([await scene.settle(coordinator.run(kind, 't1', undefined)), scene.log]).toEqual(['none', []]);
+});
+
+it('an operator who retries a running transaction leaves it to its owner', async () => {
+  await scene.store.create({ id: 't1', name: 'test', input: '{}', owner: 'other', dueInMs: 5000 });
+  await using coordinator = scene.open([]);
+  await coordinator.operator.retry('t1');
+  expect(await scene.store.get('t1')).toMatchObject({ owner: 'other', dueInMs: 5000 });
+});
+
+it('repeats a step whose answer of fetch says that it came too early', async () => {
+  const statuses = [425, 200];
+  const answer = () => ({ ok: statuses[0] === 200, status: statuses.shift(), headers: new Map() });
+  const kind = saga('test', (step: Step) => step('pay', answer));
+  await using coordinator = scene.open([kind]);
+  expect(await scene.settle(coordinator.run(kind, 't1', undefined))).toMatchObject({ status: 200 });
+});
+
+it('needs attention at once for an undo that is refused, though the next one only fails', async () => {
+  const kind = saga('test', async (step: Step) => {
+    await step('a', () => 1, { undo: () => Promise.reject(new Error('away')) });
+    await step('b', () => 1, { undo: () => Promise.reject(new FinalError('no')) });
+    throw new Error('abort');
+  });
+  await using coordinator = scene.open([kind]);
+  await expect(scene.settle(coordinator.run(kind, 't1', undefined))).rejects.toMatchObject({ code: 'needs-attention' });
+  expect(await scene.store.get('t1')).toMatchObject({ attempts: 1 });
+});

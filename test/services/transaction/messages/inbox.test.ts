@@ -34,4 +34,11 @@ onEachDatabase('an inbox', (here) => {
     const nameless = inbox.run({ consumer: 'stock' } as never, () => null);
     await expect(nameless).rejects.toThrow('id is undefined');
   });
+
+  it('repeats no answer for a message that had none, whatever the one before had', async () => {
+    await inbox.run({ consumer: 'mail', id: 'a' }, () => 'sent');
+    const receive = (): Promise<unknown> => inbox.run({ consumer: 'mail', id: 'b' }, () => {});
+    await receive();
+    expect(await receive()).toEqual({ isRepeated: true, result: undefined });
+  });
 });

@@ -78,4 +78,32 @@ export const messagesMutants: readonly Mutant[] = [
     find: 'this.#heldUntil = now + this.#ttlMs;',
     replace: 'this.#heldUntil = this.#database.clock.now() + this.#ttlMs;',
   },
+  {
+    name: 'a message that has not failed can be dropped',
+    suite: 'test/services/transaction/messages/relay.test.ts',
+    file: 'services/transaction/messages/message-table.ts',
+    find: "'WHERE due > 0 AND attempts > 0 AND message_id = $1'",
+    replace: "'WHERE message_id = $1'",
+  },
+  {
+    name: 'notices that were given up are never deleted',
+    suite: 'test/services/transaction/messages/notifications.test.ts',
+    file: 'services/transaction/messages/message-table.ts',
+    find: '`(due = 0 OR due = ${NEVER})`',
+    replace: "'(due = 0)'",
+  },
+  {
+    name: 'a notice that is retried has no attempts left',
+    suite: 'test/services/transaction/messages/notifications.test.ts',
+    file: 'services/transaction/messages/message-table.ts',
+    find: 'SET due = 1, attempts = 0',
+    replace: 'SET due = 1',
+  },
+  {
+    name: 'an operation without a result repeats that of the one before',
+    suite: 'test/services/transaction/messages/inbox.test.ts',
+    file: 'services/transaction/fence.ts',
+    find: 'if (text !== likely) await',
+    replace: 'if (text !== null && text !== likely) await',
+  },
 ];

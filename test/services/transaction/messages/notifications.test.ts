@@ -122,4 +122,23 @@ onEachDatabase('notifications', (here) => {
     expect([publishedPauses.weChatPay.length, hours(publishedPauses.weChatPay)]).toEqual([15, 24 + 4 / 60]);
     expect(hours(publishedPauses.svix)).toBeCloseTo(27.58, 1);
   });
+
+  it('gives a notice all its attempts again when it is retried', async () => {
+    await add('paid');
+    await using relay = notifications.relay(() => ({ ok: false }), { pausesMs: [1000], onAlarm() {} });
+    await relay.idle();
+    await notifications.retry('paid');
+    await relay.idle();
+    expect(await notifications.about('order-7')).toMatchObject([{ state: 'waiting', attempts: 1 }]);
+  });
+
+  it('deletes old notices that were given up, and none that waits', async () => {
+    await add('paid');
+    await using relay = notifications.relay(() => ({ ok: false }), { pausesMs: [10], onAlarm() {} });
+    await relay.idle();
+    expect(await notifications.clean(0)).toBe(0);
+    clock.advance(10);
+    await relay.idle();
+    expect(await notifications.clean(0)).toBe(1);
+  });
 });

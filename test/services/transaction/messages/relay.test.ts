@@ -125,3 +125,23 @@ it('the lease of a relay counts from when it was asked for, however late the ans
   clock.advance(400);
   expect(leases.has(0)).toBe(false);
 });
+
+it('a message that has not failed is not dropped', async () => {
+  const id = await outbox.database.transaction((query) => outbox.add(query, { key: 'all', body: 1 }));
+  expect([await outbox.drop(id), (await outbox.status()).waiting]).toEqual([false, 1]);
+});
+
+it('a message raises an alarm at each failure from the limit on', async () => {
+  const alarms: number[] = [];
+  await add('a');
+  await using relay = outbox.relay(() => ({ ok: false }), {
+    pausesMs: [10],
+    alarmAfter: 2,
+    onAlarm: ({ attempts }) => alarms.push(attempts),
+  });
+  for (const ms of [0, 10, 10]) {
+    clock.advance(ms);
+    await relay.idle();
+  }
+  expect(alarms).toEqual([2, 3]);
+});

@@ -201,5 +201,12 @@ export function storeConformance(title: string, open: () => StoreScene | Promise
     it.each(['', 'x'.repeat(129), 'space ', 'NUL \0', 'half \ud83d'])('refuses the id %j', async (wrong) => {
       await expect(create(wrong)).rejects.toMatchObject({ code: 'invalid-option' });
     });
+
+    it('keeps the steps of a transaction from one whose id is the beginning of its own', async () => {
+      await create();
+      await create(`${id}-long`);
+      await store.update(`${id}-long`, 1, { steps: [{ name: 'pay', value: '{}' }] });
+      expect(await store.get(id)).toMatchObject({ steps: [] });
+    });
   });
 }
