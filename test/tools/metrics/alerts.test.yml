@@ -1,5 +1,5 @@
 # promtool test rules: each alert fires when it should, and not a step earlier.
-rule_files: [../../docs/operations/alerts.yml]
+rule_files: [../../../docs/operations/alerts.yml]
 evaluation_interval: 1m
 tests:
   - interval: 1m

@@ -3,7 +3,7 @@ import { doubling, Histogram } from '../../../base/core/histogram.js';
 import type { JournalRecord } from '../../../base/core/journal.js';
 import { checkRecords } from '../check-records.js';
 import { Batch } from './batch.js';
-import type { CheckedFileJournalOptions } from './options.js';
+import type { FileJournalLimits } from './options.js';
 import { frameSize } from './record-format.js';
 import { encodeSegmentHeader, Segment, segmentPath, ZEROS_BYTES } from './segment.js';
 import type { Store } from './store.js';
@@ -23,7 +23,7 @@ const SYNC_LIMITS_SECONDS = doubling(0.000125, 17);
  */
 export class BatchWriter {
   readonly #store: Store;
-  readonly #limits: CheckedFileJournalOptions;
+  readonly #limits: FileJournalLimits;
   /** Those that are not durable, in their order: the first one may be under way, the last one is filled. */
   readonly #batches: Batch[] = [];
   /** A batch that was written, to be filled again. */
@@ -35,7 +35,7 @@ export class BatchWriter {
   /** How long the disk took to write batches and make them durable. */
   readonly syncSeconds = new Histogram(SYNC_LIMITS_SECONDS);
 
-  constructor(store: Store, limits: CheckedFileJournalOptions) {
+  constructor(store: Store, limits: FileJournalLimits) {
     this.#store = store;
     this.#limits = limits;
     this.#beginBatch(store.end);

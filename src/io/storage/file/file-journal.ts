@@ -13,7 +13,7 @@ import { waitAtMost } from '../../../base/waiting/index.js';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.js';
 import { BatchWriter } from './batch-writer.js';
 import { CheckpointWriter } from './checkpoint-writer.js';
-import type { CheckedFileJournalOptions } from './options.js';
+import type { FileJournalLimits } from './options.js';
 import { readEntries } from './place-reader.js';
 import { replay, replayGroup } from './replay.js';
 import type { Store } from './store.js';
@@ -39,12 +39,12 @@ export class FileJournal implements Journal {
   readonly #store: Store;
   readonly #batches: BatchWriter;
   readonly #checkpoints: CheckpointWriter;
-  readonly #limits: CheckedFileJournalOptions;
+  readonly #limits: FileJournalLimits;
   readonly #unlock: () => Promise<void>;
   #closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(store: Store, limits: CheckedFileJournalOptions, unlock: () => Promise<void>) {
+  constructor(store: Store, limits: FileJournalLimits, unlock: () => Promise<void>) {
     this.#store = store;
     this.#limits = limits;
     this.#batches = new BatchWriter(store, limits);

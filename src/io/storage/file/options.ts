@@ -49,6 +49,12 @@ const KEYS = 'directory cluster node segmentBytes maxQueuedBytes closeTimeoutMs 
 /** Options with all defaults filled in. */
 export type CheckedFileJournalOptions = Required<FileJournalOptions>;
 
+/** Those that an open journal needs. */
+export type FileJournalLimits = Pick<
+  CheckedFileJournalOptions,
+  'segmentBytes' | 'maxQueuedBytes' | 'closeTimeoutMs' | 'clock'
+>;
+
 /** The path of a directory, as an absolute one. @throws InvalidOptionError; JournalError `journal-directory` */
 export function checkDirectory(name: string, value: unknown): string {
   if (typeof value !== 'string' || value === '' || value.includes('\0')) {

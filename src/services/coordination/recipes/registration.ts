@@ -24,7 +24,7 @@ interface RegistrationOptions {
   /** What the keys of the service begin with. */
   readonly prefix: string;
   readonly ttlMs: number;
-  readonly report: Report;
+  readonly onError: Report;
 }
 
 /**
@@ -132,7 +132,7 @@ export class Registration implements AsyncDisposable {
       await this.#write();
     };
     try {
-      for (;;) await retryForever(inBackground(this.#store, signal), write, this.#options.report);
+      for (;;) await retryForever(inBackground(this.#store, signal), write, this.#options.onError);
     } catch {
       // It has deregistered, or the store is closed.
     }
@@ -148,10 +148,10 @@ export class Registration implements AsyncDisposable {
         if ((await this.#store.get(key, { signal })) !== null || written === null || !this.isRegistered) continue;
         this.#written = null;
         this.#changed();
-        this.#options.report(new QuorateError('not-found', `the key ${key} of a registered instance was deleted`));
+        this.#options.onError(new QuorateError('not-found', `the key ${key} of a registered instance was deleted`));
       } catch (error) {
         if (signal.aborted || isQuorateError(error, 'closed')) return;
-        unlessAway(this.#options.report)(error);
+        unlessAway(this.#options.onError)(error);
       }
     }
   }
@@ -173,7 +173,7 @@ export class Registration implements AsyncDisposable {
     if (this.#session?.signal.aborted === false) return this.#session;
     this.#written = null;
     const { signal } = this.#over;
-    const { ttlMs, report } = this.#options;
+    const { ttlMs, onError: report } = this.#options;
     const session = await this.#store.openSession({ ttlMs, signal, onError: report });
     this.#session = session;
     onAbort(session.signal, () => this.#changed());
@@ -199,7 +199,7 @@ export class Registration implements AsyncDisposable {
   async #sayGoodbye(session: Session): Promise<void> {
     const key = this.#keyOf(session);
     const value = JSON.stringify({ ...this.#instance, isDraining: true });
-    await this.#store.put(key, value, { session, signal: session.signal }).catch(unlessAway(this.#options.report));
+    await this.#store.put(key, value, { session, signal: session.signal }).catch(unlessAway(this.#options.onError));
   }
 
   /** As {@link Registration.deregister}. */

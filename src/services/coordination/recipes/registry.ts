@@ -65,7 +65,7 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
-    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, report: this.#report };
+    const given = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report };
     return Registration.open(this.#store, instance, given, signalOf('register', options));
   }
 
