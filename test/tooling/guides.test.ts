@@ -25,7 +25,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const files = readdirSync(guides).filter((file) => file.endsWith('.md'));
+const files = readdirSync(guides).filter((file) => file.endsWith('.md') && file !== 'choosing.md'); // it has only tables
 
 /** The TypeScript blocks of a guide. */
 function blocks(file: string): readonly string[] {

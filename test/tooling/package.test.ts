@@ -127,7 +127,7 @@ describe('the packed tarball', () => {
   );
 
   it('needs no module of Node where it says that it runs anywhere', () => {
-    expect([...reachable(join(packed, 'dist/transport/tcp.js')).packages]).toContain('node:net');
+    expect([...reachable(join(packed, 'dist/entries/transport/tcp.js')).packages]).toContain('node:net');
     for (const { output } of portable) {
       const files = reachable(join(packed, output));
       expect([...files.packages].filter((name) => builtinModules.includes(name.replace('node:', '')))).toEqual([]);

@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from './errors.js';
-import { warn } from './report.js';
+import { warn, type LogOptions } from './report.js';
 
 /** The range that {@link checkNumber} accepts. */
 export interface NumberRange {

@@ -38,10 +38,10 @@ function shardsOf(token: SessionToken | string): [string, Position][] {
   return checkRecord('token', typeof token === 'string' ? parseToken(token) : token, 'a session token');
 }
 
-/** What the texts of two tokens have seen together, as a text. @throws MalformedError */
-export function joinTokens(a: string, b: SessionToken | string): string;
 /** What two tokens have seen together: for each shard the later position. */
 export function joinTokens(a: SessionToken, b: SessionToken | string): SessionToken;
+/** The same for the text of a token, as a text. @throws MalformedError */
+export function joinTokens(a: string, b: SessionToken | string): string;
 export function joinTokens(a: SessionToken | string, b: SessionToken | string): SessionToken | string {
   const joined = new Map(shardsOf(a));
   for (const [shard, position] of shardsOf(b)) {
@@ -53,16 +53,14 @@ export function joinTokens(a: SessionToken | string, b: SessionToken | string): 
 }
 
 /**
- * The text of a token after a shard was split: each part inherits the position of the whole, so that no session reads
+ * A token after a shard was split: each part inherits the position of the whole, so that no session reads
  * from a part that is older than what it saw. For servers that get tokens from before the split.
  *
- * @param token - what the client sent; `undefined` or the empty text if it sent none
  * @param parts - the names of the parts; the old name may be one of them
- * @throws MalformedError for a text that is not a token
  */
-export function splitToken(token: string | undefined, shard: string, parts: readonly string[]): string;
-/** The same for a token that was parsed. */
 export function splitToken(token: SessionToken, shard: string, parts: readonly string[]): SessionToken;
+/** The same for the text that a client sent, or for `undefined` if it sent none. @throws MalformedError */
+export function splitToken(token: string | undefined, shard: string, parts: readonly string[]): string;
 export function splitToken(
   token: SessionToken | string = '',
   shard: string,

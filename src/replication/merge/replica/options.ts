@@ -2,7 +2,8 @@ import type { Clock } from '../../../base/core/clock.js';
 import type { Journal } from '../../../base/core/journal.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { toLog } from '../../../base/core/log.js';
+import type { ReportOptions } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import type { Channel, Transport } from '../../../base/core/transport.js';
 import { checkMethods } from '../../../io/driver/check-methods.js';
@@ -45,7 +46,7 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
 }
 
 /** {@link MergeReplicaOptions}, checked and complete. */
-export interface ResolvedMergeOptions<Shape extends MergeShape> {
+export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOptions {
   readonly shape: Shape;
   readonly transport: Transport;
   readonly channel: Channel;
@@ -57,8 +58,6 @@ export interface ResolvedMergeOptions<Shape extends MergeShape> {
   readonly compareEveryMs: number;
   readonly maxMessageBytes: number;
   readonly maxIncomingBytes: number;
-  readonly report: Report;
-  readonly onError: ReportOptions['onError'];
 }
 
 /** Little enough that other messages of a connection do not wait for long. */
@@ -88,8 +87,8 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     compareEveryMs: checkNumber('compareEveryMs', options.compareEveryMs ?? 2000, { min: 1, integer: false }),
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
     maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
-    report: reporter(options, 'a replica of merged values has a problem'),
-    onError: options.onError,
+    log: options.log && toLog(options.log),
+    onError: options.onError && checkFunction('onError', options.onError),
   };
 }
 

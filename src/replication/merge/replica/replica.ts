@@ -6,6 +6,7 @@ import { seedRandom } from '../../../base/core/random.js';
 import { deferred, whileHeld, type Deferred } from '../../../base/waiting/index.js';
 import { blocksIn } from '../../../io/driver/blocks.js';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.js';
+import { reporter, type Report } from '../../../base/core/report.js';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.js';
 import { MemberAddresses } from '../../../io/driver/member-addresses.js';
 import { tellFailure } from '../../../io/driver/node-events.js';
@@ -75,6 +76,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
   /** The values, to read and to change. */
   readonly data: MergedData<Shape>;
   readonly #options: ResolvedMergeOptions<Shape>;
+  readonly #reportError: Report;
   readonly #store: MergeStore;
   readonly #driver: ChannelDriver<MergeMessage, MergeCommand, MergeOutput, Uint8Array, MergeMachineState>;
   readonly #addresses: MemberAddresses;
@@ -91,6 +93,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
     const { transport, random } = options;
     this.data = data;
     this.#options = options;
+    this.#reportError = reporter(options, 'a replica of merged values has a problem');
     this.#store = store;
     this.#forgotten = new ForgottenRuns(store, (number) => this.#driver.command({ type: 'question', number }));
     const state = initialMergeState(replica.actor, seedRandom(Math.floor(random() * 0x1_0000_0000)));
@@ -205,7 +208,7 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   #report(problem: QuorateError): void {
     tell(() => {
-      if (!this.emit('problem', problem)) this.#options.report(problem);
+      if (!this.emit('problem', problem)) this.#reportError(problem);
     });
   }
 
@@ -236,7 +239,8 @@ export class MergeReplica<Shape extends MergeShape = MergeShape>
 
   /** Makes changes durable, if there is a journal. */
   #journal(): (writes: readonly Uint8Array[]) => Promise<void> {
-    const { journal, group, report } = this.#options;
+    const { journal, group } = this.#options;
+    const report = this.#reportError;
     if (journal === null) return async () => {};
     const chunks = (): AsyncGenerator<Uint8Array> => recordChunks(piecesOf(this.#store));
     const checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_BYTES, chunks, report });

@@ -5,6 +5,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reasonOf } from '../../../base/core/reason.js';
+import { reporter } from '../../../base/core/report.js';
 import { systemClock } from '../../../base/core/system.js';
 import { checkSignal, holdProcess, pause } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
@@ -15,6 +16,7 @@ import type { RolloutMember } from '../rollout/rollout.js';
 import { processIdOf } from '../run/processes.js';
 import { agentCommands } from './commands.js';
 import {
+  AGENT_PROBLEM,
   checkAgent,
   checkDirectory,
   checkPrograms,
@@ -96,6 +98,7 @@ export class Agent implements AsyncDisposable {
   readonly commands: Readonly<Record<string, PartCommand>>;
   readonly #directory: string;
   readonly #settings: AgentSettings;
+  readonly #warn = reporter({}, AGENT_PROBLEM);
   readonly #clock: Clock = systemClock;
   readonly #unlock: () => Promise<void>;
   readonly #release: Cancel;
@@ -313,7 +316,8 @@ export class Agent implements AsyncDisposable {
   }
 
   #report(error: unknown): void {
-    if (this.#settings.alwaysReports || this.#listeners.size === 0) this.#settings.report(error);
+    if (this.#settings.report !== undefined) this.#settings.report(error);
+    else if (this.#listeners.size === 0) this.#warn(error);
   }
 
   #tell(name: string, message: string): void {

@@ -86,10 +86,12 @@ export interface AgentSettings extends UpgradeRules {
   readonly version: string | null;
   readonly outputBytes: number;
   readonly keepRuns: number;
-  readonly report: Report;
-  /** Whether `onError` or `log` was given: they get failures also while somebody listens to the events. */
-  readonly alwaysReports: boolean;
+  /** To `onError` or `log`, if one was given. These get failures also while the events have a listener. */
+  readonly report?: Report;
 }
+
+/** The event in logs and warnings. */
+export const AGENT_PROBLEM = 'the agent has a problem';
 
 const NAME = /^[a-z\d][\w.-]{0,63}$/i;
 
@@ -124,8 +126,7 @@ export function checkAgent(options: AgentOptions, given: Readonly<Record<string,
     gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
     outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
-    report: reporter(options, 'the agent has a problem'),
-    alwaysReports: (options.onError ?? options.log) !== undefined,
+    ...((options.onError ?? options.log) !== undefined && { report: reporter(options, AGENT_PROBLEM) }),
   };
 }
 

@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import { reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
+import { reporter, type Report } from '../../../base/core/report.js';
 import { backOffMs, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import type { Entry } from '../../../services/coordination/entry.js';
 import { Election } from '../../../services/coordination/recipes/election.js';
@@ -30,7 +30,7 @@ interface Joined {
   readonly name: string;
   readonly rules: UpgradeRules;
   readonly ttlMs: number;
-  readonly report: Report;
+  readonly report?: Report;
 }
 
 /** How often an agent looks whether it has something new to tell, in milliseconds. */
@@ -46,7 +46,7 @@ export class FleetMember implements AsyncDisposable {
   readonly kind = 'fleet';
   /** What operators can do on that page. */
   readonly commands: Readonly<Record<string, PartCommand>>;
-  readonly #joined: Joined;
+  readonly #joined: Required<Joined>;
   readonly #entries = new Map<string, Entry>();
   readonly #closed = new AbortController();
   readonly #work: Promise<unknown>;
@@ -58,7 +58,7 @@ export class FleetMember implements AsyncDisposable {
 
   /** @internal */
   constructor(fleet: Fleet, joined: Joined) {
-    this.#joined = joined;
+    this.#joined = { ...joined, report: joined.report ?? reporter({}, 'a member of the fleet has a problem') };
     const version = { type: 'text', description: 'the new version' } as const;
     this.commands = {
       deploy: {
@@ -191,12 +191,12 @@ export class FleetMember implements AsyncDisposable {
 
 /** Goes on with the upgrade that is stored. */
 class Controller {
-  readonly #joined: Joined;
+  readonly #joined: Required<Joined>;
   #upgrades: Upgrades | null = null;
   /** The revision of the record that the upgrade goes by. */
   #revision = -1n;
 
-  constructor(joined: Joined) {
+  constructor(joined: Required<Joined>) {
     this.#joined = joined;
   }
 
