@@ -132,3 +132,8 @@ it.each([
 ])('encodeVector refuses %j, which could not be decoded', (vector) =>
   expect(() => encodeVector(vector as never)).toThrow(InvalidOptionError),
 );
+
+it('a vector of many long ids comes back from its bytes', () => {
+  const vector = Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`${i}`.padEnd(60, 'x'), 2 ** 40 + i]));
+  expect(decodeVector(encodeVector(vector))).toEqual(vector);
+});

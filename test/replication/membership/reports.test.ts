@@ -185,3 +185,28 @@ it('distances stop listening when they are disposed of', () => {
   }
   expect(a.listenerCount('answered')).toBe(0);
 });
+
+it('a query right behind a broadcast gets its answers', async () => {
+  const scene = new Scene();
+  const [a, b] = await scene.pair();
+  for (const member of [a, b]) member.answer('load', () => 1);
+  a.broadcast('news');
+  expect(await scene.settled(a.query('load'))).toMatchObject({ missing: [] });
+});
+
+it('a query does not wait for a member that has left', async () => {
+  const scene = new Scene();
+  const [a, b] = await scene.pair();
+  await scene.settled(b.leave());
+  await scene.until(() => a.living === 1);
+  a.answer('load', () => 1);
+  expect(await scene.settled(a.query('load'))).toMatchObject({ missing: [] });
+});
+
+it('a member that joins again no longer says that it has left', async () => {
+  const scene = new Scene();
+  const [, b] = await scene.pair();
+  await scene.settled(b.leave());
+  await scene.settled(b.join(['a']));
+  expect(b.hasLeft).toBe(false);
+});

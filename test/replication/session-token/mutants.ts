@@ -93,4 +93,11 @@ export const sessionTokenMutants: readonly Mutant[] = [
     find: '    store.remover = replica.actor;\n',
     replace: '',
   },
+  {
+    name: 'only the first change ends waits',
+    suite: 'test/replication/session-token/replica.test.ts',
+    file: 'replication/session-token/replica.ts',
+    find: 'this.#scheduled = false;\n',
+    replace: '\n',
+  },
 ];

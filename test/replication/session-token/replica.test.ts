@@ -218,3 +218,14 @@ describe('a session on members of a Raft cluster', () => {
     expect((await cluster.settled(read)).value).toBe(1);
   });
 });
+
+it('a wait ends at once with the second change, when the first was not enough', async () => {
+  const shard = new Shard({ epoch: 1, index: 5 });
+  const answer = shard.sessions.run(seen(1, 7), () => 'read');
+  for (const index of [6, 7]) {
+    shard.move(1, index);
+    await shard.clock.run(1);
+  }
+  expect(shard.sessions.waiting).toBe(0);
+  await answer;
+});
