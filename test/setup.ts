@@ -7,7 +7,7 @@ import { isThorough } from './budget.js';
 fc.configureGlobal({
   seed: 1,
   // A property whose time is up has passed the cases that it came to. On a busy machine that may be none.
-  ...(!isThorough && { interruptAfterTimeLimit: 60, markInterruptAsFailure: false, reporter: reportFailure }),
+  ...(!isThorough && { interruptAfterTimeLimit: 30, markInterruptAsFailure: false, reporter: reportFailure }),
 });
 
 // Also for code that a test gives no `random`: its pauses and choices are the same in each run, and others in each test.

@@ -44,7 +44,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: accepting does not raise the promise (explored)',
-    suite: suite('explorer'),
+    suite: suite('explorer.system'),
     file: file('state'),
     find: NEVER_LOWER,
     replace: LOWER_AS_WELL,
@@ -72,7 +72,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: takes the lowest accepted ballot (explored)',
-    suite: suite('explorer'),
+    suite: suite('explorer.system'),
     file: file('proposer'),
     find: HIGHEST_FOUND,
     replace: 'if (accepted !== null && (round.found.accepted === null || order < 0)) {\n    round.found',
@@ -136,7 +136,7 @@ export const registerMutants: readonly Mutant[] = [
   },
   {
     name: 'registers: makes a change again that another proposer has taken on (explored)',
-    suite: suite('explorer'),
+    suite: suite('explorer.system'),
     file: file('proposer'),
     find: 'attempt.round === found.applied[options.id]',
     replace: 'attempt.round < 0',

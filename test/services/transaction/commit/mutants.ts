@@ -1,7 +1,7 @@
 import type { Mutant } from '../../../mutants.js';
 
 const folder = 'services/transaction/commit';
-const explorer = 'test/services/transaction/commit/explorer.test.ts';
+const explorer = 'test/services/transaction/commit/explorer.system.test.ts';
 const traps = 'test/services/transaction/commit/traps.test.ts';
 const threePhase = 'test/services/transaction/commit/three-phase.test.ts';
 const machine = 'test/services/transaction/commit/machine.test.ts';
