@@ -157,7 +157,7 @@ export function packMessage(message: MembershipMessage): readonly unknown[] {
 }
 
 /**
- * The message that a value from outside is; `undefined` when it is none. Whether a run is a gpid is looked at later, when it is
+ * Parses an untrusted value. Returns `undefined` if it is not a valid message. Whether a run is a gpid is looked at later, when it is
  * news.
  */
 export function parseMessage(value: unknown): MembershipMessage | undefined {

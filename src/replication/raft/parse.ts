@@ -85,7 +85,7 @@ function parseEntry(value: unknown): Entry | undefined {
   }
 }
 
-/** The configuration that a value from outside is; `undefined` when it is none. */
+/** Parses an untrusted value. Returns `undefined` if it is not a valid configuration. */
 export function parseConfiguration(value: unknown): Configuration | undefined {
   const { voters, outgoing, learners } = Object(value) as Given;
   const membership = parseMembership({ voters, learners: learners ?? [] });

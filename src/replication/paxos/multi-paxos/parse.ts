@@ -70,7 +70,7 @@ function isConsistent({ ballot, from, votes, next }: Promised): boolean {
   return next === null || (votes.length > 0 && next >= end);
 }
 
-/** The vote that a value from outside is; `undefined` when it is none. */
+/** Parses an untrusted value. Returns `undefined` if it is not a valid vote. */
 export function parseVote(value: unknown): Vote | undefined {
   const given = Object(value) as Given;
   const ballot = parseBallot(given.ballot);
@@ -106,7 +106,7 @@ function isPlace(value: unknown): value is number {
   return isCount(value) && value > 0 && value < Number.MAX_SAFE_INTEGER;
 }
 
-/** The place in the log that a value from outside is; `undefined` when it is none. */
+/** Parses an untrusted value. Returns `undefined` if it is not a valid place in the log. */
 export function place(value: unknown): number | undefined {
   return isPlace(value) ? value : undefined;
 }

@@ -74,7 +74,11 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
     this.#inputs.push(input);
     let turns = 0;
     for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
-      if (++turns > MAX_TURNS) throw new QuorateError('does-not-rest', `${this.#id} does not come to rest`);
+      if (++turns > MAX_TURNS)
+        throw new QuorateError(
+          'does-not-rest',
+          `${this.#id} does not come to rest; take() must return NOTHING in the end`,
+        );
       this.#machine.step(next, this.now);
       this.#drain();
     }
@@ -129,7 +133,11 @@ export class NodeRun<Message, Command, Output, Write, State, History> {
   #drain(): void {
     let turns = 0;
     for (let effects = this.#machine.take(); effects !== NOTHING; effects = this.#machine.take()) {
-      if (++turns > MAX_TURNS) throw new QuorateError('does-not-rest', `${this.#id} does not come to rest`);
+      if (++turns > MAX_TURNS)
+        throw new QuorateError(
+          'does-not-rest',
+          `${this.#id} does not come to rest; take() must return NOTHING in the end`,
+        );
       if (effects.writes.length > 0) this.#write(effects.writes);
       for (const { to, message, after } of effects.messages) {
         this.#emit(after, { type: 'sent', envelope: { from: this.#id, to, message } });
