@@ -149,7 +149,7 @@ const MAX_REASON_LENGTH = 1000;
  * A text as each database stores it. PostgreSQL refuses the character NUL, and no database keeps half of a character that takes two units of
  * UTF-16.
  */
-export function storable(text: string): string {
+function storable(text: string): string {
   if (/^[\x01-\x7f]*$/.test(text)) return text; // several times as fast
   return text.replaceAll('\0', '\ufffd').replace(/\p{Surrogate}/gu, '\ufffd');
 }

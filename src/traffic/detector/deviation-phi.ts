@@ -23,7 +23,7 @@ export interface DeviationPhiOptions extends PhiAccrualOptions {
 }
 
 /** What estimators have in common that measure silence in standard deviations of the interval. */
-export abstract class DeviationPhi extends PhiAccrual {
+abstract class DeviationPhi extends PhiAccrual {
   /** @internal */
   protected readonly pause: number;
   /** @internal */

@@ -117,7 +117,7 @@ export interface HealthChecksOptions extends Partial<Thresholds>, LogOptions {
   readonly clock?: Clock;
 }
 
-export const HEALTH_CHECKS_KEYS = `check intervalMs firstCheckWithinMs fastIntervalMs downIntervalMs timeoutMs
+const HEALTH_CHECKS_KEYS = `check intervalMs firstCheckWithinMs fastIntervalMs downIntervalMs timeoutMs
   healthyThreshold unhealthyThreshold initiallyHealthy firstDecides jitter maxConcurrent maxNodes onError log random
   clock`;
 

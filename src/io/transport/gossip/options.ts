@@ -52,7 +52,7 @@ export interface GossipTransportOptions extends Omit<UdpTransportOptions, 'secre
 }
 
 /** The keys of {@link GossipTransportOptions}. */
-export const GOSSIP_KEYS = `${DATAGRAM_KEYS} maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs` as const;
+const GOSSIP_KEYS = `${DATAGRAM_KEYS} maxMessageBytes maxConnections idleTimeoutMs handshakeTimeoutMs` as const;
 
 /** {@link GossipTransportOptions}, checked and complete. */
 export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {

@@ -37,7 +37,7 @@ export interface TcpTransportOptions extends StreamTransportOptions {
 }
 
 /** The keys of {@link TcpTransportOptions}. */
-export const TCP_KEYS = `${STREAM_KEYS} listen keepAliveMs tls` as const;
+const TCP_KEYS = `${STREAM_KEYS} listen keepAliveMs tls` as const;
 
 /** {@link TcpTransportOptions}, checked and complete. */
 export interface CheckedTcpOptions {

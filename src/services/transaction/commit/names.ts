@@ -8,7 +8,7 @@ import type { CommitDecision, HeuristicOutcome, Vote } from './participant.js';
 export const MAX_PARTICIPANTS = 64;
 
 /** Whether a value can name a transaction: 1 to 128 printable ASCII characters without spaces, and nothing that all objects have. */
-export function isTransactionName(value: unknown): value is string {
+function isTransactionName(value: unknown): value is string {
   return isNodeId(value) && !(value in {});
 }
 

@@ -164,7 +164,7 @@ function nameOf(range: number): string {
 }
 
 /** Into how many ranges keys are divided: so many processes can share the work. Stored with each message, so it stays. */
-export const RANGES = 16;
+const RANGES = 16;
 
 const encoder = new TextEncoder();
 
