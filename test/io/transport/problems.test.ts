@@ -107,7 +107,10 @@ it('a custom transport reports the first failure of each series, and no peer tha
   const [onError, bug] = [vi.fn(), new TypeError('a bug')];
   const down = new TypeError('fetch failed', { cause: Object.assign(new Error('down'), { code: 'ECONNREFUSED' }) });
   const results = [down, null, bug, bug, null, bug, null, bug];
-  const send = (): unknown => (results[0] ? Promise.reject(results.shift() as Error) : results.shift());
+  const send = (): unknown => {
+    const result = results.shift();
+    return result ? Promise.reject(result) : null;
+  };
   const transport = createTransport({ id: 'a', send, onError });
   while (results.length > 1) {
     transport.channel('c').send('b', 1);

@@ -193,7 +193,7 @@ describe('a mistake of a handler, without onError', () => {
     const { get } = (await time.client(['server'])).service(shop);
     for (let i = 0; i < 3; i++) await time.rejection(get());
     expect(warnings.map(({ message }) => message)).toEqual(
-      expected.map((text): unknown => expect.stringMatching(text)),
+      expected.map((text) => expect.stringMatching(text) as unknown),
     );
   });
 });
