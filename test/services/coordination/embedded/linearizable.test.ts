@@ -86,6 +86,7 @@ describe('the embedded store, with members and clients that are cut off and cras
         await cluster.clock.run(cluster.random() * 500);
       }
       for (const id of processes) cluster.cut(id, false);
+      await cluster.clock.run(5000); // with some seeds, a majority was cut off almost all the time
       isOver = true;
       await cluster.settled(Promise.all(workers));
 
