@@ -34,6 +34,7 @@ describe('the configuration of an agent', () => {
     ['line 3: a comma or } is missing', text.replace(',', '')],
     ['an object that has directory and programs', '[]'],
     ['or else fleet', '{ "programs": {}, "fleet": {} }'],
+    ['set, or else fleet', '{ "directory": "state" }'],
     ['fleet.secret is not an option; did you mean secretFile?', '{ "fleet": { "secret": "x" } }'],
   ])('is refused: %s', async (message, content) => {
     await expect(read(content)).rejects.toThrow(message);

@@ -1,7 +1,9 @@
-import { open, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { RaftNode } from '../../../src/entries/raft.js';
 import { openFileJournal } from '../../../src/entries/storage/file.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 import { entry, source } from '../../io/storage/records.js';
 import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-place.js';
@@ -158,6 +160,40 @@ describe('quorate journal restore', () => {
     expect(code).toBe(2);
     expect(error).toContain('another name than that of the old cluster');
     expect((await readdir(root)).sort()).toEqual(['backup', 'journal']);
+  });
+
+  it('refuses a target with something in it, and leaves that alone', async () => {
+    const { root, directory } = await prepare();
+    const [backup, target] = [join(root, 'backup'), join(root, 'new')];
+    await quorate('journal', 'backup', directory, backup);
+    await mkdir(join(target, 'precious'), { recursive: true });
+    const { error } = await quorate('journal', 'restore', backup, target, ...newCluster);
+    expect(error).toContain('a new or empty directory');
+    expect(await readdir(target)).toEqual(['precious']);
+  });
+
+  it('refuses a member whose name is no node id, before it makes the target', async () => {
+    const { root, directory } = await prepare();
+    const [backup, target] = [join(root, 'backup'), join(root, 'new')];
+    await quorate('journal', 'backup', directory, backup);
+    const { error } = await quorate('journal', 'restore', backup, target, ...newCluster, '--member', 'a b');
+    expect(error).toMatch(/--member .*without spaces/);
+    expect(await readdir(root)).not.toContain('new');
+  });
+
+  it('gives a member whose name looks like a path a directory of its own in the target', async () => {
+    const root = await temporaryDirectory();
+    const [directory, backup, target] = [join(root, 'journal'), join(root, 'backup'), join(root, 'new')];
+    await withJournal(journalOptions(directory), async (journal) => {
+      const transport = new MemoryNetwork().transport('node');
+      const stateMachine = { apply: () => [], snapshot: () => [], restore() {} };
+      const node = await RaftNode.open({ transport, journal, stateMachine, members: { node: null }, newCluster: true });
+      await node.close();
+    });
+    await quorate('journal', 'backup', directory, backup);
+    const members = ['--as-new-cluster', 'second', '--member', '.', '--member', 'a/b'];
+    expect(await quorate('journal', 'restore', backup, target, ...members)).toMatchObject({ code: 0, error: '' });
+    expect((await readdir(target)).sort()).toEqual(['%2E', 'a%2Fb']);
   });
 
   it('refuses groups that Raft did not write, with exit code 1, and leaves nothing behind', async () => {

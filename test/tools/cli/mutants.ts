@@ -8,4 +8,18 @@ export const cliMutants: readonly Mutant[] = [
     find: 'return entry === null ? 1 : 0;',
     replace: 'return entry?.text ? 0 : 1;',
   },
+  {
+    name: 'a restore that fails deletes what was in its target',
+    suite: 'test/tools/cli/journal-commands.test.ts',
+    file: 'tools/cli/journal.ts',
+    find: 'if (names.length > 0) throw',
+    replace: 'if (names.length > 1) throw',
+  },
+  {
+    name: 'a transaction is ended by hand at one node only',
+    suite: 'test/tools/cli/transaction-nodes.test.ts',
+    file: 'tools/cli/transactions/nodes.ts',
+    find: 'for (const node of inDoubt) {',
+    replace: 'for (const node of inDoubt.slice(0, 1)) {',
+  },
 ];

@@ -68,6 +68,11 @@ describe.each(dialectsHere)('quorate transactions on %s', (dialect) => {
     ]);
   });
 
+  it('lists no more than the limit, though the stuck one is not the oldest', async () => {
+    const { out } = await call('--limit', '1', '--json');
+    expect(linesOf(out)).toMatchObject([{ id: 't2' }, { type: 'total' }]);
+  });
+
   it('shows a transaction with its steps', async () => {
     const { out } = await call('show', 't2');
     expect(out).toMatch(/^input +\{"value":6\}$/m);
@@ -85,6 +90,11 @@ describe.each(dialectsHere)('quorate transactions on %s', (dialect) => {
     const { attempts, dueInMs } = (await store.get('t2'))!;
     expect(attempts).toBe(0);
     expect(dueInMs).toBeLessThanOrEqual(0);
+  });
+
+  it('says that a retry changes nothing while a coordinator has the transaction', async () => {
+    await store.create({ id: 't3', name: 'transfer', input: '{}', dueInMs: 3_600_000, owner: 'coordinator' });
+    expect(JSON.parse((await call('retry', 't3', '--json')).out)).toMatchObject({ changed: false });
   });
 
   it('aborts a transaction with a reason, and says when nothing changes', async () => {

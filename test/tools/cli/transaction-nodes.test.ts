@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { MemoryJournal } from '../../../src/entries/storage/memory.js';
-import { CommitNode } from '../../../src/entries/transaction/commit.js';
+import { CommitNode, CommitOperator } from '../../../src/entries/transaction/commit.js';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.js';
 import { runCommand } from '../../../src/tools/cli/run.js';
 
@@ -11,11 +11,13 @@ let bank: CommitNode;
 let at: readonly string[];
 const calls: string[] = [];
 
-beforeAll(async () => {
-  transport = await openTcpTransport({ id: 'bank', cluster: 'orders', listen: { host: '127.0.0.1', port: 0 } });
-  at = ['--cluster', 'orders', '--node', `bank=${transport.address!}`];
+const listen = (id: string): Promise<TcpTransport> =>
+  openTcpTransport({ id, cluster: 'orders', listen: { host: '127.0.0.1', port: 0 } });
+
+/** A node with two transactions in doubt, whose coordinator is gone. */
+async function openInDoubt(on: TcpTransport, told: string[]): Promise<CommitNode> {
   const journal = new MemoryJournal();
-  const prepared = { type: 'prepared', attempt: 1, coordinator: 'shop', participants: ['bank', 'shop'] };
+  const prepared = { type: 'prepared', attempt: 1, coordinator: 'shop', participants: [on.id, 'shop'] };
   const records = ['order-1', 'order-2'].map((transaction) => ({
     ...{ group: 'two-phase-commit', index: 0 },
     data: messagePackCodec().encode({ ...prepared, transaction }),
@@ -23,10 +25,16 @@ beforeAll(async () => {
   await journal.append(records);
   const participant = {
     prepare: () => 'yes' as const,
-    commit: (transaction: string) => void calls.push(`commit ${transaction}`),
-    abort: (transaction: string) => void calls.push(`abort ${transaction}`),
+    commit: (transaction: string) => void told.push(`commit ${transaction}`),
+    abort: (transaction: string) => void told.push(`abort ${transaction}`),
   };
-  bank = await CommitNode.open({ transport, journal, participant });
+  return CommitNode.open({ transport: on, journal, participant });
+}
+
+beforeAll(async () => {
+  transport = await listen('bank');
+  at = ['--cluster', 'orders', '--node', `bank=${transport.address!}`];
+  bank = await openInDoubt(transport, calls);
 });
 afterAll(async () => {
   await bank.close();
@@ -61,6 +69,25 @@ it('says for whom transactions in doubt wait, ends one by hand, and keeps who di
   expect(lines.map((line) => JSON.parse(line) as unknown)).toContainEqual(
     expect.objectContaining({ type: 'settlement', node: 'bank', transaction: 'order-1', settled: 'aborted' }),
   );
+});
+
+it('ends a transaction by hand at each node where it is in doubt', async () => {
+  const told: string[] = [];
+  await using a = await listen('a');
+  await using b = await listen('b');
+  await using _first = await openInDoubt(a, told);
+  await using _second = await openInDoubt(b, told);
+  const nodes = ['--cluster', 'orders', '--node', `a=${a.address!}`, '--node', `b=${b.address!}`];
+  await quorate('commit', 'order-1', ...nodes, '--reason', 'test');
+  expect(told).toEqual(['commit order-1', 'commit order-1']);
+});
+
+it('has exit code 1 when one of the nodes gives no report', async () => {
+  await using other = await listen('other');
+  await using _noNode = new CommitOperator(other);
+  const { code, out } = await quorate(...at, '--node', `other=${other.address!}`);
+  expect(out).toContain('other does not answer');
+  expect(code).toBe(1);
 });
 
 it('refuses to end by hand what is not in doubt', async () => {

@@ -86,4 +86,25 @@ export const testingMutants: readonly Mutant[] = [
     find: '{ clock: systemClock, timeoutMs }',
     replace: '{ clock: systemClock }',
   },
+  {
+    name: 'a crash keeps a write that came after a lost one',
+    suite: 'test/tools/testing/simulation/disk.test.ts',
+    file: 'tools/testing/simulation/disk.ts',
+    find: '        break;\n',
+    replace: '        continue;\n',
+  },
+  {
+    name: 'a second clog loses what the first holds up',
+    suite: 'test/tools/testing/simulation/network.test.ts',
+    file: 'tools/testing/simulation/network.ts',
+    find: '.filter((key) => !this.#clogged.has(key))',
+    replace: '',
+  },
+  {
+    name: 'different bytes have the same canonical text',
+    suite: 'test/tools/testing/linearizability/models.test.ts',
+    file: 'tools/testing/linearizability/canonical.ts',
+    find: "byte.toString(16).padStart(2, '0')",
+    replace: 'byte.toString(16)',
+  },
 ];

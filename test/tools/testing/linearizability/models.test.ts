@@ -302,6 +302,7 @@ describe('canonicalText', () => {
       { a: '0' },
       { b: 0 },
       Uint8Array.of(1, 16),
+      Uint8Array.of(17, 0),
     ];
     expect(new Set(values.map(canonicalText)).size).toBe(values.length);
     expect(canonicalText({ b: 1, a: [-0], c: undefined })).toBe(canonicalText({ a: [0], b: 1 }));

@@ -68,6 +68,11 @@ describe('parseKeyValueHistory', () => {
     '{"type":"call","id":10,"timeNs":7000000,"op":"get","process":70,"key":"a","replica":"n1"}',
   ];
 
+  it('tells a call that failed from one whose outcome is unknown', () => {
+    const failed = '{"type":"return","id":7,"timeNs":3000000,"outcome":"failed"}';
+    expect(parseKeyValueHistory([lines[0]!, failed])).toMatchObject([{ outcome: 'failed' }]);
+  });
+
   it('reads calls and returns', () => {
     const history = parseKeyValueHistory(lines);
     expect(history).toEqual([

@@ -101,7 +101,11 @@ describe('a recording', () => {
   it('survives its text', async () => {
     const recording = await recordedRun('b');
     expect(parseRecording(formatRecording(recording))).toEqual(recording);
-    const message = { bytes: Uint8Array.of(0, 255), $bytes: 'AA==', list: [{ $object: 1 }, null, -0.5] };
+    const message = {
+      bytes: Uint8Array.of(0, 255),
+      $bytes: 'AA==',
+      list: [{ $object: 1 }, { $bytes: 'AA==' }, null, -0.5],
+    };
     const own: Recording = {
       node: 'a',
       events: [{ type: 'send', at: 1, channel: 'c', peer: 'b', message, taken: true }],

@@ -60,6 +60,38 @@ it('tells what reached it in a crash', () => {
   expect(on.records).toEqual([1, 2, 3, 4, 5]);
 });
 
+it('keeps nothing that was asked for after what a crash loses', () => {
+  const on = disk(1);
+  on.append([2], () => {});
+  on.append([3], () => {});
+  const draws = [0.5, 0.9];
+  on.crash(() => draws.shift()!);
+  expect(on.records).toEqual([1]);
+});
+
+it('has no checkpoint and no records when it is wiped', () => {
+  const on = disk(1, 2);
+  replace(on, 'up to 1', 2);
+  on.wipe();
+  expect([on.checkpoint, on.records]).toEqual([null, []]);
+});
+
+it('cuts a torn end off once, and keeps what is written in its place', () => {
+  const on = disk(1, 2);
+  on.flipBits(1);
+  on.open();
+  on.append([3], () => {});
+  on.completeNext();
+  expect([on.open(), on.records]).toEqual([true, [1, 3]]);
+});
+
+it('still refuses a bad record in the middle when the last one is hit too', () => {
+  const on = disk(1, 2, 3);
+  on.flipBits(0.5);
+  on.flipBits(1);
+  expect(on.open()).toBe(false);
+});
+
 it('cannot read a record whose bits have flipped, and can read the others', () => {
   const on = disk(1, 2, 3);
   on.flipBits(0.5);

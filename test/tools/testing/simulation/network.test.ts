@@ -150,6 +150,16 @@ describe('mended links', () => {
 });
 
 describe('clogged links', () => {
+  it('lose nothing of what they hold up when they are clogged again', () => {
+    const probes = new Probes();
+    probes.simulation.fault({ type: 'clog', links: [['a', 'b']], ms: 50 });
+    probes.send('a', 'b', 'held up');
+    probes.simulation.run(10);
+    probes.simulation.fault({ type: 'clog', links: [['a', 'b']], ms: 50 });
+    probes.simulation.run(100);
+    expect(probes.texts('b')).toEqual(['held up']);
+  });
+
   it('deliver in order and together what they held up', () => {
     const probes = new Probes();
     probes.simulation.fault({ type: 'clog', links: [['a', 'b']], ms: 50 });
