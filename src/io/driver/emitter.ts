@@ -17,13 +17,56 @@ export interface NodeEmitter {
   setMaxListeners(count: number): this;
 }
 
+/** How a listener was added, which `listeners` does not say. */
+interface Added {
+  readonly listener: EventEmitter.ListenerFn;
+  readonly context: unknown;
+  readonly once: boolean;
+}
+
+type EventName = string | symbol;
+
 class CompleteEmitter extends EventEmitter implements NodeEmitter {
+  /** In the order of the calls. To put a listener first, all are added again. */
+  readonly #added = new Map<EventName, Added[]>();
+
+  override on(event: EventName, listener: EventEmitter.ListenerFn, context?: unknown): this {
+    return this.#add(event, { listener, context: context ?? this, once: false });
+  }
+
+  override once(event: EventName, listener: EventEmitter.ListenerFn, context?: unknown): this {
+    return this.#add(event, { listener, context: context ?? this, once: true });
+  }
+
+  override addListener(event: EventName, listener: EventEmitter.ListenerFn, context?: unknown): this {
+    return this.on(event, listener, context);
+  }
+
+  /** `emit` calls this for listeners of `once`. */
+  override removeListener(event: EventName, listener?: EventEmitter.ListenerFn, context?: unknown, once = false): this {
+    const stays = (one: Added): boolean =>
+      one.listener !== listener || (once && !one.once) || (Boolean(context) && one.context !== context);
+    const rest = listener ? (this.#added.get(event) ?? []).filter(stays) : [];
+    if (rest.length > 0) this.#added.set(event, rest);
+    else this.#added.delete(event);
+    return super.removeListener(event, listener, context, once);
+  }
+
+  override off(event: EventName, listener?: EventEmitter.ListenerFn, context?: unknown, once?: boolean): this {
+    return this.removeListener(event, listener, context, once);
+  }
+
+  override removeAllListeners(event?: EventName): this {
+    for (const name of event ? [event] : this.eventNames()) this.removeListener(name);
+    return this;
+  }
+
   prependListener(event: string, listener: EventEmitter.ListenerFn): this {
-    return putFirst(this.on(event, listener), event);
+    return this.on(event, listener).#putLastFirst(event);
   }
 
   prependOnceListener(event: string, listener: EventEmitter.ListenerFn): this {
-    return putFirst(this.once(event, listener), event);
+    return this.once(event, listener).#putLastFirst(event);
   }
 
   rawListeners(event: string): EventEmitter.ListenerFn[] {
@@ -37,17 +80,23 @@ class CompleteEmitter extends EventEmitter implements NodeEmitter {
   setMaxListeners(_count: number): this {
     return this;
   }
-}
 
-/**
- * Moves the last listener of an event before the others. A call that is under way has the list as it was. The public
- * methods cannot do this: `listeners` does not say which were added by `once`, or with which `this`.
- */
-function putFirst<Self>(emitter: Self, event: PropertyKey): Self {
-  const { _events: events } = emitter as { readonly _events: Record<PropertyKey, unknown[] | undefined> };
-  const listeners = events[event];
-  if (Array.isArray(listeners)) events[event] = [...listeners.slice(-1), ...listeners.slice(0, -1)];
-  return emitter;
+  #add(event: EventName, added: Added): this {
+    if (added.once) super.once(event, added.listener, added.context);
+    else super.on(event, added.listener, added.context);
+    const all = this.#added.get(event) ?? [];
+    all.push(added);
+    this.#added.set(event, all);
+    return this;
+  }
+
+  /** A call of `emit` that is under way goes on with the list as it was. */
+  #putLastFirst(event: EventName): this {
+    const all = this.#added.get(event)!;
+    this.removeListener(event);
+    for (const added of [...all.slice(-1), ...all.slice(0, -1)]) this.#add(event, added);
+    return this;
+  }
 }
 
 /**

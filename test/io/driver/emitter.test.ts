@@ -62,6 +62,24 @@ describe('an emitter of this package', () => {
     expect(called).toEqual(['first', 'second', 'third', 'second', 'third']);
   });
 
+  it('keeps `this` and `once` of the others when a listener is put first, and brings back none that is gone', () => {
+    const emitter = newEmitter();
+    const called: string[] = [];
+    function note(this: { readonly name: string }): void {
+      called.push(this.name);
+    }
+    const removed = { name: 'removed' };
+    emitter.on('closed', note, { name: 'cleared' }).removeAllListeners();
+    emitter.once('closed', note, { name: 'used' }).emit('closed');
+    emitter.addListener('closed', note, { name: 'always' }).once('closed', note, { name: 'once' });
+    emitter.on('closed', note, removed).off('closed', note, removed);
+    emitter.prependListener('closed', () => called.push('first'));
+    emitter.emit('closed');
+    emitter.prependOnceListener('closed', () => called.push('before'));
+    emitter.emit('closed');
+    expect(called).toEqual(['used', 'first', 'always', 'once', 'before', 'first', 'always']);
+  });
+
   it('takes any number of listeners', () => {
     expect(newEmitter().setMaxListeners(1).getMaxListeners()).toBe(0);
   });
