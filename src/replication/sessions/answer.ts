@@ -1,3 +1,4 @@
+import { ERRORS } from '../../base/core/error-table.js';
 import { MalformedError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { isCount } from '../../base/core/parsing.js';
 import { isLimits, type SessionLimits } from './limits.js';
@@ -70,7 +71,7 @@ export class SessionExpiredError extends QuorateError {
 export function refusalError(code: SessionRefusal, outcome: Outcome): QuorateError {
   if (code === 'session-expired') return new SessionExpiredError(outcome);
   if (code === 'too-many-sessions') return new QuorateError(code, reasons[code]); // an attempt that opened it would have shown
-  const applied = code === 'already-answered' || code === 'result-not-kept';
+  const applied = ERRORS[code].outcome === 'unknown';
   return new QuorateError(code, reasons[code], { outcome: applied ? 'unknown' : outcome });
 }
 
