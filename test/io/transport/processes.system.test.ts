@@ -41,11 +41,15 @@ it('a gossip transport leaves nothing that keeps the process alive', async () =>
 
 it('a client that dials keeps the process alive between its attempts, and not after it is closed', async () => {
   await endsByItself(`
+    import { once } from 'node:events';
+    import { createServer } from 'node:net';
     import { openTcpTransport } from './src/entries/transport/tcp.ts';
-    const gone = await openTcpTransport({ id: 'b', cluster: 'test', listen: { host: '127.0.0.1', port: 0 } });
-    await gone.close();
-    const a = await openTcpTransport({ id: 'a', cluster: 'test', listen: null, addresses: { b: gone.address } });
-    await new Promise((resolve) => setTimeout(resolve, 200).unref());
+    const rude = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    await once(rude, 'listening');
+    rude.unref();
+    const addresses = { b: '127.0.0.1:' + rude.address().port };
+    const a = await openTcpTransport({ id: 'a', cluster: 'test', listen: null, addresses });
+    for (let attempts = 0; attempts < 3; attempts++) await once(rude, 'connection');
     await a.close();
   `);
 });
