@@ -30,7 +30,8 @@ export interface Transport extends AsyncDisposable {
 export interface ChannelOptions {
   /**
    * Turns the messages of this channel into bytes, where the transport does so at all: for protocols that have a form of
-   * their own for messages of which there are many. @defaultValue that of the transport
+   * their own for messages of which there are many. The transports over UDP and over message ports warn of it,
+   * and take only their option `codecs`. @defaultValue that of the transport
    */
   readonly codec?: Codec;
   /**

@@ -1,4 +1,5 @@
 import type { Codec } from '../../base/core/codec.js';
+import { warn, type LogOptions } from '../../base/core/report.js';
 import type { ChannelSupport } from '../../base/core/transport.js';
 import { Port, type PortHost } from './port.js';
 
@@ -13,6 +14,7 @@ export interface Codecs {
 export class CodecPort extends Port {
   readonly #general: Codec;
   #own: Codec | null;
+  #hasWarned = false;
 
   constructor(name: string, supports: ChannelSupport, host: PortHost, { codec, codecs }: Codecs) {
     super(name, supports, host);
@@ -27,6 +29,18 @@ export class CodecPort extends Port {
   /** Takes a codec for this channel, unless it has one of its own. */
   suggest(codec: Codec | undefined): void {
     this.#own ??= codec ?? null;
+  }
+
+  /**
+   * Does not take a codec, and warns if that matters. For transports whose released versions do not take it either: they could not
+   * read what it writes.
+   */
+  decline(codec: Codec | undefined, options: LogOptions): void {
+    if (this.#hasWarned || this.#own !== null || (codec ?? this.#general) === this.#general) return;
+    if ((codec as { readonly onlySavesTime?: boolean }).onlySavesTime === true) return;
+    this.#hasWarned = true;
+    const remedy = 'name it in the option codecs of the transport, on all nodes';
+    warn(options, 'unknown-option', `this transport ignores the option codec of channel ${this.name}; ${remedy}`);
   }
 
   /** The bytes of a message, valid until this codec encodes the next one. */

@@ -14,6 +14,8 @@ const NO_BYTES = /* @__PURE__ */ new Uint8Array(0);
  * byte from 0x80 on.
  */
 export class LogCodec<Message> implements Codec {
+  /** Any general codec holds these messages too, so a transport that does without this one need not warn. */
+  readonly onlySavesTime = true;
   readonly #writer = new ByteWriter();
   readonly #write: (writer: ByteWriter, message: Message) => boolean;
   readonly #read: (reader: ByteReader, kind: number) => unknown;

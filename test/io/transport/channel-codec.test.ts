@@ -1,9 +1,12 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.js';
 import { systemClock, type Codec, type Transport } from '../../../src/entries/core.js';
+import { raftCodec } from '../../../src/entries/raft.js';
 import { RecordingTransport } from '../../../src/entries/testing.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.js';
+import { openUdpTransport } from '../../../src/entries/transport/udp.js';
+import { openPortTransport } from '../../../src/entries/transport/worker.js';
 
 const general = messagePackCodec();
 
@@ -65,4 +68,32 @@ it('in memory counts where the network encodes', async () => {
 it('passes through a transport that records', async () => {
   const recorded = inMemory(general).map((transport) => new RecordingTransport(transport, { clock: systemClock }));
   expect(await delivered(recorded, marking('own'))).toBe('own: word');
+});
+
+describe.each(['UDP', 'ports'])('over %s, where only the options of the transport count,', (kind) => {
+  /** What is logged when a channel is opened twice with this codec. */
+  async function logged(codec: Codec, codecs: Record<string, Codec> = {}): Promise<string[]> {
+    const lines: string[] = [];
+    const log = (level: string, message: string): void => void lines.push(`${level}: ${message}`);
+    const common = { id: 'a', cluster: 'test', codecs, log };
+    await using transport =
+      kind === 'UDP'
+        ? await openUdpTransport({ ...common, listen: { host: '127.0.0.1', port: 0 } })
+        : openPortTransport(common);
+    transport.channel('c', { codec });
+    transport.channel('c', { codec });
+    return lines;
+  }
+
+  it('is warned of once, with the remedy', async () => {
+    expect(await logged(marking('own'))).toEqual([expect.stringMatching(/^warn: .*channel c.*codecs/)]);
+  });
+
+  it('is not warned of when those name one', async () => {
+    expect(await logged(marking('own'), { c: marking('own') })).toEqual([]);
+  });
+
+  it('is not warned of when it only saves time', async () => {
+    expect(await logged(raftCodec())).toEqual([]);
+  });
 });

@@ -43,7 +43,9 @@ export abstract class DatagramNode<NodePort extends CodecPort> implements Transp
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
-    return this.channels.open(name, options);
+    const port = this.channels.open(name, options);
+    port.decline(options?.codec, this.#options);
+    return port;
   }
 
   setAddress(id: NodeId, address: string | null): void {

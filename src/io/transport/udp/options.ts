@@ -3,7 +3,7 @@ import type { Codec } from '../../../base/core/codec.js';
 import type { QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
+import type { LogOptions, ReportOptions } from '../../../base/core/report.js';
 import { checkClusterName } from '../cluster-name.js';
 import type { Codecs } from '../codec-port.js';
 import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.js';
@@ -94,7 +94,7 @@ export const DATAGRAM_KEYS = `id cluster listen addresses secret codec codecs ma
   receiveBufferBytes resolveEveryMs heardWithinMs onLookupFailed onError log`;
 
 /** {@link UdpTransportOptions}, checked and complete. */
-export interface CheckedOptions extends Codecs, Reports {
+export interface CheckedOptions extends Codecs, Reports, LogOptions {
   readonly id: NodeId;
   readonly cluster: string;
   readonly listen: HostPort;
@@ -134,6 +134,7 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
     addresses: checkAddresses(id, options.addresses, parseAddress),
     secrets,
     ...checkCodecs(options),
+    log: options.log,
     maxDatagramBytes,
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? 1 << 20, { min: maxDatagramBytes }),
     maxLearnedPeers: checkNumber('maxLearnedPeers', options.maxLearnedPeers ?? 1024, { min: 0 }),

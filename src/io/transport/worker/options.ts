@@ -2,7 +2,7 @@ import type { Codec } from '../../../base/core/codec.js';
 import { InvalidOptionError, type QuorateError } from '../../../base/core/errors.js';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
 import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.js';
-import type { ReportOptions } from '../../../base/core/report.js';
+import type { LogOptions, ReportOptions } from '../../../base/core/report.js';
 import { checkClusterName } from '../cluster-name.js';
 import type { Codecs } from '../codec-port.js';
 import { checkCodecs, checkConnectionReports, type Reports } from '../options.js';
@@ -42,7 +42,7 @@ export interface PortTransportOptions extends ReportOptions {
 const KEYS = 'id cluster ports codec codecs maxMessageBytes maxQueuedBytes onConnectionProblem onRefused onError log';
 
 /** {@link PortTransportOptions}, checked and complete. */
-export interface CheckedOptions extends Codecs, Reports {
+export interface CheckedOptions extends Codecs, Reports, LogOptions {
   readonly id: NodeId;
   readonly cluster: string;
   readonly ports: ReadonlyMap<NodeId, MessagePortLike>;
@@ -61,6 +61,7 @@ export function checkPortOptions(options: PortTransportOptions): CheckedOptions 
     cluster: checkClusterName(options.cluster),
     ports: checkPorts(id, options.ports ?? {}),
     ...checkCodecs(options),
+    log: options.log,
     maxMessageBytes,
     // room for one message of the largest size with the name of its channel
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? Math.max(16 << 20, 2 * maxMessageBytes), {

@@ -67,7 +67,9 @@ export class PortNode implements PortTransport, PortHost, ConnectionOwner {
   }
 
   channel(name: string, options?: ChannelOptions): Channel {
-    return this.channels.open(name, options);
+    const port = this.channels.open(name, options);
+    port.decline(options?.codec, this.#options);
+    return port;
   }
 
   /** Checks the id; nodes are reached by ports, and addresses are not used. */
