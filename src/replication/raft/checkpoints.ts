@@ -70,7 +70,7 @@ export class IncomingSnapshot {
     // The log here does not contain the snapshot's last entry, so nothing of it may be kept (figure 13, rule 7).
     const options = { keepFrom: Infinity, carry: encodeRecords(group, carry) };
     this.stored = checkpoint(journal, group, this.#pieces(), options);
-    this.stored.catch(() => {}); // whoever adds the last piece looks at it
+    this.stored.catch(() => {}); // the node looks at it once it has added the first piece
   }
 
   /** Hands over the next piece; `taken` is called once the journal has taken it. */

@@ -1,6 +1,7 @@
 import { tell } from '../../base/core/call-listener.js';
 import type { Clock } from '../../base/core/clock.js';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.js';
+import type { Report } from '../../base/core/report.js';
 import { Deadlines, onAbort } from '../../base/waiting/index.js';
 import { RequestError } from '../../io/requests/request.js';
 import { isCallError } from './errors.js';
@@ -23,8 +24,8 @@ export interface ServedStreams extends AsyncIterable<unknown> {
   readonly sent: number;
   /** Lets the caller send. */
   accept(): void;
-  /** Sends all items of a source. */
-  sendAll(items: AsyncIterable<unknown> | Iterable<unknown>): Promise<void>;
+  /** Sends all items of a source. `report` gets what the source throws when it is ended early. */
+  sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void>;
   /** Ends both directions. */
   fail(reason: unknown): void;
 }
@@ -96,18 +97,25 @@ export class ServedCall implements CallContext, Observable {
   readonly #call: ArrivedCall;
   readonly #deadline: number;
   readonly #signals: Signals;
+  readonly #report: Report<[CallContext]>;
   #metadata: Metadata | null = null;
   #controller: AbortController | null = null;
   #unwatch: (() => void) | null = null;
   #observers: Ended[] | null = null;
   #isOver = false;
 
-  constructor(service: string, method: string, call: ArrivedCall, signals: Signals) {
+  constructor(service: string, method: string, call: ArrivedCall, signals: Signals, report: Report<[CallContext]>) {
     this.service = service;
     this.method = method;
     this.#call = call;
     this.#deadline = signals.clock.now() + call.timeoutMs;
     this.#signals = signals;
+    this.#report = report;
+  }
+
+  /** Reports a failure that the caller cannot be told of. */
+  report(error: unknown): void {
+    this.#report(error, this);
   }
 
   get metadata(): Metadata {

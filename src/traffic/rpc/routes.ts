@@ -126,7 +126,7 @@ function streaming({ input: schema, stream }: Method, handler: Handler<CallConte
       if (stream !== 'server') streams.accept();
       const output = await handler(given, context);
       if (stream === 'client') return output;
-      await streams.sendAll(output as AsyncIterable<unknown>);
+      await streams.sendAll(output as AsyncIterable<unknown>, (error) => call.report(error));
       return streams.sent;
     } finally {
       unwatch();

@@ -121,7 +121,7 @@ export class RpcServer implements AsyncDisposable {
   answerBy(deliver: Deliver, path: string, input: unknown, call: ArrivedCall): unknown {
     if (this.#state === 'closed') throw new RequestError('draining', 'the server stops; call another one');
     const route = this.route(path);
-    const context = new ServedCall(route.service, route.method, call, this.#signals);
+    const context = new ServedCall(route.service, route.method, call, this.#signals, this.#report);
     this.#running++;
     let result: unknown;
     try {

@@ -262,3 +262,16 @@ describe('an item that is too large for a message', () => {
     expect(await errorOfSending()).toMatchObject({ outcome: 'unknown' });
   });
 });
+
+it('a server reports what the source of a stream throws when its caller has left', async () => {
+  const mistake = new Error('the cursor cannot be closed');
+  const items = { next: () => Promise.resolve({ value: 1 }), return: () => Promise.reject(mistake) };
+  const reported: unknown[] = [];
+  const onError = (error: unknown, { method: name }: CallContext): void => void reported.push([name, error]);
+  const { time, client } = await scene({ count: () => ({ [Symbol.asyncIterator]: () => items }) }, { onError });
+  const counted = client.count(0)[Symbol.asyncIterator]();
+  await time.settled(counted.next());
+  await time.settled(counted.return!());
+  await time.clock.run(100);
+  expect(reported).toEqual([['count', mistake]]);
+});

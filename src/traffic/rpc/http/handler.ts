@@ -182,11 +182,11 @@ class HttpStreams implements ServedStreams {
   /** Nothing to do: the request is read when its items are. */
   accept(): void {}
 
-  async sendAll(items: AsyncIterable<unknown> | Iterable<unknown>): Promise<void> {
+  async sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
     this.#begun.resolve();
     this.#touchLater();
     try {
-      await sendEach(items, this.#sending, (item) => this.#send(item));
+      await sendEach(items, this.#sending, (item) => this.#send(item), report);
     } finally {
       this.#stopTouching?.();
     }

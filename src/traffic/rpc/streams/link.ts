@@ -94,8 +94,8 @@ export class Link implements ServedStreams {
     this.#credit -= ITEM_BYTES + item.length;
   }
 
-  sendAll(items: AsyncIterable<unknown> | Iterable<unknown>): Promise<void> {
-    return sendEach(items, this.#sending, (item) => this.send(item));
+  sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
+    return sendEach(items, this.#sending, (item) => this.send(item), report);
   }
 
   /** Tells the other end that no more items come. */

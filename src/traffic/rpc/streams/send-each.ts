@@ -1,10 +1,16 @@
+import { reporter, type Report } from '../../../base/core/report.js';
 import type { Interruptible } from '../../../base/waiting/index.js';
 
-/** Sends all items of a source, one after another; stops to wait for the next one when `sending` ends. */
+/**
+ * Sends all items of a source, one after another; stops to wait for the next one when `sending` ends.
+ *
+ * @param report - gets what the source throws when it is ended early; default a warning of the process
+ */
 export async function sendEach(
   items: AsyncIterable<unknown> | Iterable<unknown>,
   sending: Interruptible,
   send: (item: unknown) => Promise<void>,
+  report?: Report,
 ): Promise<void> {
   const iterator = Symbol.asyncIterator in items ? items[Symbol.asyncIterator]() : items[Symbol.iterator]();
   try {
@@ -14,7 +20,10 @@ export async function sendEach(
       await send(value);
     }
   } catch (error) {
-    Promise.resolve(iterator.return?.()).catch(() => {}); // not waited for: a generator that is stuck ends when it goes on
+    // Not waited for: a generator that is stuck ends when it goes on.
+    new Promise((resolve) => resolve(iterator.return?.())).catch(
+      report ?? reporter({}, 'the source of a stream failed as it was ended'),
+    );
     throw error;
   }
 }
