@@ -3,7 +3,7 @@ export interface Counts {
   paid: number;
   /** Accepted, to be paid later. */
   unpaid: number;
-  /** Refused by the limit for each customer. */
+  /** Refused by a limit on orders. */
   limited: number;
   failed: number;
   slowestMs: number;

@@ -31,9 +31,9 @@ export const FAULTS: Faults<ShopScene> = {
     off: ({ shop }) => shop.payment[0].start(),
   },
   rush: {
-    what: 'one customer orders 200 times a second',
-    on: ({ customers }) => customers.add('greedy', 200),
-    off: ({ customers }) => customers.remove('greedy'),
+    what: 'a guest orders 200 times a second',
+    on: ({ customers }) => customers.add('guest', 200),
+    off: ({ customers }) => customers.remove('guest'),
   },
   store: {
     what: 'the store with registry and settings is killed',

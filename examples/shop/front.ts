@@ -3,13 +3,16 @@ import { createServer } from 'node:http';
 import { Cache } from 'quorate/cache';
 import { fetchListener } from 'quorate/http/node';
 import { CircuitBreaker, Fallback, RateLimiter, TimeLimit, wrap } from 'quorate/resilience';
-import { implement, limited, RequestError, rpcClient } from 'quorate/rpc';
+import { implement, limited, RequestError, rpcClient, type CallContext, type Middleware } from 'quorate/rpc';
 import { httpHandler } from 'quorate/rpc/http';
 import { front, payment, stock } from './contracts.js';
 import type { Service, Surroundings } from './protocol.js';
 
 /** How many orders a customer may place in a second. */
 const ORDERS_A_SECOND = 50;
+
+/** How many orders all guests together, who have no account, may place in a minute. */
+const GUEST_ORDERS_A_MINUTE = 20;
 
 /** Takes orders: asks for the price, reserves the item, has it paid. If payments do not work now, the customer pays later. */
 export function frontService({ start, registry, config, transport, traced }: Surroundings): Service {
@@ -46,12 +49,18 @@ export function frontService({ start, registry, config, transport, traced }: Sur
     },
   });
 
-  const limit = new RateLimiter({ limit: ORDERS_A_SECOND, windowMs: 1000 });
+  const key = ({ metadata }: CallContext): string => metadata.customer ?? 'guest';
+  const ofCustomers = limited(new RateLimiter({ limit: ORDERS_A_SECOND, windowMs: 1000 }), { key });
+  const ofGuests = limited(new RateLimiter({ limit: GUEST_ORDERS_A_MINUTE, windowMs: 60_000 }));
+  const limit: Middleware<CallContext> = (next) => {
+    const [customer, guest] = [ofCustomers(next), ofGuests(next)];
+    return (input, context) => (key(context) === 'guest' ? guest : customer)(input, context);
+  };
   // Longer than customers keep connections that they do not use: they would order on one that is being closed.
   const web = createServer({ keepAliveTimeout: 60_000 });
   return {
     implementation,
-    middleware: [limited(limit, { key: ({ metadata }) => metadata.customer ?? '' })],
+    middleware: [limit],
     async start(server) {
       web.on('request', fetchListener(httpHandler(server)));
       const { hostname, port } = new URL(start.web);

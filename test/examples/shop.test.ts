@@ -49,7 +49,7 @@ describe('the example of a shop', () => {
     },
   );
 
-  it('limits a customer who orders too much', { timeout: TIMEOUT_MS }, async () => {
+  it('limits a guest who orders too much', { timeout: TIMEOUT_MS }, async () => {
     expect(sum(await withFaults('rush'), 'limited')).toBeGreaterThan(0);
   });
 
