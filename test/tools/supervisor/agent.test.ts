@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { AgentClient, type AgentOptions } from '../../../src/entries/supervisor.js';
+import { writeJson } from '../../../src/tools/supervisor/agent/state-files.js';
 import { parseNotice } from '../../../src/tools/supervisor/notify.js';
 import { RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
 import { catchWarnings } from '../../warnings.js';
@@ -83,6 +84,43 @@ describe('an agent that starts no process', () => {
     await first.leave();
     const second = await agents.open({ ...options, programs: { missing } });
     expect(second.status()).toMatchObject({ programs: [{ version: '3' }], rollout: { to: '3', phase: 'done' } });
+  });
+
+  it('gives a version to a program that is named like a member of every object', async () => {
+    const agent = await agents.open({ ...versioned(), programs: { constructor: missing }, onError: () => {} });
+    expect(agent.status().programs).toMatchObject([{ version: '1' }]);
+  });
+
+  it.each([
+    ['leaves a job alone that has ended by itself', false, false, 'exited'],
+    ['runs a job again that the agent before has stopped', true, false, 'waiting'],
+    ['runs a job again after a start of the machine', false, true, 'waiting'],
+  ])('%s', async (_, stopped, hasBooted, state) => {
+    const directory = agents.folder();
+    await (await agents.open({ directory })).leave();
+    if (hasBooted) writeJson(join(directory, 'session.json'), 'another start of the machine');
+    const run = new RunFolders(join(directory, 'programs/job')).add(0, 1);
+    writeJson(join(run, 'ended'), { code: 0, signal: null, stopped });
+    const programs = { job: { ...missing, restart: 'temporary' as const } };
+    const agent = await agents.open({ directory, programs, onError: () => {} });
+    expect(agent.status().programs).toMatchObject([{ state }]);
+  });
+
+  it('tells once that a program is given up, whatever happens to others', async () => {
+    const agent = await agents.open({ giveUp: { restarts: 0, withinMs: 1000 } });
+    const failed: string[] = [];
+    agent.events(({ name, message }) => void (name === 'program-failed' && failed.push(message[0]!)));
+    agent.setPrograms({ a: missing });
+    agent.setPrograms({ a: missing, b: missing });
+    expect(failed).toEqual(['a', 'b']);
+  });
+
+  it('does not start a program again that is given to it unchanged', async () => {
+    const [directory, giveUp] = [agents.folder(), { restarts: 0, withinMs: 1000 }];
+    const agent = await agents.open({ directory, giveUp, onError: () => {} });
+    agent.setPrograms({ missing });
+    agent.setPrograms({ missing });
+    expect(readdirSync(join(directory, 'programs/missing'))).toHaveLength(1);
   });
 
   it('answers a client, and gets no request that was given up', async () => {

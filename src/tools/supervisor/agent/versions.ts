@@ -49,7 +49,9 @@ export class Versions {
   }
 
   #in({ versions, deployed }: VersionRecord, program: string): string | null {
-    return this.#settings.versions === null ? null : (versions[program] ?? deployed ?? this.#settings.version);
+    if (this.#settings.versions === null) return null;
+    const own = Object.hasOwn(versions, program) ? versions[program] : undefined;
+    return own ?? deployed ?? this.#settings.version;
   }
 
   /** Begins to upgrade programs. @throws QuorateError with code `in-fleet`, `no-versions`, `no-such-version` or `rollout-running` */
