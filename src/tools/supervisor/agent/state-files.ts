@@ -7,6 +7,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  unlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -62,23 +63,46 @@ export class Mailbox {
     };
   }
 
-  /** Takes back a request that was not answered. Returns whether it was still there. */
+  /** Takes back a request. Returns whether that was in time: no agent has begun with it, and none will. */
   withdraw(id: string): boolean {
-    try {
-      rmSync(join(this.#directory, `${id}.request`));
-      return true;
-    } catch {
-      return false;
-    }
+    const wasWaiting = remove(join(this.#directory, `${id}.request`));
+    if (!wasWaiting) remove(join(this.#directory, `${id}.taken`)); // or the next agent would do it, however late
+    return wasWaiting;
   }
 
-  /** Answers all requests. One is removed after its answer is written: an agent that dies meanwhile answers it again. */
+  /**
+   * Answers all requests. One is renamed first, so that it is either taken or withdrawn, never both. It is removed after its answer is written: when
+   * an agent dies meanwhile, the next one answers it again.
+   */
   answer(handle: (request: unknown) => unknown): void {
     for (const name of readdirSync(this.#directory)) {
-      if (!name.endsWith('.request')) continue;
-      const path = join(this.#directory, name);
-      writeJson(path.replace(/request$/, 'answer'), handle(readJson(path)));
-      rmSync(path, { force: true });
+      const id = /^(.*)\.(?:request|taken)$/.exec(name)?.[1];
+      if (id === undefined) continue;
+      const taken = join(this.#directory, `${id}.taken`);
+      const request = move(join(this.#directory, name), taken) ? readJson(taken) : null;
+      if (request !== null) writeJson(join(this.#directory, `${id}.answer`), handle(request));
+      rmSync(taken, { force: true });
     }
+  }
+}
+
+/** Returns whether this call has removed the file, which `rmSync` does not tell when another process renames it meanwhile. */
+function remove(path: string): boolean {
+  try {
+    unlinkSync(path);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Returns whether the file was there. */
+function move(from: string, to: string): boolean {
+  try {
+    renameSync(from, to);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return false;
   }
 }

@@ -1,0 +1,109 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Mailbox, readJson } from '../../../src/tools/supervisor/agent/state-files.js';
+import { NOTIFY_VARIABLE, notifySupervisor, parseNotice } from '../../../src/tools/supervisor/notify.js';
+import { startedAs } from '../../../src/tools/supervisor/run/launch.js';
+import { limitOutput, RunFolders } from '../../../src/tools/supervisor/run/run-folders.js';
+import { Agents } from './agents.js';
+
+const agents = new Agents();
+
+describe('a mailbox', () => {
+  function asked(): { mailbox: Mailbox; answered: () => unknown; requests: string } {
+    const state = agents.folder();
+    const mailbox = new Mailbox(state);
+    return { mailbox, answered: mailbox.ask('a', 'deploy'), requests: join(state, 'requests') };
+  }
+
+  function die(): never {
+    throw new Error('died');
+  }
+
+  it('hands out a request once', () => {
+    const { mailbox } = asked();
+    const handle = vi.fn(() => 'done');
+    mailbox.answer(handle);
+    mailbox.answer(handle);
+    expect(handle.mock.calls).toEqual([['deploy']]);
+  });
+
+  it('leaves a request alone that is still being written', () => {
+    const { mailbox, requests } = asked();
+    writeFileSync(join(requests, 'b.request.new'), '{"type":');
+    mailbox.answer(() => 'done');
+    expect(readdirSync(requests).sort()).toEqual(['a.answer', 'b.request.new']);
+  });
+
+  it('takes back a request that waits, and none that was answered', () => {
+    const { mailbox } = asked();
+    mailbox.answer(() => 'done');
+    mailbox.ask('b', 'abort');
+    expect([mailbox.withdraw('a'), mailbox.withdraw('b')]).toEqual([false, true]);
+  });
+
+  it('does not take back a request that is being carried out', () => {
+    const { mailbox, answered } = asked();
+    mailbox.answer(() => ({ withdrawn: mailbox.withdraw('a') }));
+    expect(answered()).toEqual({ withdrawn: false });
+  });
+
+  it('passes over a request that is taken back while another is carried out', () => {
+    const { mailbox } = asked();
+    mailbox.ask('b', 'abort');
+    const handle = vi.fn((request: unknown) => mailbox.withdraw(request === 'deploy' ? 'b' : 'a'));
+    mailbox.answer(handle);
+    expect(handle).toHaveBeenCalledOnce();
+  });
+
+  it('hands out again a request whose agent died over it', () => {
+    const { mailbox, answered } = asked();
+    expect(() => mailbox.answer(die)).toThrow('died');
+    mailbox.answer((request) => request);
+    expect(answered()).toBe('deploy');
+  });
+
+  it('forgets a request whose agent died over it once it is given up', () => {
+    const { mailbox, requests } = asked();
+    expect(() => mailbox.answer(die)).toThrow('died');
+    mailbox.withdraw('a');
+    expect(readdirSync(requests)).toEqual([]);
+  });
+});
+
+it('a state that cannot be read does not count as none', () => {
+  expect(() => readJson(agents.folder())).toThrow('EISDIR');
+});
+
+it('output is limited each time that it gets too long', () => {
+  const run = agents.folder();
+  for (const text of ['first', 'second']) {
+    writeFileSync(join(run, 'output'), text);
+    limitOutput(run, 4);
+  }
+  expect(['output', 'output.old'].map((name) => readFileSync(join(run, name), 'utf8'))).toEqual(['', 'second']);
+});
+
+it('what others put among the runs is no run', () => {
+  const folders = new RunFolders(agents.folder());
+  const run = folders.add(0, 1);
+  mkdirSync(join(folders.directory, 'notes'));
+  expect(folders.list()).toEqual([run]);
+});
+
+it('a run has no process until its line is whole', () => {
+  const run = agents.folder();
+  const start = `boot 7 (sh) S ${'1 '.repeat(18)}12`;
+  writeFileSync(join(run, 'process'), start);
+  expect(startedAs(run)).toBeNull();
+  writeFileSync(join(run, 'process'), `${start}34 0\n`);
+  expect(startedAs(run)).toEqual({ boot: 'boot', pid: 7, startTicks: '1234' });
+});
+
+it('a status of several lines is told as one', () => {
+  const path = join(agents.folder(), 'notice');
+  vi.stubEnv(NOTIFY_VARIABLE, path);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  notifySupervisor({ ready: false, status: 'waits for\nREADY=1' });
+  expect(parseNotice(readFileSync(path, 'utf8'))).toEqual({ ready: false, leader: false, status: 'waits for READY=1' });
+});
