@@ -1,0 +1,98 @@
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { systemClock } from '../../../src/base/core/system.js';
+import { checkPrograms, type ProgramOptions } from '../../../src/tools/supervisor/agent/options.js';
+import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.js';
+import { claimOf, launch, NOT_CLAIMED } from '../../../src/tools/supervisor/run/launch.js';
+import { remainsOf } from '../../../src/tools/supervisor/run/processes.js';
+import { Agents, outputOf, shell } from './agents.js';
+
+const agents = new Agents();
+const OUTPUT_BYTES = 1000;
+const PATIENT = { timeout: 20_000 };
+
+function supervised(options: Partial<ProgramOptions>, directory = agents.folder()): SupervisedProgram {
+  const [program] = checkPrograms({ a: { command: ['sleep', '1000'], ...options } });
+  return new SupervisedProgram(program!, directory, systemClock);
+}
+
+/** Resolves when its process runs, with a function that stops it. */
+async function start(program: SupervisedProgram): Promise<() => Promise<void>> {
+  program.start(null, null, 2);
+  const [run, ended] = [program.run!, program.ended()];
+  const stop = async (): Promise<void> => {
+    run.stop();
+    await ended;
+  };
+  agents.onEnd(stop);
+  await expect.poll(() => run.id, PATIENT).not.toBeNull();
+  return stop;
+}
+
+describe('a supervised program', () => {
+  it('is not ready by what its address answered for the run before', async () => {
+    const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
+    onTestFinished(() => server.close().closeAllConnections());
+    await once(server, 'listening');
+    const program = supervised({ ready: `http://127.0.0.1:${(server.address() as AddressInfo).port}/` });
+    const stop = await start(program);
+    await expect.poll(() => program.look(OUTPUT_BYTES), PATIENT).toBe(true);
+    await stop();
+    await start(program);
+    expect(program.look(OUTPUT_BYTES)).toBe(false);
+  });
+
+  it('does not lead once it has ended', async () => {
+    const program = supervised({});
+    const stop = await start(program);
+    writeFileSync(join(program.run!.directory, 'notice'), 'LEADER=1\n');
+    program.look(OUTPUT_BYTES);
+    expect(program.notice.leader).toBe(true);
+    await stop();
+    expect(program.notice.leader).toBe(false);
+  });
+
+  it('is ready by its start only until it says that it is not', async () => {
+    const program = supervised({ ready: 'started' });
+    await start(program);
+    expect(program.look(OUTPUT_BYTES)).toBe(true);
+    writeFileSync(join(program.run!.directory, 'notice'), 'READY=0\n');
+    expect(program.look(OUTPUT_BYTES)).toBe(false);
+  });
+
+  it('is outdated when it should run in another folder', async () => {
+    const directory = agents.folder();
+    await start(supervised({}, directory));
+    expect(await supervised({}, directory).adopt(null)).toBe('running');
+    expect(await supervised({ cwd: directory }, directory).adopt(null)).toBe('outdated');
+  });
+
+  it('gets the variables of the agent without those of systemd', async () => {
+    for (const name of ['NOTIFY_SOCKET', 'WATCHDOG_USEC', 'WATCHDOG_PID', 'OTHER']) vi.stubEnv(name, name);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const program = supervised({ command: shell('echo $NOTIFY_SOCKET $WATCHDOG_USEC $WATCHDOG_PID $OTHER') });
+    program.start(null, null, 1);
+    const { directory } = program.run!;
+    await program.ended();
+    expect(outputOf(directory)).toBe('OTHER\n');
+  });
+
+  it('has left nothing when it ran before the machine started', async () => {
+    const program = supervised({});
+    await start(program);
+    const id = program.run!.id!;
+    expect(remainsOf(id, 'NO=mark')).toHaveLength(1);
+    expect(remainsOf({ ...id, boot: 'another start of the machine' }, 'NO=mark')).toEqual([]);
+  });
+});
+
+it('a run that the next agent found without a process never starts', async () => {
+  const directory = agents.folder();
+  expect(claimOf(directory)).toBeNull();
+  const child = launch({ directory, command: ['true'], cwd: directory, env: {} });
+  expect(await once(child, 'exit')).toEqual([NOT_CLAIMED, null]);
+});
