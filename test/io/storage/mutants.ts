@@ -268,4 +268,11 @@ export const storageMutants: readonly Mutant[] = [
     find: 'frames === 0 || size < 0',
     replace: 'size < 0',
   },
+  {
+    name: 'restores only the last record that a checkpoint carries',
+    suite: 'test/io/storage/restoring.test.ts',
+    file: 'io/storage/file/checkpoint-file.ts',
+    find: 'carry: facts.carry.map((data) => new',
+    replace: 'carry: facts.carry.slice(-1).map((data) => new',
+  },
 ];

@@ -16,6 +16,16 @@ const checkpointsIn = async (directory: string) =>
   (await readdir(directory)).filter((name) => name.startsWith('checkpoint-'));
 
 describe('a file journal restores', () => {
+  it('all records that a checkpoint carries, in their order', async () => {
+    const directory = await temporaryDirectory();
+    const carry = ['x', 'y', 'z'].map((text) => loose('a', text));
+    const memory = new MemoryJournal();
+    const write = (journal: Journal) => journal.checkpoint('a', source('state'), { keepFrom: 1, carry });
+    await write(memory);
+    await withJournal(journalOptions(directory), write);
+    expect(await replayed(await openForTest(directory))).toEqual(await replayed(memory));
+  });
+
   it('groups whose names are no file names, or differ only by case, also from a backup', async () => {
     const [directory, target] = [await temporaryDirectory(), await temporaryDirectory()];
     const groups = ['a', 'A', '%41', '../a', 'a.tmp', '__proto__', 'constructor', '/'.repeat(64)];

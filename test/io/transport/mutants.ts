@@ -219,4 +219,11 @@ export const transportMutants: readonly Mutant[] = [
     find: 'if (this.#socket.bufferedAmount <= ENOUGH_WAITING_BYTES) written();',
     replace: 'if (this.#socket.bufferedAmount >= 0) written();',
   },
+  {
+    name: 'seals all messages with one nonce',
+    suite: 'test/io/transport/gossip-seal.test.ts',
+    file: 'io/transport/gossip/seal.ts',
+    find: 'sending.counter++',
+    replace: 'sending.counter',
+  },
 ];

@@ -154,6 +154,7 @@ describe('a member that does not answer', () => {
     expect(timeFor('c')).toBe(24_000);
     expect(timeFor('c', 'c', 'c')).toBe(24_000);
     expect(timeFor('c', 'd')).toBe(11_381);
+    expect(timeFor('c', 'd', 'd')).toBe(11_381);
     expect(timeFor('c', 'd', 'e')).toBe(4000);
     expect(timeFor('c', 'd', 'e', 'f')).toBe(4000);
   });

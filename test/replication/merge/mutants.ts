@@ -411,4 +411,11 @@ export const mergeMutants: readonly Mutant[] = [
     find: 'return shard.startsWith(prefix) && this.#store',
     replace: 'return this.#store',
   },
+  {
+    name: 'merges the parts that a crash left with a later record',
+    suite: 'test/replication/merge/parts.test.ts',
+    file: 'replication/merge/replica/records.ts',
+    find: 'if (mark !== NEXT && mark !== LAST) parts = [];',
+    replace: '',
+  },
 ];

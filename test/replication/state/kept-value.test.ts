@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { defineState, map } from '../../../src/entries/state.js';
+import { defineState, map, queue } from '../../../src/entries/state.js';
 import { keptValue } from '../../../src/replication/state/collections/kept-value.js';
 import { StateLog } from './state-log.js';
 
@@ -25,4 +25,15 @@ describe('keptValue', () => {
     structuredClone(got, { transfer: [got.buffer] });
     expect(log.query('get', 'a')).toEqual(new Uint8Array(100));
   });
+});
+
+it('a value of a queue is frozen also at a member that has it from a snapshot', async () => {
+  const state = defineState(
+    { jobs: queue<{ tries: number }>() },
+    { push: ({ jobs }) => jobs.push({ tries: 0 }) },
+    { isFrozen: ({ jobs }) => jobs.size === 1 && Object.isFrozen(jobs.peek()) },
+  );
+  const log = new StateLog(state);
+  log.call('push');
+  expect([log.query('isFrozen'), (await log.restored()).query('isFrozen')]).toEqual([true, true]);
 });

@@ -155,6 +155,13 @@ describe('a delete', () => {
     expect(a.status().hot.entries).toBe(0);
   });
 
+  it('is kept for a member that does not answer in time', async () => {
+    const { b, c, clock } = setUp({ ownerTimeoutMs: 100 });
+    await b.close(); // it does not answer
+    await Promise.all([c.delete(owned('b')), clock.run(100)]);
+    expect(c.status().behind).toEqual(['b']);
+  });
+
   it('reaches a member that is away when it is back', async () => {
     const { a, b, source, network, clock } = setUp();
     const key = owned('b');

@@ -360,4 +360,11 @@ export const resilienceMutants: readonly Mutant[] = [
     find: ' && rule.burst === burst',
     replace: '',
   },
+  {
+    name: 'repeats a call because the innermost cause of its error had no effect',
+    suite: 'test/traffic/resilience/calls/retry.test.ts',
+    file: 'traffic/resilience/calls/repeating.ts',
+    find: 'find((cause) => isQuorateError(cause))',
+    replace: 'findLast((cause) => isQuorateError(cause))',
+  },
 ];

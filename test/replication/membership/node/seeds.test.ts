@@ -119,3 +119,20 @@ it.each([
   await scene.settled(pauseInBackground(scene.clock, 30_000));
   expect(warnings).toMatchObject(expected);
 });
+
+it('a member looks soon for a seed that goes again, however long that was away before', async () => {
+  const scene = new Scene();
+  const first = scene.startSeed();
+  await scene.startWeb();
+  await scene.settled(first.membership.leave());
+  await first.crash();
+  await scene.clock.run(20_000);
+  const second = scene.startSeed();
+  await scene.clock.run(5000);
+  const { looks } = scene;
+  const left = second.membership.leave();
+  await scene.clock.run(1000);
+  expect(scene.looks).toBeGreaterThan(looks);
+  await scene.settled(left);
+  await second.crash();
+});

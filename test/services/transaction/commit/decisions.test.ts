@@ -95,6 +95,13 @@ describe('a table of decisions', () => {
     expect(await decisions.record(aborted)).toEqual(committed);
   });
 
+  it('has no unfinished decision but those of the snapshot that it restores', async () => {
+    const table = new DecisionTable();
+    await alone(table).record(committed);
+    await table.restore(new DecisionTable().snapshot());
+    expect(table.unfinished).toEqual([]);
+  });
+
   it('brings all decisions back from a snapshot', async () => {
     const table = new DecisionTable();
     const decisions = alone(table);

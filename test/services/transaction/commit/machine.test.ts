@@ -38,3 +38,18 @@ it('a participant of three-phase commit that helps towards a commit does not hel
   machine.step({ type: 'message', from: 'b', message: { type: 'pre', ...attempt, decision: 'aborted' } }, 0);
   expect(machine.state().joined['t']!.phase).toBe('pre-committed');
 });
+
+it('a participant forgets a commit only when its own coordinator says that it is over', () => {
+  const protocol = twoPhaseCommit();
+  const machine = protocol.create('a', protocol.initialState('a'));
+  const attempt = { transaction: 't', attempt: 1 };
+  machine.step({ type: 'message', from: 'c', message: { type: 'prepare', ...attempt, participants: ['a', 'b'] } }, 0);
+  machine.step({ type: 'command', command: { type: 'voted', transaction: 't', vote: 'yes' } }, 0);
+  machine.step({ type: 'message', from: 'c', message: { type: 'decision', ...attempt, decision: 'committed' } }, 0);
+  machine.step({ type: 'command', command: { type: 'ended', transaction: 't', heuristic: null } }, 0);
+  const keptAfter = (from: string): string[] => {
+    machine.step({ type: 'message', from, message: { type: 'settled', transactions: ['t'] } }, 0);
+    return Object.keys(machine.state().joined);
+  };
+  expect([keptAfter('d'), keptAfter('c')]).toEqual([['t'], []]);
+});

@@ -136,4 +136,18 @@ export const commitMutants: readonly Mutant[] = [
     find: 'of this.settlements.all)',
     replace: 'of this.settlements.all.filter(({ decided }) => decided === null))',
   },
+  {
+    name: 'keeps unfinished decisions that a snapshot does not have',
+    suite: 'test/services/transaction/commit/decisions.test.ts',
+    file: 'services/transaction/commit/replicated-decisions.ts',
+    find: 'this.#unfinished.clear();',
+    replace: '',
+  },
+  {
+    name: 'forgets a commit when another coordinator says that it is over',
+    suite: 'test/services/transaction/commit/machine.test.ts',
+    file: 'services/transaction/commit/two-phase/participation.ts',
+    find: ' && joined.coordinator === from',
+    replace: '',
+  },
 ];

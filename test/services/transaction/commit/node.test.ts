@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { openRequests } from '../../../../src/entries/host.js';
 import { ClosedError } from '../../../../src/entries/core.js';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.js';
 import {
@@ -154,4 +155,18 @@ it('a node whose journal fails gives the error to onError, and ends its calls', 
   vi.spyOn(cluster.journals.a!, 'append').mockRejectedValue(error);
   await expect(cluster.within(100, a.commit('t', ['a']))).rejects.toMatchObject({ code: 'node-failed' });
   expect(onError.mock.calls).toEqual([[error]]);
+});
+
+it('an operator does not repeat a request whose connection was lost', async () => {
+  const cluster = new Cluster();
+  const { clock, network } = cluster;
+  const handler = vi.fn(() => new Promise(() => {}));
+  const node = openRequests(network.transport('a').channel('two-phase-commit/operator'), { clock, handler });
+  await using operator = new CommitOperator(network.transport('ann'), { clock });
+  clock.after(500, () => network.disconnect('ann', 'a'));
+  clock.after(600, () => network.connect('ann', 'a'));
+  const settling = operator.settle('a', 't', 'aborted', 'ann');
+  await expect(cluster.within(10_000, settling)).rejects.toMatchObject({ code: 'connection-lost' });
+  expect(handler).toHaveBeenCalledOnce();
+  await node.close();
 });

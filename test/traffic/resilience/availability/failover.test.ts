@@ -139,3 +139,8 @@ describe('Failover, when no target answers', () => {
     expect(() => new Regions({ onSwitch: 1 as never })).toThrow('onSwitch is 1');
   });
 });
+
+it('a failover whose targets are all active has none to switch to', () => {
+  const { failover } = new Regions({ mode: 'active', failback: 'manual' });
+  expect(() => failover.switchTo('us')).toThrow('target is "us"');
+});

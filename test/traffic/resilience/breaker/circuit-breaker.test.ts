@@ -235,3 +235,11 @@ describe('traps of breakers', () => {
     },
   );
 });
+
+it('a breaker that was closed by hand opens for the shortest time again', async () => {
+  const { breaker } = make({ maxOpenMs: 60_000 });
+  await failTwice(breaker);
+  breaker.force(null);
+  await failTwice(breaker);
+  expect(breaker.status().retryAfterMs).toBe(1000);
+});

@@ -100,3 +100,8 @@ it('backOff waits for the least time and a random part of the rest, and follows 
   await backOff(0, { clock });
   await expect(backOff(0, { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
 });
+
+it('a task that may have happened is not repeated because the cause of its error had no effect', async () => {
+  const error = Object.assign(new TimeoutError('it', 1), { cause: new OverloadedError('a part of it', 1) });
+  expect(await attempts([error])).toEqual([[0], error]);
+});

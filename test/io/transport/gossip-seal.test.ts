@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { Keys } from '../../../src/io/transport/gossip/keyring.js';
+import { Sealer } from '../../../src/io/transport/gossip/seal.js';
+
+it('no nonce comes twice with a key: the same bytes are never sealed alike, by one sender or by two', () => {
+  const keys = new Keys(new Uint8Array(32).map((_, i) => i));
+  const encrypted = [new Sealer(keys), new Sealer(keys)].flatMap((sealer) =>
+    Array.from({ length: 300 }, () =>
+      sealer.seal(new Uint8Array(), new Uint8Array(16)).subarray(-32, -16).toString('hex'),
+    ),
+  );
+  expect(new Set(encrypted).size).toBe(600);
+});

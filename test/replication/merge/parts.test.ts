@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { encodeDelta } from '../../../src/replication/merge/delta-codec.js';
+import { recordsOf, replayInto } from '../../../src/replication/merge/replica/records.js';
+import { IncomingTransfers } from '../../../src/replication/merge/replica/transfers.js';
+import { MergeStore, type Delta } from '../../../src/replication/merge/store.js';
+
+function deltaOf(actor: string): Delta {
+  const store = new MergeStore();
+  store.write(actor, ['key'], new Uint8Array(1), []);
+  return { context: store.context, entries: [] };
+}
+
+it.each([[['c']], [['c', 'd']]])('a part that a crash left in the journal is not merged with the later %j', (later) => {
+  const store = new MergeStore();
+  const torn = recordsOf(['a', 'b'].map(deltaOf)).slice(0, 1);
+  [...torn, ...recordsOf(later.map(deltaOf))].forEach(replayInto(store));
+  expect(['a', 'b', 'c', 'd'].filter((actor) => store.isKnown(actor))).toEqual(later);
+});
+
+it('a copy of a part of a transfer does not take the place of the next one', () => {
+  const transfers = new IncomingTransfers(1_000_000);
+  const parts = ['a', 'b'].map((actor, number) => ({
+    transfer: 't',
+    number,
+    after: new Uint8Array(),
+    isLast: number === 1,
+    delta: new Uint8Array(encodeDelta(deltaOf(actor))),
+  }));
+  transfers.add('peer', parts[0]!);
+  transfers.add('peer', parts[0]!);
+  expect(transfers.add('peer', parts[1]!)).toEqual(parts.map(({ delta }) => delta));
+});
