@@ -55,6 +55,11 @@ export class Endpoint {
     this.#server = server;
   }
 
+  /** False once another server has taken the place of this one. */
+  isServedBy(server: RpcServer): boolean {
+    return this.#server === server;
+  }
+
   addClient(client: RpcClient): void {
     this.#clients.add(client);
   }

@@ -53,6 +53,19 @@ export interface RpcServerStatus {
 /** How long clients may take to learn that a server stops. */
 const NOTICE_MS = 1000;
 
+/** The same for peers that have never called. Many are no clients at all, and do not answer. */
+const STRANGER_NOTICE_MS = 250;
+
+/** How often those are told who have connected or called meanwhile: an end, also when they keep coming. */
+const NOTICE_ROUNDS = 3;
+
+/** How it ended when a peer was told that the server stops. */
+interface Notice {
+  readonly endpoint: Endpoint;
+  readonly id: NodeId;
+  readonly hasAnswered: boolean;
+}
+
 /** Above this many callers those that are gone are forgotten. */
 const MANY_CALLERS = 256;
 
@@ -67,8 +80,10 @@ export class RpcServer implements AsyncDisposable {
   /** Whether errors become warnings of the process. */
   readonly #warns: boolean;
   readonly #signals: Signals;
-  /** Who has called, on each transport: they are told when the server stops. */
+  /** Who has called, on each transport: a server that stops waits longer for them. */
   readonly #callers = new Map<Endpoint, Set<NodeId>>();
+  /** Who was told that the server stops, and has not called since. Empty while it is open. */
+  readonly #told = new Map<Endpoint, Set<NodeId>>();
   #idle: Deferred | null = null;
   #manyCallers = MANY_CALLERS;
   #running = 0;
@@ -155,6 +170,7 @@ export class RpcServer implements AsyncDisposable {
     const call = parseCall(body, caller);
     const callers = this.#callers.get(endpoint);
     if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
+    if (this.#state !== 'open') this.#told.get(endpoint)?.delete(caller.from);
     if (call.type === undefined) return this.#answerCall(endpoint.deliver, call, endpoint);
     const { stream, codecs: all } = this.route(call.path);
     const codecs = all.get(call.type);
@@ -226,14 +242,35 @@ export class RpcServer implements AsyncDisposable {
 
   async #close(timeoutMs: number): Promise<void> {
     this.#state = 'closing';
-    const notices = [...this.#callers].flatMap(([endpoint, callers]) =>
-      Array.from(callers, (id) => endpoint.requests.request(id, LEAVING, { timeoutMs: NOTICE_MS })),
-    );
-    await Promise.allSettled(notices); // until then they are served: what they sent before they knew arrives before their answer
+    for (const endpoint of this.#callers.keys()) this.#told.set(endpoint, new Set());
+    const first = await Promise.all(this.#tellOthers()); // until then they are served
     this.#state = 'closed';
     this.#idle = deferred();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#signals.abortAll(new ClosedError('the RPC server', { outcome: 'unknown' }));
+    for (const { endpoint, id, hasAnswered } of first) {
+      if (hasAnswered && this.#callers.get(endpoint)!.has(id)) this.#told.get(endpoint)!.delete(id);
+    }
+    for (let round = 0; round < NOTICE_ROUNDS; round++) await Promise.all(this.#tellOthers());
+  }
+
+  /**
+   * Tells peers that the server stops: also those that have not called, whose first call may be on its way. Messages keep their order,
+   * so the answer to a notice shows that their earlier calls are here, and that the earlier answers of the server are there. Callers are
+   * therefore told again after their last answer, which a transport that closes might lose.
+   */
+  #tellOthers(): Promise<Notice>[] {
+    return [...this.#told].flatMap(([endpoint, told]) => {
+      if (!endpoint.isServedBy(this)) return [];
+      const callers = this.#callers.get(endpoint)!;
+      const others = [...new Set([...callers, ...endpoint.connected()])].filter((id) => !told.has(id));
+      return others.map(async (id) => {
+        told.add(id);
+        const timeoutMs = callers.has(id) ? NOTICE_MS : STRANGER_NOTICE_MS;
+        const [{ status }] = await Promise.allSettled([endpoint.requests.request(id, LEAVING, { timeoutMs })]);
+        return { endpoint, id, hasAnswered: status === 'fulfilled' };
+      });
+    });
   }
 
   /** The same as {@link RpcServer.close}. */

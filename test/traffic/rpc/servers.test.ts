@@ -4,7 +4,7 @@ import { RoundRobin } from '../../../src/entries/balancer.js';
 import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/layers.js';
 import type { Clock } from '../../../src/entries/core.js';
 import { RequestError } from '../../../src/entries/host.js';
-import { defineService, implement, method, type, type CallContext } from '../../../src/entries/rpc.js';
+import { defineService, implement, method, rpcServer, type, type CallContext } from '../../../src/entries/rpc.js';
 import { Scene } from './scene.js';
 
 const names = defineService('names', {
@@ -237,6 +237,47 @@ describe('a server that stops', () => {
     expect(answers.filter((id) => id === 'a').length).toBeGreaterThan(20);
     expect(answers.slice(-40)).toEqual(Array(40).fill('b'));
     expect(called).toHaveLength(100);
+  });
+
+  it('fails no first call of a client', async () => {
+    const time = new Scene();
+    const transport = time.transport('a');
+    const a = rpcServer({ services: [implement(names, { who: () => 'a', look: () => 'a' })], clock: time.clock });
+    a.listen(transport);
+    await serve(time, ['b']);
+    const { who } = (await time.client(['a', 'b'], { balancer: new RoundRobin() })).service(names);
+    const calls = Promise.all([who(), who()]);
+    const closed = a.close().then(() => transport.close());
+    expect((await time.settled(calls)).sort()).toEqual(['a', 'b']);
+    await time.settled(closed);
+  });
+
+  it('fails no call of a client that connects while the last call ends', async () => {
+    const time = new Scene();
+    const transport = time.transport('a');
+    const slow = (): Promise<string> => pauseInBackground(time.clock, 500).then(() => 'a');
+    const a = rpcServer({ services: [implement(names, { who: slow, look: slow })], clock: time.clock });
+    a.listen(transport);
+    await serve(time, ['b']);
+    const early = await time.client(['a'], { transport: time.transport('early') });
+    const last = early.service(names).who();
+    await time.clock.run(1);
+    void a.close().then(() => transport.close());
+    await time.clock.run(499.5);
+    const { who } = (await time.client(['a', 'b'], { balancer: new RoundRobin() })).service(names);
+    expect(await time.settled(Promise.all([last, who(), who()]))).toEqual(['a', 'b', 'b']);
+  });
+
+  it('lets its last answer arrive before the transport closes', async () => {
+    const time = new Scene();
+    const transport = time.transport('a');
+    const slow = (): Promise<string> => pauseInBackground(time.clock, 500).then(() => 'a');
+    const a = rpcServer({ services: [implement(names, { who: slow, look: slow })], clock: time.clock });
+    a.listen(transport);
+    const last = (await time.client(['a'])).service(names).who();
+    await time.clock.run(1);
+    void a.close().then(() => transport.close());
+    expect(await time.settled(last)).toBe('a');
   });
 
   it('ends the signals of calls that take too long', async () => {
