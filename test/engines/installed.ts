@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
-/** The engines, databases and checkers that tests start, each with the files that it needs, and what brings them on Debian, which has no Consul. */
+/** The engines, databases and checkers that tests start, each with the files that it needs, and what brings them on Debian, which has neither Consul nor MySQL. */
 const engines = {
   etcd: { files: ['etcd'], packages: 'etcd-server' },
   zookeeper: { files: ['/usr/share/java/zookeeper.jar'], packages: 'libzookeeper-java default-jre-headless' },
@@ -10,6 +10,7 @@ const engines = {
   nats: { files: ['nats-server'], packages: 'nats-server' },
   postgres: { files: ['postgres'], packages: 'postgresql' },
   mariadb: { files: ['mariadbd', 'my_print_defaults'], packages: 'mariadb-server-core mariadb-client-core' },
+  mysql: { files: ['mysqld'], packages: null },
   prometheus: { files: ['promtool'], packages: 'prometheus' },
   chromium: { files: ['chromium'], packages: 'chromium' },
 } as const;
@@ -25,7 +26,10 @@ const areHidden = process.env['TEST_SERVERS'] === 'hidden';
 /** The path of a program; `null` when it is not installed. */
 export function findProgram(name: string): string | null {
   if (areHidden) return null;
-  return folders.map((folder) => join(folder, name)).find(existsSync) ?? null;
+  // MariaDB installs a link to itself under the name of MySQL's server.
+  const isIt = (path: string): boolean =>
+    existsSync(path) && (name !== 'mysqld' || !realpathSync(path).endsWith('mariadbd'));
+  return folders.map((folder) => join(folder, name)).find(isIt) ?? null;
 }
 
 /** Whether the tests of an engine can run here. */
@@ -41,6 +45,7 @@ export function missingEngines(): string | null {
   const packages = missing.flatMap((name) => engines[name].packages ?? []);
   const sentences = [`Not installed, so not tested: ${missing.join(', ')}`];
   if (missing.includes('consul')) sentences.push('conda-forge has consul');
+  if (missing.includes('mysql')) sentences.push('conda-forge has mysql-server');
   if (packages.length > 0) sentences.push(`On Debian: apt-get install ${packages.join(' ')}`);
   return sentences.join('. ');
 }

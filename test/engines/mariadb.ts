@@ -16,22 +16,43 @@ const CACHE = fileURLToPath(new URL('../../node_modules/.cache/quorate', import.
 
 const SMALL = ['--innodb-log-file-size=4M', '--innodb-buffer-pool-size=32M', '--innodb-flush-method=nosync'];
 
-const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
+export const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
 
 /** A server that starts deletes all temporary tables in its `tmpdir`. In a shared one that can crash another server. */
-const filesIn = (data: string, temporary: string): string[] => [`--datadir=${data}`, `--tmpdir=${temporary}`];
+export const filesIn = (data: string, temporary: string): string[] => [`--datadir=${data}`, `--tmpdir=${temporary}`];
 
-async function emptyDatabase(): Promise<string> {
-  const { stdout } = await run(findProgram('mariadbd')!, ['--version']);
-  const folder = join(CACHE, `mariadb-${/\d+\.\d+\.\d+/.exec(stdout)![0]}`);
-  if (existsSync(folder)) return folder;
-  await mkdir(CACHE, { recursive: true });
-  const fresh = await mkdtemp(join(CACHE, 'new-'));
+/** Copies the files of an empty database, which `initialize` makes once for each version of a server. */
+export async function copyEmptyDatabase(
+  program: string,
+  initialize: (folder: string) => Promise<unknown>,
+  to: string,
+): Promise<void> {
+  const { stdout } = await run(findProgram(program)!, ['--version']);
+  const folder = join(CACHE, `${program}-${/Ver (\d+\.\d+\.\d+)/.exec(stdout)![1]}`);
+  if (!existsSync(folder)) {
+    await mkdir(CACHE, { recursive: true });
+    const fresh = await mkdtemp(join(CACHE, 'new-'));
+    await initialize(fresh);
+    // Another worker may have been faster.
+    await rename(fresh, folder).catch(() => rm(fresh, { recursive: true }));
+  }
+  await cp(folder, to, { recursive: true });
+}
+
+/** Creates the database `test`, and so finds that the server is ready. */
+export async function createTestDatabase(port: number): Promise<boolean> {
+  const connection = await createConnection({ host: '127.0.0.1', port, user: 'root' });
+  try {
+    await connection.query('CREATE DATABASE IF NOT EXISTS test');
+    return true;
+  } finally {
+    connection.destroy();
+  }
+}
+
+function initialize(folder: string): Promise<unknown> {
   const how = ['--auth-root-authentication-method=normal', '--skip-test-db', ...asRoot, ...SMALL];
-  await run(findProgram('mariadb-install-db')!, ['--no-defaults', ...filesIn(fresh, fresh), ...how]);
-  // Another worker may have been faster.
-  await rename(fresh, folder).catch(() => rm(fresh, { recursive: true }));
-  return folder;
+  return run(findProgram('mariadb-install-db')!, ['--no-defaults', ...filesIn(folder, folder), ...how]);
 }
 
 /**
@@ -52,18 +73,8 @@ export async function startMariadb(isDurable = false): Promise<EngineServer & { 
       ],
       ...[`--port=${port}`, '--bind-address=127.0.0.1', '--skip-name-resolve', ...asRoot, ...(isDurable ? [] : SMALL)],
     ],
-    async prepare(folder) {
-      await cp(await emptyDatabase(), join(folder, 'data'), { recursive: true });
-    },
-    async isReady() {
-      const connection = await createConnection({ host: '127.0.0.1', port, user: 'root' });
-      try {
-        await connection.query('CREATE DATABASE IF NOT EXISTS test');
-        return true;
-      } finally {
-        connection.destroy();
-      }
-    },
+    prepare: (folder) => copyEmptyDatabase('mariadbd', initialize, join(folder, 'data')),
+    isReady: () => createTestDatabase(port),
   });
   return Object.assign(server, { port });
 }

@@ -14,13 +14,18 @@ import {
 } from '../../../src/entries/transaction.js';
 import { isInstalled } from '../../engines/installed.js';
 import { startMariadb } from '../../engines/mariadb.js';
+import { startMysql } from '../../engines/mysql.js';
 import { startPostgres } from '../../engines/postgres.js';
 import type { EngineServer } from '../../engines/server.js';
 
 const drivers = { mysqlDatabase, postgresDatabase, sqliteDatabase };
 
+/** The databases that are tested. MariaDB and MySQL share the dialect `mysql`. */
+export type DatabaseName = SqlDialect | 'mariadb';
+
 /** A database server, or a file of SQLite, for the tests of a file. */
 export interface DatabaseHost {
+  readonly name: DatabaseName;
   readonly dialect: SqlDialect;
   /**
    * Opens connections of their own to it, as another process would have.
@@ -43,6 +48,7 @@ function sqliteHost(isDurable: boolean): DatabaseHost {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-sqlite-'));
   const handles: { close(): void }[] = [];
   return {
+    name: 'sqlite',
     dialect: 'sqlite',
     address: `sqlite:${join(folder, 'test.db')}`,
     server: null,
@@ -64,6 +70,7 @@ async function postgresHost(isDurable: boolean): Promise<DatabaseHost> {
   const server = await startPostgres(isDurable);
   const pools: pg.Pool[] = [];
   return {
+    name: 'postgres',
     dialect: 'postgres',
     address: `postgres://postgres@127.0.0.1:${server.port}/postgres`,
     server,
@@ -80,10 +87,11 @@ async function postgresHost(isDurable: boolean): Promise<DatabaseHost> {
   };
 }
 
-async function mysqlHost(isDurable: boolean): Promise<DatabaseHost> {
-  const server = await startMariadb(isDurable);
+async function mysqlHost(name: 'mariadb' | 'mysql', isDurable: boolean): Promise<DatabaseHost> {
+  const server = await (name === 'mysql' ? startMysql : startMariadb)(isDurable);
   const pools: ReturnType<typeof createPool>[] = [];
   return {
+    name,
     dialect: 'mysql',
     address: `mysql://root@127.0.0.1:${server.port}/test`,
     server,
@@ -100,22 +108,26 @@ async function mysqlHost(isDurable: boolean): Promise<DatabaseHost> {
   };
 }
 
-const hosts: Readonly<Record<SqlDialect, (isDurable: boolean) => DatabaseHost | Promise<DatabaseHost>>> = {
+const hosts: Readonly<Record<DatabaseName, (isDurable: boolean) => DatabaseHost | Promise<DatabaseHost>>> = {
   sqlite: sqliteHost,
   postgres: postgresHost,
-  mysql: mysqlHost,
+  mariadb: (isDurable) => mysqlHost('mariadb', isDurable),
+  mysql: (isDurable) => mysqlHost('mysql', isDurable),
 };
 
-/** The databases that tests can have on this machine: SQLite always, servers where they are installed. */
-export const dialectsHere: readonly SqlDialect[] = [
-  'sqlite',
-  ...(isInstalled('postgres') ? (['postgres'] as const) : []),
-  ...(isInstalled('mariadb') ? (['mysql'] as const) : []),
-];
+/** SQLite, and the servers that are installed; of these only those that `TEST_DATABASES` lists, if it is set. */
+const databasesHere = (Object.keys(hosts) as DatabaseName[])
+  .filter((name) => name === 'sqlite' || isInstalled(name))
+  .filter((name) => process.env['TEST_DATABASES']?.split(',').includes(name) ?? true);
 
-/** Starts a database for a test or a program. Commits of a server wait for the disk only with `isDurable`. */
+const dialectOf = (name: DatabaseName): SqlDialect => (name === 'mariadb' ? 'mysql' : name);
+
+/** The dialects that tests can have on this machine: SQLite always, servers where they are installed. */
+export const dialectsHere: readonly SqlDialect[] = [...new Set(databasesHere.map(dialectOf))];
+
+/** Starts a database for a test or a program; for `mysql` MariaDB, if it is there. Commits of a server wait for the disk only with `isDurable`. */
 export async function startDatabase(dialect: SqlDialect, { isDurable = false } = {}): Promise<DatabaseHost> {
-  return hosts[dialect](isDurable);
+  return hosts[databasesHere.find((name) => dialectOf(name) === dialect) ?? dialect](isDurable);
 }
 
 /** Those of them that are servers. */
@@ -123,10 +135,10 @@ export const serversHere = dialectsHere.filter((dialect) => dialect !== 'sqlite'
 
 /** Runs the same tests on each database that this machine has; one server for the tests of the file. */
 export function onEachDatabase(title: string, tests: (here: DatabasesHere) => void, dialects = dialectsHere): void {
-  describe.each(dialects)(`${title} on %s`, (dialect) => {
+  describe.each(databasesHere.filter((name) => dialects.includes(dialectOf(name))))(`${title} on %s`, (name) => {
     const here = {} as DatabasesHere;
     beforeAll(async () => {
-      const host = await startDatabase(dialect);
+      const host = await hosts[name](false);
       Object.assign(here, host, { database: host.open() });
     });
     afterAll(() => here.stop());

@@ -1,0 +1,37 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { freePorts } from '../process/free-ports.js';
+import { findProgram } from './installed.js';
+import { asRoot, copyEmptyDatabase, createTestDatabase, filesIn } from './mariadb.js';
+import { startServer, type EngineServer } from './server.js';
+
+const SMALL = [
+  ...['--innodb-redo-log-capacity=8M', '--innodb-buffer-pool-size=32M', '--innodb-flush-method=nosync'],
+  ...['--innodb-doublewrite=OFF', '--sync-binlog=0', '--performance-schema=OFF'],
+];
+
+async function initialize(folder: string): Promise<void> {
+  const args = ['--no-defaults', '--initialize-insecure', `--datadir=${folder}`, ...asRoot, ...SMALL];
+  await promisify(execFile)(findProgram('mysqld')!, args);
+}
+
+/**
+ * Starts MySQL for tests, with a database called `test` and the user `root` without a password.
+ *
+ * @param isDurable - with the default settings of InnoDB, by which a commit waits for the disk
+ */
+export async function startMysql(isDurable = false): Promise<EngineServer & { readonly port: number }> {
+  const [port] = (await freePorts(1)) as [number];
+  const server = await startServer({
+    command: findProgram('mysqld')!,
+    args: (folder) => [
+      ...['--no-defaults', ...filesIn(`${folder}/data`, folder), `--socket=${folder}/socket`, '--mysqlx=OFF'],
+      ...[`--port=${port}`, '--bind-address=127.0.0.1', ...asRoot, ...(isDurable ? [] : SMALL)],
+    ],
+    stopSignal: 'SIGKILL', // to stop in good order takes seconds
+    prepare: (folder) => copyEmptyDatabase('mysqld', initialize, join(folder, 'data')),
+    isReady: () => createTestDatabase(port),
+  });
+  return Object.assign(server, { port });
+}
