@@ -56,6 +56,7 @@ export type {
   WatchOptions,
   WriteOptions,
 } from '../services/coordination/store.js';
+export type { EngineTlsOptions } from '../services/coordination/tls.js';
 export type { ChangesAfter, StoreChange } from '../services/coordination/watches.js';
 export type { TaskState } from '../services/coordination/recipes/tasks/table.js';
 export type { TaskFailure } from '../services/coordination/recipes/tasks/rules.js';

@@ -6,6 +6,7 @@ import { whenLasting, type StoreOptions } from './background.js';
 import { createStore, STORE_KEYS } from './create-store.js';
 import type { StoreEngine } from './engine.js';
 import type { CoordinationStore } from './store.js';
+import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.js';
 
 /** Options of every store on a server. */
 export interface ServerStoreOptions extends StoreOptions {
@@ -13,15 +14,19 @@ export interface ServerStoreOptions extends StoreOptions {
   readonly callTimeoutMs?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
+  /** Encrypts the connections: `true` trusts the authorities of the platform. @defaultValue as the address says */
+  readonly tls?: boolean | EngineTlsOptions;
 }
 
 /** The keys of {@link ServerStoreOptions}. */
-export const SERVER_KEYS = 'callTimeoutMs clock onError log random';
+export const SERVER_KEYS = 'callTimeoutMs clock tls onError log random';
 
 /** {@link ServerStoreOptions}, checked and complete. */
 export interface ServerSettings {
   readonly clock: Clock;
   readonly callTimeoutMs: number;
+  /** `null`: as the address says. */
+  readonly tls: EngineTls | null;
   readonly random?: (() => number) | undefined;
   /** Gets what the driver says outside of calls. Reports once a minute at most. */
   readonly report: Report;
@@ -32,7 +37,8 @@ export function checkServerOptions(options: ServerStoreOptions): ServerSettings 
   const { callTimeoutMs = 5000, random } = checkOptions('options', options);
   const clock = checkClock(options.clock);
   const report = whenLasting(clock, reporter(options, 'a connection to the store failed'), 0);
-  return { clock, callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }), random, report };
+  checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 });
+  return { clock, callTimeoutMs, tls: checkEngineTls(options.tls), random, report };
 }
 
 /** Makes a store of an engine once its first request has succeeded. Otherwise closes the engine. */

@@ -11,6 +11,13 @@ export interface StoreCapabilities {
    * when the connection ends, which can take long after a cut.
    */
   readonly expiry: 'server' | 'connection';
+  /**
+   * Whether a session lives until its `validUntil` through failovers and restarts, as long as the servers keep their data. `false`: a
+   * lock can have a second owner before the first one notices.
+   *
+   * @defaultValue `true`
+   */
+  readonly keepsTtl?: boolean;
   /** `push`: watches get each change. `poll`: they compare listings, so several changes of a key may arrive as one. */
   readonly watch: 'push' | 'poll';
   /**
@@ -31,6 +38,7 @@ export interface StoreCapabilities {
 /** What most engines promise. Each one says where it differs. */
 export const USUAL_CAPS: StoreCapabilities = {
   expiry: 'server',
+  keepsTtl: true,
   watch: 'poll',
   fencing: 'native',
   linearizable: true,

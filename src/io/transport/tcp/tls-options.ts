@@ -4,6 +4,7 @@ import { isBytes } from '../../../base/core/bytes.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { pemText } from '../../../base/core/pem.js';
 import { namesNode } from '../stream/handshake.js';
 import { namesIn } from './certificate.js';
 
@@ -44,9 +45,6 @@ export interface CheckedTls {
     readonly minVersion: 'TLSv1.2';
   };
 }
-
-/** A block of PEM without headers: a label, and base64 with whatever stands for ends of lines. */
-const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----((?:[A-Za-z0-9+/=\s]|\\[rn])*)-----END \1-----/g;
 
 /**
  * @param listens - whether others dial this node, which then needs a certificate
@@ -109,12 +107,7 @@ function privateKey(pem: unknown): { readonly text: string; readonly parsed: Key
 
 function textOf(option: string, pem: unknown, allowed: string): string {
   if (typeof pem !== 'string' && !isBytes(pem)) throw new InvalidOptionError(option, pem, allowed);
-  const text = typeof pem === 'string' ? pem : new TextDecoder().decode(pem);
-  // All of a block is ASCII: in UTF-16, however it was read, it is what is left without the zeros.
-  return text.replaceAll('\0', '').replace(BLOCK, (_block, label: string, body: string) => {
-    const lines = body.replace(/\\[rn]|\s/g, '').match(/.{1,64}/g) ?? [];
-    return ['', `-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ''].join('\n');
-  });
+  return pemText(pem);
 }
 
 function faultOf(text: string): string {

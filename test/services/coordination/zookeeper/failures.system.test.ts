@@ -96,7 +96,14 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     };
     const library = meddling(await loadZooKeeper(), () => meddle());
     const servers = `127.0.0.1:${server.port}`;
-    const common = { paths: new Paths(root), clock: systemClock, callTimeoutMs: 5000, user: null, report: () => {} };
+    const common = {
+      paths: new Paths(root),
+      clock: systemClock,
+      callTimeoutMs: 5000,
+      tls: null,
+      user: null,
+      report: () => {},
+    };
     const store = createStore(new ZooKeeperEngine({ ...common, servers, library }));
     stores.push(store);
     await expect(store.put('a', 'lost', { ifRevision: old })).rejects.toMatchObject({ code: 'conflict' });

@@ -1,0 +1,44 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { InvalidOptionError } from '../../base/core/errors.js';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { pemText } from '../../base/core/pem.js';
+
+/** TLS to an engine. Certificates and keys are the contents of PEM files, as text or bytes. The server's certificate is always checked. */
+export interface EngineTlsOptions {
+  /** The authorities whose certificates are accepted. @defaultValue those that the platform trusts */
+  readonly ca?: string | Uint8Array;
+  /** The certificate of this client, for servers that ask for one. @defaultValue none */
+  readonly cert?: string | Uint8Array;
+  /** The private key of `cert`, not encrypted. @defaultValue none */
+  readonly key?: string | Uint8Array;
+  /** The name that the server's certificate must have. @defaultValue the host in its address */
+  readonly servername?: string;
+}
+
+/** {@link EngineTlsOptions}, checked, as `tls.connect` of Node.js takes them. */
+export type EngineTls = { readonly [Name in keyof EngineTlsOptions]: string };
+
+/** `null` without TLS. @throws InvalidOptionError, which never shows a key */
+export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineTls | null {
+  if (typeof tls === 'boolean') return tls ? {} : null;
+  const { ca, cert, key, servername } = checkOptions('tls', tls, 'true, or an object { ca, cert, key }');
+  checkOptionKeys('tls', tls, 'ca cert key servername');
+  if (servername !== undefined && typeof servername !== 'string')
+    throw new InvalidOptionError('tls.servername', servername, 'the name in the certificate of the server');
+  const hasIdentity = cert !== undefined || key !== undefined;
+  return {
+    ...(ca !== undefined && { ca: checkPem('tls.ca', ca, 'CERTIFICATE') }),
+    ...(hasIdentity && { cert: checkPem('tls.cert', cert, 'CERTIFICATE') }),
+    ...(hasIdentity && { key: checkPem('tls.key', key, 'PRIVATE KEY') }),
+    ...(servername !== undefined && { servername }),
+  };
+}
+
+function checkPem(option: string, pem: unknown, label: string): string {
+  const allowed = `the contents of a PEM file, not its path: -----BEGIN ${label}-----`;
+  if (typeof pem !== 'string' && !isBytes(pem))
+    throw new InvalidOptionError(option, pem === undefined ? pem : typeof pem, allowed);
+  const text = pemText(pem);
+  if (!text.includes(`${label}-----`)) throw new InvalidOptionError(option, 'something else', allowed);
+  return text;
+}
