@@ -1,5 +1,6 @@
 import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
 import { unlessAborted, whileHeld } from '../../../base/waiting/index.js';
 import type { CallOptions } from '../../../io/requests/call-options.js';
 import { checkName } from '../checks.js';
@@ -8,7 +9,7 @@ import type { CoordinationStore } from '../store.js';
 import { signalOf } from '../waits.js';
 
 /** Options of {@link IdBlocks}. */
-export interface IdBlocksOptions {
+export interface IdBlocksOptions extends LogOptions {
   /**
    * How many numbers a block has; 1 to 1,000,000,000. More need the store less often, and leave larger gaps when a process ends.
    *
@@ -17,6 +18,12 @@ export interface IdBlocksOptions {
   readonly size?: number;
   /** The first number of all. @defaultValue 1 */
   readonly first?: number;
+  /**
+   * Whether numbers count from `first` on an engine that may lose acknowledged writes, such as Redis: there they can be given twice.
+   *
+   * @defaultValue `false`: it warns, and a new counter follows the microseconds since 1970, so that it is ahead again after a loss
+   */
+  readonly unsafe?: boolean;
 }
 
 /** Numbers that belong to one process: from `first` to `last`, with both. */
@@ -24,6 +31,9 @@ export interface IdBlock {
   readonly first: number;
   readonly last: number;
 }
+
+/** A counter above this follows the clock: the microseconds of the year 2001. */
+const OF_THE_CLOCK = 1e15;
 
 /**
  * Numbers that are given once, whatever process asks. Each process takes a block of them at a time, so most calls of `next` need no request.
@@ -34,6 +44,7 @@ export class IdBlocks {
   readonly #key: string;
   readonly #size: number;
   readonly #first: number;
+  readonly #mayLose: boolean;
   /** The end of the last block that this process took. */
   #end = 0;
   #block: IdBlock = { first: 1, last: 0 };
@@ -41,11 +52,21 @@ export class IdBlocks {
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: IdBlocksOptions = {}) {
-    const { size = 1000, first = 1 } = checkOptionKeys('IdBlocks', checkOptions('options', options), 'size first');
+    const { size = 1000, first = 1, unsafe = false } = checkOptions('options', options);
+    checkOptionKeys('IdBlocks', options, 'size first unsafe log');
     this.#store = store;
     this.#key = `ids/${checkName(name)}`;
     this.#size = checkNumber('size', size, { min: 1, max: 1_000_000_000 });
     this.#first = checkNumber('first', first, { min: 0 });
+    this.#mayLose = store.caps.fencing === 'none' && !unsafe;
+    if (!this.#mayLose) return;
+    const what = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} can repeat after a failover or a restart`;
+    const remedy = 'use another engine, or pass unsafe: true to count from `first` without this warning';
+    warn(
+      options,
+      'no-fencing',
+      `${what}. A new counter follows the clock to make that rare, with 16 digits; ${remedy}`,
+    );
   }
 
   /**
@@ -86,9 +107,10 @@ export class IdBlocks {
 
   async #take(options: CallOptions): Promise<IdBlock> {
     for (;;) {
+      const known = this.#end; // a block that is taken during the read may be missing in it
       const entry = await this.#store.get(this.#key, options);
-      const first = Math.max(this.#first, entry === null ? 0 : this.#parse(entry.text));
-      if (first < this.#end) throw this.#wentBack(first);
+      const first = this.#firstFree(entry === null ? null : this.#parse(entry.text));
+      if (first < known) throw this.#wentBack(first);
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
       const put = this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
@@ -96,6 +118,12 @@ export class IdBlocks {
       this.#end = Math.max(this.#end, end);
       return { first, last: end - 1 };
     }
+  }
+
+  /** A counter that has begun low stays low: its numbers may have to fit 32 bits. */
+  #firstFree(stored: number | null): number {
+    const followsClock = this.#mayLose && (stored === null || stored >= OF_THE_CLOCK);
+    return Math.max(this.#first, stored ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
   }
 
   #parse(text: string): number {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { IdBlocks } from '../../../../src/entries/coordination.js';
 import { QuorateError } from '../../../../src/entries/core.js';
+import { deferred } from '../../../../src/base/waiting/index.js';
 import { Owners } from '../owners.js';
 
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));
@@ -68,5 +69,58 @@ describe('id blocks', () => {
     const store = owners.open();
     await store.put('ids/orders', 'many');
     await expect(new IdBlocks(store, 'orders').next()).rejects.toMatchObject({ code: 'malformed' });
+  });
+});
+
+describe('id blocks that are taken at once', () => {
+  it('do not take a late read for a store that went back', async () => {
+    const owners = new Owners();
+    const [good, late] = [owners.client(), deferred()];
+    let reads = 0;
+    const get = async (key: string) => {
+      const [isLate, entry] = [reads++ === 0, await good.get(key)];
+      if (isLate) await late.promise;
+      return entry;
+    };
+    const blocks = new IdBlocks(owners.open({ get }), 'orders');
+    const first = blocks.take();
+    await blocks.take();
+    late.resolve();
+    expect(await first).toEqual({ first: 1001, last: 2000 });
+  });
+});
+
+describe('id blocks on an engine that may lose writes', () => {
+  const log = (): void => {};
+  const open = (owners: Owners) => owners.open({ caps: { ...owners.client().caps, fencing: 'none' } });
+  async function inOurTime() {
+    const owners = new Owners();
+    await owners.clock.run(1.7e12);
+    return { owners, store: open(owners) };
+  }
+
+  it('warn, and name the way to count from the first number', () => {
+    const warnings: unknown[] = [];
+    new IdBlocks(open(new Owners()), 'orders', { log: (...said: unknown[]) => void warnings.push(said) });
+    expect(JSON.stringify(warnings)).toContain('unsafe: true');
+  });
+
+  it('count from the first number with unsafe', async () => {
+    expect(await new IdBlocks((await inOurTime()).store, 'orders', { unsafe: true }).next()).toBe(1);
+  });
+
+  it('go on with a counter that is there', async () => {
+    const { store } = await inOurTime();
+    await store.put('ids/orders', '5001');
+    expect(await new IdBlocks(store, 'orders', { log }).next()).toBe(5001);
+  });
+
+  it.each(['all', 'the last'])('give a new process new numbers after %s writes are lost', async (lost) => {
+    const { owners, store } = await inOurTime();
+    const take = () => new IdBlocks(store, 'orders', { log }).take();
+    const [older, newer] = [await take(), await take()];
+    await (lost === 'all' ? store.delete('ids/orders') : store.put('ids/orders', `${older.last + 1}`));
+    await owners.run(10);
+    expect((await take()).first).toBeGreaterThan(newer.last);
   });
 });
