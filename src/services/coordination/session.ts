@@ -179,6 +179,7 @@ export class KeptSession implements Session {
   #stop(reason: unknown): void {
     this.#cancelRenewal();
     this.#cancelExpiry();
+    this.#validUntil = Math.min(this.#validUntil, this.#clock.now());
     this.#over.abort(reason);
   }
 

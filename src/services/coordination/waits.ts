@@ -1,5 +1,5 @@
 import { isTemporary } from '../../base/core/error-meaning.js';
-import { isQuorateError } from '../../base/core/errors.js';
+import { isQuorateError, TimeoutError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { Report } from '../../base/core/report.js';
 import {
@@ -17,7 +17,12 @@ import type { CoordinationStore } from './store.js';
 
 /** Options of calls that wait for others. */
 export interface LockOptions extends CallOptions {
-  /** How long to wait for other processes and for a store that is away, in milliseconds. @defaultValue `Infinity` */
+  /**
+   * How long to wait for other processes and for a store that is away, in milliseconds. With 0 a lock is taken if it is free, however long
+   * the store takes to say so.
+   *
+   * @defaultValue `Infinity`
+   */
   readonly timeoutMs?: number;
 }
 
@@ -39,6 +44,7 @@ export function signalOf(call: string, options: CallOptions | undefined): AbortS
  *
  * @param call - the public call, for the warning of an unknown option
  * @param what - what is waited for, for the error message
+ * @param take - for a `timeoutMs` of 0: resolves with null in place of waiting
  * @throws TimeoutError with outcome `failed`, which names the last error of the store; InvalidOptionError
  */
 export async function withLockOptions<Result>(
@@ -46,12 +52,20 @@ export async function withLockOptions<Result>(
   { call, what }: { readonly call: string; readonly what: string },
   options: LockOptions,
   wait: (signal: AbortSignal | undefined) => Promise<Result>,
+  take?: (signal: AbortSignal | undefined) => Promise<Result | null>,
 ): Promise<Result> {
   const { timeoutMs = Infinity } = checkOptionKeys(call, checkOptions('options', options), 'signal timeoutMs');
   const signal = checkSignal(options.signal);
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
-  return withLimit({ clock, timeoutMs, signal, what, outcome: 'failed', awaitsAction: true }, wait);
+  if (timeoutMs > 0 || take === undefined)
+    return withLimit({ clock, timeoutMs, signal, what, outcome: 'failed', awaitsAction: true }, wait);
+  const taken = await take(signal).catch((cause: unknown) => {
+    const isAway = signal?.aborted !== true && (isTemporary(cause) || isQuorateError(cause, 'session-lost'));
+    throw isAway ? new TimeoutError(what, 0, { outcome: 'failed', cause }) : cause;
+  });
+  if (taken === null) throw new TimeoutError(what, 0, { outcome: 'failed' });
+  return taken;
 }
 
 /** `retryTemporary` with the clock and the pauses of a store. */

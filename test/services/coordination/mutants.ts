@@ -42,7 +42,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'leaves a place behind when a wait is given up',
     suite: mutex,
     file: 'services/coordination/recipes/queue.ts',
-    find: 'void turn.place.release();',
+    find: 'void place.release();',
     replace: '',
   },
   {

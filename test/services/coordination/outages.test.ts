@@ -139,8 +139,9 @@ describe('what is given back while the store is away', () => {
     const { id, store } = cluster.client();
     const grant = await cluster.settled(new Mutex(store, 'a', short).lock());
     cluster.cut(id);
+    const { validUntil } = grant;
     await cluster.settled(grant.release());
-    expect(cluster.clock.now()).toBeLessThanOrEqual(grant.validUntil + 10);
+    expect(cluster.clock.now()).toBeLessThanOrEqual(validUntil + 10);
   });
 
   it('waits no longer than the session of a registration lives, and takes to end', async () => {

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { holdProcess, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
+import { holdProcess, linkAbort, unlessAborted, whileHeld } from '../../../base/waiting/index.js';
 import { whenLasting } from '../background.js';
 import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
@@ -27,9 +27,12 @@ export interface Grant extends Guard, AsyncDisposable {
   readonly cluster?: string | undefined;
   /** Whether others may hold it at the same time, as readers do. */
   readonly isShared: boolean;
-  /** Until when it is certainly held, by the clock of the store; moves on while its owner is alive. */
+  /**
+   * Until when it is certainly held, by the clock of the store, if `caps.keepsTtl` is not `false` and the servers keep their data. Moves on
+   * while its owner is alive.
+   */
   readonly validUntil: number;
-  /** Aborts when the lock is lost: stop what depends on it. That of an `Election` aborts when the leader resigns, too. */
+  /** Aborts when the lock is lost before its release: stop what depends on it. That of an `Election` aborts when the leader resigns, too. */
   readonly signal: AbortSignal;
   /**
    * Looks at the clock: a process that was paused notices here, and perhaps later by the signal.
@@ -42,7 +45,7 @@ export interface Grant extends Guard, AsyncDisposable {
 }
 
 /** Where the tokens of a store are from, as a `Fence` checks it. */
-export function originOf({ engine, cluster }: CoordinationStore): Pick<Fenced, 'engine' | 'cluster'> {
+export function originOf({ engine, cluster }: Pick<Fenced, 'engine' | 'cluster'>): Pick<Fenced, 'engine' | 'cluster'> {
   return cluster === undefined ? { engine } : { engine, cluster };
 }
 
@@ -63,12 +66,18 @@ export class Place implements Grant {
   readonly token: bigint;
   readonly isShared: boolean = false;
   readonly #owner: Owner;
-  #releasing: Promise<void> | null = null;
+  /** As it was when the token was given: the servers may be replaced. */
+  readonly #cluster: string | undefined;
+  /** Made when it is first read: most locks are released without, and a signal would take a tenth of their time. */
+  #lost: AbortController | null = null;
+  #unlink: Cancel | null = null;
+  #release: { readonly at: number; readonly wasLost: boolean; readonly done: Promise<void> } | null = null;
 
   constructor({ store, session, report }: Owner, { key, token }: Guard) {
     this.key = key;
     this.token = token;
     this.#owner = { store, session, report };
+    this.#cluster = store.cluster;
     holdingsOf(session)?.add(this.#owner);
   }
 
@@ -77,31 +86,42 @@ export class Place implements Grant {
   }
 
   get cluster(): string | undefined {
-    return this.#owner.store.cluster;
+    return this.#cluster;
   }
 
   get validUntil(): number {
-    return this.#owner.session.validUntil;
+    return Math.min(this.#owner.session.validUntil, this.#release?.at ?? Infinity);
   }
 
   get signal(): AbortSignal {
-    return this.#owner.session.signal;
+    if (this.#lost === null) {
+      this.#lost = new AbortController();
+      if (this.#release?.wasLost !== false) this.#unlink = linkAbort(this.#lost, [this.#owner.session.signal]);
+    }
+    return this.#lost.signal;
   }
 
   requireHeld(): void {
-    if (this.#releasing !== null) throw new ClosedError(`the lock ${this.key}`);
+    if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
     this.#owner.session.requireValid();
   }
 
   /** What a `Fence` checks. */
   toJSON(): Fenced {
-    return { ...originOf(this.#owner.store), token: String(this.token), isShared: this.isShared };
+    return { ...originOf(this), token: String(this.token), isShared: this.isShared };
   }
 
   release(): Promise<void> {
-    // The loss of a session is reported after its signal aborts, so a release in between must not hide it.
-    if (!this.#owner.session.signal.aborted) holdingsOf(this.#owner.session)?.delete(this.#owner);
-    return (this.#releasing ??= leave(this.#owner, this.key, this.token));
+    if (this.#release !== null) return this.#release.done;
+    const { store, session } = this.#owner;
+    const wasLost = session.signal.aborted;
+    // The loss of a session is reported after its signal aborts, so a release in between must neither hide it nor silence the signal.
+    if (!wasLost) {
+      holdingsOf(session)?.delete(this.#owner);
+      this.#unlink?.();
+    }
+    this.#release = { at: store.clock.now(), wasLost, done: leave(this.#owner, this.key, this.token) };
+    return this.#release.done;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

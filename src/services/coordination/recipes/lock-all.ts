@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.js';
 import { checkList } from '../../../base/core/options.js';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.js';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.js';
@@ -49,13 +49,13 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   const ordered = given.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const what = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
   const { store } = given[0]!;
-  const takeAll = async (signal: AbortSignal | undefined): Promise<HeldLocks> => {
+  const takeAll = async (signal: AbortSignal | undefined, timeoutMs = Infinity): Promise<HeldLocks> => {
     const held = new Map<QueueLock, Grant>();
     try {
       for (const lock of ordered) {
         // One may be lost while another one is waited for.
         const signals = [signal, ...Array.from(held.values(), (grant) => grant.signal)];
-        held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any })));
+        held.set(lock, await withAnySignal(signals, (any) => lock.lock({ signal: any, timeoutMs })));
       }
       for (const grant of held.values()) grant.requireHeld();
       return new HeldLocks(given.map((lock) => held.get(lock)!));
@@ -64,9 +64,15 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
       throw error;
     }
   };
-  return withLockOptions(store, { call: 'lockAll', what }, options, (signal) =>
-    retryWhenLost(store, signal, () => takeAll(signal)),
-  );
+  const wait = (signal: AbortSignal | undefined): Promise<HeldLocks> =>
+    retryWhenLost(store, signal, () => takeAll(signal));
+  const take = (signal: AbortSignal | undefined): Promise<HeldLocks | null> =>
+    takeAll(signal, 0).catch((error: unknown) => {
+      if (!(error instanceof TimeoutError) || signal?.aborted === true) throw error;
+      if (error.cause === undefined) return null;
+      throw error.cause as Error;
+    });
+  return withLockOptions(store, { call: 'lockAll', what }, options, wait, take);
 }
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {

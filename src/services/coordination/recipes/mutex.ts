@@ -9,7 +9,7 @@ import { checkOwnerOptions, Queue, type Holder, type OwnerOptions } from './queu
 export type MutexOptions = OwnerOptions;
 
 /**
- * A lock that one process holds at a time. Those who wait get it in the order in which they asked. An owner that dies loses it after `ttlMs`;
+ * A lock that one process holds at a time. Processes get it in the order in which they asked, and take turns if each has several waiters. An owner that dies loses it after `ttlMs`;
  * one that pauses or is cut off loses it, too, and goes on: send `token` along with what it writes, and let a `Fence` check it there.
  *
  * It is not reentrant: an owner that asks again waits for itself.

@@ -46,8 +46,12 @@ export class QueueLock {
    * @throws QuorateError for what waiting does not mend: a wrong password, a store that is full or has never answered
    */
   lock(options: LockOptions = {}): Promise<Grant> {
-    return withLockOptions(this.store, { call: 'lock', what: `the lock ${this.prefix}` }, options, (signal) =>
-      this.#queue.wait((turn) => this.#untilFirst(turn), signal, this.#kind),
+    return withLockOptions(
+      this.store,
+      { call: 'lock', what: `the lock ${this.prefix}` },
+      options,
+      (signal) => this.#queue.wait((turn) => this.#untilFirst(turn), signal, this.#kind),
+      (signal) => this.tryLock({ signal }),
     );
   }
 

@@ -7,6 +7,7 @@ import { SessionLostError } from '../errors.js';
 import type { CoordinationStore, Enqueued, Guard } from '../store.js';
 import { retryCall } from '../waits.js';
 import { leave, Place, type Owner } from './grant.js';
+import type { LocalLine } from './local-line.js';
 
 /** Where a {@link QueuePlace} is to be. */
 export interface QueuePlaceOptions extends Owner {
@@ -21,6 +22,8 @@ export interface QueuePlaceOptions extends Owner {
   readonly abortsOnRelease: boolean;
   /** Whether it asks again after a temporary refusal of the store. After a lost answer it does in any case. */
   readonly waits: boolean;
+  /** The calls of this process that wait behind this one. */
+  readonly line: LocalLine | undefined;
 }
 
 /** A place in a queue. It becomes a lock when it is its turn. */
@@ -62,7 +65,7 @@ export async function takePlace(
   options: QueuePlaceOptions,
   signal: AbortSignal,
 ): Promise<{ readonly place: QueuePlace; readonly previous: Entry | null }> {
-  const { store, prefix, name, owner, session, waits } = options;
+  const { store, prefix, name, owner, session, waits, line } = options;
   const key = prefix + name;
   /** Whether a request without an answer may put the key there, also when it was deleted. */
   let mayArrive = false;
@@ -76,6 +79,7 @@ export async function takePlace(
     } catch (error) {
       if (!mayArrive || !isQuorateError(error, 'conflict')) {
         mayArrive = true;
+        if (!signal.aborted) line?.note(error);
         throw error;
       }
     }
@@ -89,6 +93,7 @@ export async function takePlace(
       attempt,
       (error) => isTemporary(error) && (waits || meaningOf(error).outcome === 'unknown'),
     );
+    line?.note();
     const Kind = options.abortsOnRelease ? Office : QueuePlace;
     return { place: new Kind(options, { key, token: revision }, cleanUp), previous };
   } catch (error) {

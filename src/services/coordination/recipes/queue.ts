@@ -9,6 +9,7 @@ import type { Session } from '../session.js';
 import type { CoordinationStore, Guard } from '../store.js';
 import { retryWhenLost } from '../waits.js';
 import { LOCK_FAILED } from './grant.js';
+import { LocalLine } from './local-line.js';
 import { takePlace, type QueuePlace } from './queue-place.js';
 import { awaitSession, sharedSession } from './shared-session.js';
 
@@ -67,6 +68,8 @@ export interface PlaceKind {
 interface JoinOptions extends PlaceKind {
   /** Whether it waits while the store is away. @defaultValue `false`: it asks again only when an answer was lost */
   readonly waits?: boolean;
+  /** Whether it takes its place only after the earlier calls of this process have had their turn. @defaultValue `false` */
+  readonly linesUp?: boolean;
   /** Is told the key of the place before that is asked for. @defaultValue none */
   readonly onKey?: (key: string) => void;
 }
@@ -101,27 +104,40 @@ export class Queue {
   async join<Result>(
     action: (turn: Turn) => Promise<Result>,
     given?: AbortSignal,
-    { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions = {},
+    options: JoinOptions = {},
   ): Promise<Result> {
-    const { store, prefix, report } = this;
-    const release = holdProcess(store.clock);
+    const release = holdProcess(this.store.clock);
     try {
-      const session = await this.#openSession(waits, given);
-      return await withAnySignal([given, session.signal], async (signal) => {
-        // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
-        const name = `${group}${session.id}-${++places}.`;
-        onKey?.(prefix + name);
-        const options = { store, report, prefix, name, owner: this.#owner, isShared, abortsOnRelease, session, waits };
-        const turn = await takePlace(options, signal);
-        try {
-          return await action({ place: turn.place, previous: turn.previous, signal });
-        } catch (error) {
-          void turn.place.release();
-          throw error;
-        }
+      const session = await this.#openSession(options.waits ?? false, given);
+      return await withAnySignal([given, session.signal], (signal) => {
+        if (options.linesUp !== true) return this.#stand(action, { session, signal }, options);
+        const line = LocalLine.of(this.store, this.prefix);
+        const stand = (): Promise<Result> => this.#stand(action, { session, signal, line }, options);
+        return line.enter(options.isShared ?? false, signal, stand);
       });
     } finally {
       release();
+    }
+  }
+
+  async #stand<Result>(
+    action: (turn: Turn) => Promise<Result>,
+    { session, signal, line }: { readonly session: Session; readonly signal: AbortSignal; readonly line?: LocalLine },
+    { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions,
+  ): Promise<Result> {
+    const { store, prefix, report } = this;
+    signal.throwIfAborted();
+    // The end is marked, so that no name begins with another one: who waits for one place hears of that one only.
+    const name = `${group}${session.id}-${++places}.`;
+    onKey?.(prefix + name);
+    const owner = this.#owner;
+    const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, line };
+    const { place, previous } = await takePlace(options, signal);
+    try {
+      return await action({ place, previous, signal });
+    } catch (error) {
+      void place.release();
+      throw error;
     }
   }
 
@@ -140,7 +156,7 @@ export class Queue {
    * @throws QuorateError with code `unavailable` or `timeout` when the store has never answered
    */
   wait<Result>(action: (turn: Turn) => Promise<Result>, signal?: AbortSignal, kind?: PlaceKind): Promise<Result> {
-    return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true }));
+    return retryWhenLost(this.store, signal, () => this.join(action, signal, { ...kind, waits: true, linesUp: true }));
   }
 
   /** Who stands first. */

@@ -46,14 +46,17 @@ export class Semaphore {
    */
   acquire(options: LockOptions = {}): Promise<Grant> {
     const what = `a permit of ${this.#permits.prefix}`;
-    return withLockOptions(this.#store, { call: 'acquire', what }, options, async (signal) => {
+    const wait = async (signal: AbortSignal | undefined): Promise<Grant> => {
       const first = await this.#line.lock({ signal });
       try {
         return await this.#permits.wait((turn) => this.#untilFree(turn), signal, SHARED);
       } finally {
         void first.release();
       }
-    });
+    };
+    return withLockOptions(this.#store, { call: 'acquire', what }, options, wait, (signal) =>
+      this.tryAcquire({ signal }),
+    );
   }
 
   /** Takes a permit if one is free; otherwise resolves with null. */

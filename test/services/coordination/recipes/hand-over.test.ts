@@ -11,44 +11,44 @@ import {
 import { budget } from '../../../budget.js';
 import { Owners } from '../owners.js';
 
-/** Counts the requests of processes, and the changes that the engine tells them. */
-function counted(owners: Owners): { readonly store: CoordinationStore; readonly count: () => number } {
+/** The store of a process whose requests are counted, and the changes that the engine tells it. */
+function counted(owners: Owners, count: () => void): CoordinationStore {
   const engine = owners.client();
-  let messages = 0;
   const counting = (name: 'get' | 'put' | 'delete' | 'list'): Partial<StoreEngine> => ({
     [name]: (...request: never[]) => {
-      messages++;
+      count();
       return (engine[name] as (...request: never[]) => unknown)(...request);
     },
   });
   const subscribe: StoreEngine['subscribe'] = (prefix, push, gap) => {
-    messages++;
+    count();
     return engine.subscribe!(
       prefix,
       (change) => {
-        messages++;
+        count();
         push(change);
       },
       gap,
     );
   };
   const calls = { ...counting('get'), ...counting('put'), ...counting('delete'), ...counting('list'), subscribe };
-  return { store: owners.open(calls), count: () => messages };
+  return owners.open(calls);
 }
 
 /** How many messages it takes until the next of so many has the lock. */
 async function handOver(waiters: number, ask: (store: CoordinationStore) => Promise<Grant>): Promise<number> {
   const owners = new Owners();
-  const { store, count } = counted(owners);
-  const owner = await ask(store);
+  let messages = 0;
+  const open = (): CoordinationStore => counted(owners, () => messages++);
+  const owner = await ask(open());
   let next = 0;
-  for (let waiter = 0; waiter < waiters; waiter++) void ask(store).then(() => next++);
+  for (let waiter = 0; waiter < waiters; waiter++) void ask(open()).then(() => next++);
   await owners.run(100);
-  const before = count();
+  const before = messages;
   await owner.release();
   await owners.run(100);
   expect(next).toBe(1);
-  return count() - before;
+  return messages - before;
 }
 
 describe('a lock that is handed over while 1,000 processes wait', () => {

@@ -147,7 +147,7 @@ describe('a mutex', () => {
     const owners = new Owners();
     const store = owners.open();
     const grants = await Promise.all(['a', 'b', 'c'].map((name) => new Mutex(store, name).lock()));
-    expect(new Set(grants.map(({ signal }) => signal)).size).toBe(1);
+    expect(new Set(grants.map(({ key }) => /\/([^/]+)-\d+\.$/.exec(key)![1])).size).toBe(1);
   });
 
   it('says who holds it', async () => {

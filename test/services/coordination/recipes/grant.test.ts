@@ -1,0 +1,92 @@
+import { describe, expect, it } from 'vitest';
+import {
+  createStore,
+  Election,
+  lockAll,
+  Mutex,
+  Semaphore,
+  type CoordinationStore,
+  type LockOptions,
+} from '../../../../src/entries/coordination.js';
+import { pause } from '../../../../src/base/waiting/index.js';
+import { Owners } from '../owners.js';
+
+describe('a grant', () => {
+  it.each(['before', 'after'])(
+    'has a signal that is silent after its release, if it is first read %s',
+    async (when) => {
+      const store = new Owners().open();
+      const grant = await new Mutex(store, 'job').lock();
+      if (when === 'before') void grant.signal;
+      await grant.release();
+      await store.close();
+      expect(grant.signal.aborted).toBe(false);
+    },
+  );
+
+  it('shows a loss that came before its release', async () => {
+    const store = new Owners().open();
+    const grant = await new Mutex(store, 'job').lock();
+    await store.close();
+    await grant.release();
+    expect(grant.signal.aborted).toBe(true);
+  });
+
+  it('is not valid beyond its release', async () => {
+    const owners = new Owners();
+    const grant = await new Mutex(owners.open(), 'job').lock();
+    await grant.release();
+    expect(grant.validUntil).toBe(owners.clock.now());
+  });
+
+  it('is not valid beyond the end of its session', async () => {
+    const owners = new Owners();
+    const store = owners.open();
+    const grant = await new Mutex(store, 'job').lock();
+    await store.close();
+    expect(grant.validUntil).toBe(owners.clock.now());
+  });
+
+  it('keeps the cluster that gave its token', async () => {
+    const engine = { ...new Owners().client(), cluster: 'first' };
+    const grant = await new Mutex(createStore(engine), 'job').lock();
+    engine.cluster = 'second';
+    expect(JSON.parse(JSON.stringify(grant))).toMatchObject({ cluster: 'first' });
+  });
+});
+
+describe.each<[string, (store: CoordinationStore, options: LockOptions) => Promise<unknown>]>([
+  ['lock', (store, options) => new Mutex(store, 'job').lock(options)],
+  ['acquire', (store, options) => new Semaphore(store, 'job', 1).acquire(options)],
+  ['campaign', (store, options) => new Election(store, 'job').campaign(options)],
+  ['lockAll', (store, options) => lockAll([new Mutex(store, 'a'), new Mutex(store, 'b')], options)],
+])('%s with a timeout of 0', (_, take) => {
+  async function outcome(owners: Owners, store: CoordinationStore): Promise<unknown> {
+    const taking = take(store, { timeoutMs: 0 }).then(
+      () => 'taken',
+      (error: unknown) => error,
+    );
+    await owners.run(200);
+    return taking;
+  }
+
+  it('takes what is free from a store that needs time to answer', async () => {
+    const owners = new Owners();
+    const slow = owners.openOver((call) => pause(owners.clock, 10).then(call));
+    expect(await outcome(owners, slow)).toBe('taken');
+  });
+
+  it('times out without a cause when another process has it', async () => {
+    const owners = new Owners();
+    await take(owners.open(), {});
+    const error = await outcome(owners, owners.open());
+    expect([error, (error as Error).cause]).toMatchObject([{ code: 'timeout', outcome: 'failed' }, undefined]);
+  });
+
+  it('names the outage when the store is away', async () => {
+    const owners = new Owners();
+    const { store, cut } = owners.openCuttable();
+    cut();
+    expect(await outcome(owners, store)).toMatchObject({ code: 'timeout', cause: { code: 'unavailable' } });
+  });
+});
