@@ -7,6 +7,7 @@ import {
   exponentialTrace,
   HistoryRecorder,
   measureDetector,
+  productionCases,
   nemesis,
   RecordingTransport,
   registerModel,
@@ -33,6 +34,7 @@ export default {
       parseRecording queueModel raftReplayRules registerModel shrink sometimes storeCases transportCases`,
     rows: {
       checkLinearizability: { make: (more) => checkLinearizability([], registerModel(0), more) },
+      productionCases: { make: (more) => productionCases(more) },
       explore: { make: (more) => explore({ initial: [0], next() {} }, more) },
       exploreMachines: { make: (more) => exploreMachines(model, more) },
       exponentialTrace: { make: (more) => exponentialTrace({ ...trace, ...more }) },

@@ -38,7 +38,7 @@ export class StoreBench {
   readonly #stores: CoordinationStore[] = [];
   readonly #over = new AbortController();
 
-  constructor(place: StorePlace, { ttlMs = 1000, maxExpiryDelayMs = 5000 }: StoreSetup) {
+  constructor(place: StorePlace, { ttlMs = 1000, maxExpiryDelayMs = 5000 }: Omit<StoreSetup, 'place'>) {
     this.#place = place;
     this.ttlMs = ttlMs;
     this.maxExpiryDelayMs = maxExpiryDelayMs;
@@ -46,7 +46,11 @@ export class StoreBench {
 
   /** Connects another client. */
   async open(clock?: Clock): Promise<CoordinationStore> {
-    const store = await this.#place.open(clock);
+    return this.keep(await this.#place.open(clock));
+  }
+
+  /** Closes a client at the end. */
+  keep(store: CoordinationStore): CoordinationStore {
     this.#stores.push(store);
     return store;
   }

@@ -7,7 +7,7 @@ import { watchCases } from './store-watches.js';
 
 /**
  * What every `CoordinationStore` must do, as cases for any test runner. They run on the platform's clock, against an engine that
- * works: what happens when servers fail is for tests of your own.
+ * works: `productionCases` tries what happens when servers fail.
  *
  * @throws InvalidOptionError
  */

@@ -1,0 +1,54 @@
+import { deferred } from '../../../base/waiting/index.js';
+import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.js';
+import { Mutex } from '../../../services/coordination/recipes/mutex.js';
+import { Tasks } from '../../../services/coordination/recipes/tasks/tasks.js';
+import type { CoordinationStore } from '../../../services/coordination/store.js';
+import { holds, same } from './case.js';
+import type { StoreBench } from './store-bench.js';
+
+/** As `onError` or `log`: the cases cause failures on purpose, and judge by what follows. */
+export const QUIET = (): void => {};
+
+/** The lock of a case, on any engine. */
+export function mutexOf(store: CoordinationStore, ttlMs: number, name = 'job'): Mutex {
+  return new Mutex(store, name, { ttlMs, unsafe: true, onError: QUIET });
+}
+
+/** The tasks of a case, on any engine. */
+export function tasksOf(store: CoordinationStore, ttlMs: number): Tasks {
+  return new Tasks(store, 'work', { ttlMs, unsafe: true, maxTasks: 10_000_000, onError: QUIET });
+}
+
+/** Adds tasks, and works until their handlers have been called. */
+export async function runTasks(tasks: Tasks, ids: readonly string[]): Promise<void> {
+  for (const id of ids) await tasks.add(id, null);
+  const [left, all, stop] = [new Set(ids), deferred(), new AbortController()];
+  const handler = ({ id }: { readonly id: string }): void => void (left.delete(id) && left.size === 0 && all.resolve());
+  const working = tasks.work(handler, { signal: stop.signal });
+  working.catch(all.reject);
+  await all.promise;
+  stop.abort();
+  await working;
+}
+
+/** Uses each kind of request that recipes make. */
+export async function runsRecipes(bench: StoreBench): Promise<void> {
+  const { ttlMs } = bench;
+  const [store, other] = [await bench.open(), await bench.open()];
+  const places = await bench.follow(other, mutexOf(other, ttlMs).prefix);
+  const owner = await mutexOf(store, ttlMs).lock();
+  const waiting = mutexOf(other, ttlMs).run(({ token }) => token);
+  waiting.catch(QUIET); // it is awaited below, unless the case fails before
+  await places.until(() => places.state.size === 2, 'a watch to show the owner and the waiter');
+  if (store.caps.guards) await store.put('guarded', '1', { guard: owner });
+  await owner.release();
+  holds((await waiting) > owner.token, 'the next owner to have a higher token');
+
+  const [first, second] = [store, other].map((each) => new IdBlocks(each, 'orders', { unsafe: true }));
+  same('the blocks of two processes', [(await first!.take()).first, (await second!.take()).first], [1, 1001]);
+  await runTasks(tasksOf(store, ttlMs), ['a', 'b']);
+
+  const silent = await bench.openSilent();
+  await silent.put('mine', '1', { session: await silent.openSession({ ttlMs }) });
+  await store.untilGone('mine');
+}

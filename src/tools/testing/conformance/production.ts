@@ -1,0 +1,96 @@
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { bounded, type ConformanceCase } from './case.js';
+import { survives, type DisruptedPlace } from './production-disruptions.js';
+import { handsOverAtOneCost, renewsBesideWaiters, runsTasksAtOneCost, type CountedPlace } from './production-load.js';
+import { runsRecipes } from './production-recipes.js';
+import { StoreBench, type StorePlace, type StoreSetup } from './store-bench.js';
+
+/** How {@link productionCases} gets servers: a function for each condition that the engine knows. Each case calls its function once. */
+export interface ProductionSetup {
+  /** A cluster of three. `disrupt` silently cuts off the follower of the exposed client from the other servers. */
+  readonly cutFollower?: () => DisruptedPlace | Promise<DisruptedPlace>;
+  /** A cluster of three. `disrupt` kills its leader. */
+  readonly killedLeader?: () => DisruptedPlace | Promise<DisruptedPlace>;
+  /** `disrupt` stops the local agent of the exposed client in good order, as an upgrade does. */
+  readonly leavingAgent?: () => DisruptedPlace | Promise<DisruptedPlace>;
+  /** `disrupt` replaces the server by an empty one at the same address. */
+  readonly lostData?: () => DisruptedPlace | Promise<DisruptedPlace>;
+  /** A primary with a synchronous standby. `disrupt` takes the standby away. */
+  readonly absentStandby?: () => DisruptedPlace | Promise<DisruptedPlace>;
+  /** A primary with a standby. `disrupt` kills the primary, and promotes the standby. */
+  readonly promotedStandby?: () => DisruptedPlace | Promise<DisruptedPlace>;
+  /** Its clients have only the rights that the documents of the engine list. */
+  readonly leastRights?: () => StorePlace | Promise<StorePlace>;
+  /** An operator has prepared the place, and changed the settings of the server. */
+  readonly operatorSettings?: () => StorePlace | Promise<StorePlace>;
+  /** A healthy server, for many waiters and many tasks. */
+  readonly load?: () => CountedPlace | Promise<CountedPlace>;
+  /** How many calls wait for locks under `load`. @defaultValue 1000 */
+  readonly waiters?: number;
+  /** How many tasks wait in the queue under `load`. @defaultValue 100,000: adding them takes minutes */
+  readonly tasks?: number;
+  /** The TTL of the locks of the cases, in milliseconds. @defaultValue 4000 */
+  readonly ttlMs?: number;
+  /** How long after its TTL the engine may take to end the session of a silent owner. @defaultValue 5000 */
+  readonly maxExpiryDelayMs?: number;
+  /** How long a case may take, with the start of its servers. @defaultValue 1,800,000 */
+  readonly timeoutMs?: number;
+}
+
+const DISRUPTIONS = {
+  cutFollower: 'a follower is cut off',
+  killedLeader: 'the leader is killed',
+  leavingAgent: 'a local agent leaves',
+  lostData: 'the server is replaced without its data',
+  absentStandby: 'the standby is away',
+  promotedStandby: 'the standby is promoted',
+} as const;
+
+const KEYS =
+  'cutFollower killedLeader leavingAgent lostData absentStandby promotedStandby leastRights operatorSettings load waiters tasks ttlMs maxExpiryDelayMs timeoutMs';
+
+/**
+ * What a `CoordinationStore` must do on servers as people run them, as cases for any test runner. There are cases only for the conditions
+ * that `setup` has. They run on the platform's clock, and take seconds to minutes.
+ *
+ * @throws InvalidOptionError
+ */
+export function productionCases(setup: ProductionSetup): readonly ConformanceCase[] {
+  const { waiters = 1000, tasks = 100_000, ttlMs = 4000, timeoutMs = 1_800_000 } = checkOptions('setup', setup);
+  checkOptionKeys('productionCases', setup, KEYS);
+  for (const [name, value] of Object.entries({ waiters, tasks })) checkNumber(name, value, { min: 20 });
+  checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
+  const times: Omit<StoreSetup, 'place'> = { ttlMs, maxExpiryDelayMs: setup.maxExpiryDelayMs ?? 5000 };
+  const test = <Place extends StorePlace>(
+    name: string,
+    start: (() => Place | Promise<Place>) | undefined,
+    run: (bench: StoreBench, place: Place) => Promise<void>,
+  ): ConformanceCase[] => {
+    if (start === undefined) return [];
+    const onBench = async (): Promise<void> => {
+      const place = await start();
+      const bench = new StoreBench(place, times);
+      await run(bench, place).finally(() => bench.end());
+    };
+    return [{ name, run: () => bounded(timeoutMs, onBench) }];
+  };
+  const { leastRights, operatorSettings, load } = setup;
+  return [
+    ...(Object.keys(DISRUPTIONS) as (keyof typeof DISRUPTIONS)[]).flatMap((key) =>
+      test(`keeps its promises when ${DISRUPTIONS[key]}`, setup[key], (bench, place) =>
+        survives(bench, place, { losesData: key === 'lostData' }),
+      ),
+    ),
+    ...test('runs locks, watches, ids and tasks with the least rights', leastRights, runsRecipes),
+    ...test('runs locks, watches, ids and tasks under the settings of an operator', operatorSettings, runsRecipes),
+    ...test('hands a lock over at the same cost when ten times as many wait', load, (bench, place) =>
+      handsOverAtOneCost(bench, place, waiters),
+    ),
+    ...test('renews and releases while it waits for many different locks', load, (bench) =>
+      renewsBesideWaiters(bench, waiters),
+    ),
+    ...test('runs a task at the same cost in a queue of ten times the length', load, (bench, place) =>
+      runsTasksAtOneCost(bench, place, tasks),
+    ),
+  ];
+}
