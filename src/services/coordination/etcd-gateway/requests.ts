@@ -8,10 +8,16 @@ import type {
 } from '../embedded/transaction.js';
 import { compact, Fields, headerOf, keyValue, malformed } from './json.js';
 
+/** An empty key is refused: it is more often a variable that was not set than a wish for all keys. */
+function keyOf(fields: Fields): string {
+  const key = fields.bytes('key');
+  if (key === '') throw malformed('key is not provided');
+  return key;
+}
+
 /** `range_end`: absent for one key, a NUL for all from there on. */
-export function toRange(fields: Fields): KeyRange {
-  const [from, end] = [fields.bytes('key'), fields.bytes('range_end')];
-  if (from === '' && end === '') throw malformed('key is not provided');
+export function toRange(fields: Fields, from = keyOf(fields)): KeyRange {
+  const end = fields.bytes('range_end');
   if (end === '') return { from, to: `${from}\0` };
   return end === '\0' ? { from: from === '\0' ? '' : from } : { from, to: end };
 }
@@ -42,8 +48,7 @@ export function fromRange({ rows, count, more }: RangeResult): Record<string, un
 }
 
 export function toPut(fields: Fields): Operation {
-  const key = fields.bytes('key');
-  if (key === '') throw malformed('key is not provided');
+  const key = keyOf(fields);
   const value = fields.flag('ignore_value') ? null : fields.bytes('value');
   const lease = fields.flag('ignore_lease') ? null : fields.id('lease');
   return { type: 'put', key, value, lease, withPrevious: fields.flag('prev_kv') };

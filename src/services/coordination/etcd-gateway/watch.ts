@@ -13,7 +13,7 @@ export async function* answerWatch(
   signal: AbortSignal,
 ): AsyncGenerator<object> {
   const start = create.number('start_revision'); // it may be yet to come
-  const range = toRange(create);
+  const range = toRange(create, create.bytes('key') || '\0');
   const withPrevious = create.flag('prev_kv');
   const leftOut = create
     .list('filters')

@@ -34,6 +34,7 @@ describe('the gateway for clients of etcd', () => {
   it.each<[string, string, object | string, number, number]>([
     ['no JSON', 'kv/put', '{', 400, 3],
     ['too many bytes', 'kv/put', `{"key":"YQ==","more":"${'é'.repeat(800_000)}"}`, 400, 3],
+    ['a deletion from an empty key on', 'kv/deleterange', { key: '', range_end: 'AA==' }, 400, 3],
     ['a key that is not there', 'kv/put', { key: base64('none'), ignore_value: true }, 400, 3],
     ['a lease that is not there', 'kv/put', { key: base64('a'), lease: '404' }, 404, 5],
     ['a revision to come', 'kv/range', { key: base64('a'), revision: '99999' }, 400, 11],
