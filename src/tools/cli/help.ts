@@ -21,13 +21,21 @@ const LOCKS = `  quorate lock NAME -- COMMAND ...
   quorate elect NAME -- COMMAND ...
       As lock, and competes again after the loss, until the command ends by itself.
       --ttl SECONDS           how long the lock outlives a dead owner; default 15
-      --wait SECONDS          how long to wait for the lock (exit code 1); default: for ever, also while the store is away
+      --wait SECONDS          how long to wait for the lock (exit code 1); default: for ever, also while the store is away. With 0
+                              the command runs only if the lock is free, as with flock -n
       --grace SECONDS         the time between SIGTERM and SIGKILL; default 5. With 0 the command is killed before the lock expires
+      --unsafe                accepts Redis, where a failover can give the lock a second owner
 `;
 
 const STORE = `  --member ID=HOST:PORT       a member of the store; repeated. Or QUORATE_MEMBERS=a=HOST:PORT,b=HOST:PORT
-  --store URL                 another engine: etcd://HOST:PORT, postgres://HOST/DATABASE, zookeeper://, consul://, nats://,
-                              redis://. Or QUORATE_STORE
+  --store URL                 another engine: etcd://USER:PASSWORD@HOST:PORT,HOST:PORT, zookeeper://, consul://, nats://,
+                              postgres://HOST/DATABASE, redis://, redis+cluster://, redis+sentinel://HOSTS/NAME. Or
+                              QUORATE_STORE, which keeps a password out of the list of processes. After a ?, joined by &:
+                                prefix=TEXT                   where the keys are: the root, schema or bucket
+                                password-file=FILE            in place of :PASSWORD
+                                token-file=FILE               for Consul and NATS
+                                credentials-file=FILE, replicas=NUMBER    for NATS
+                                tls=true, ca-file=FILE, cert-file=FILE, key-file=FILE, servername=NAME    each turns TLS on
   --secret-file FILE          the secret that members and clients share
 `;
 

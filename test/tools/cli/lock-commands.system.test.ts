@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { Mutex } from '../../../src/entries/coordination.js';
 import type { StoreMember } from '../../../src/entries/coordination/embedded.js';
 import { openStore } from '../../../src/entries/coordination/node.js';
 import { accessOf } from '../../../src/services/coordination/embedded/access.js';
@@ -43,6 +44,22 @@ describe('the commands that run another one', () => {
     expect(code).toBe(3);
     expect(BigInt((await readFile(file, 'utf8')).trim())).toBeGreaterThan(0n);
     expect((await store.list('locks/')).entries).toEqual([]);
+  });
+
+  it.each(['lock', 'elect'])('do not take exit code 75 of the command for a lost lock: %s', async (verb) => {
+    expect(await quorate(verb, 'mailer', '--', 'sh', '-c', 'exit 75')).toEqual({ code: 75, out: '', error: '' });
+  });
+
+  it('run a command with --wait 0 when the lock is free', async () => {
+    expect((await quorate('lock', 'free', '--wait', '0', '--', 'sh', '-c', 'exit 3')).code).toBe(3);
+  });
+
+  it('skip a command with --wait 0 when another process holds the lock', async () => {
+    const run = () => quorate('lock', 'held', '--wait', '0', '--', 'sh', '-c', 'exit 3');
+    expect(await new Mutex(store, 'held').run(run)).toMatchObject({
+      code: 1,
+      error: 'quorate: another process holds held\n',
+    });
   });
 
   it('end a command with all that it has started when the lock is lost', async () => {

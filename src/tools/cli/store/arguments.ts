@@ -27,6 +27,7 @@ export const LOCK_OPTIONS = {
   ttl: { type: 'string' },
   wait: { type: 'string' },
   grace: { type: 'string' },
+  unsafe: { type: 'boolean' },
 } as const;
 
 /** Where the store is, as the call or the environment says. */
@@ -68,6 +69,8 @@ export type StoreCommand = { readonly json: boolean } & (
       readonly waitMs: number;
       /** How long the command has to end after SIGTERM. */
       readonly graceMs: number;
+      /** Whether an engine without fencing tokens will do. */
+      readonly unsafe: boolean;
     }
 );
 
@@ -143,7 +146,8 @@ function lockCommand(type: 'lock' | 'elect', args: readonly string[], environmen
   const ttlMs = 1000 * numberOf('--ttl', values.ttl ?? '15', 86_400, 1);
   const waitMs = values.wait === undefined ? Infinity : 1000 * numberOf('--wait', values.wait, 86_400);
   const graceMs = 1000 * numberOf('--grace', values.grace ?? '5', 86_400);
-  return { type, json, store: storeChoice(values, environment), name, command, ttlMs, waitMs, graceMs };
+  const store = storeChoice(values, environment);
+  return { type, json, store, name, command, ttlMs, waitMs, graceMs, unsafe: values.unsafe ?? false };
 }
 
 type StoreValues = { store?: string | undefined; member?: string[] | undefined; 'secret-file'?: string | undefined };

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { warn } from '../../../base/core/report.js';
 import { readText } from '../../../base/core/text.js';
 import { connectConsul } from '../../../services/coordination/consul/connect.js';
 import { connectEtcd } from '../../../services/coordination/etcd/connect.js';
@@ -8,34 +9,87 @@ import { connectPostgres } from '../../../services/coordination/postgres/connect
 import { connectRedis } from '../../../services/coordination/redis/connect.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
 import { connectZooKeeper } from '../../../services/coordination/zookeeper/connect.js';
-import { wrong } from '../shell.js';
+import { numberOf, wrong } from '../shell.js';
 import type { StoreChoice } from './arguments.js';
+import { driverUrl, readStoreUrl, type StoreUrl } from './url.js';
 
-type Connect = (url: string) => Promise<CoordinationStore>;
+interface Engine {
+  /** Its parameters, beside `prefix` and those for TLS and the password. */
+  readonly takes?: readonly string[];
+  /** Whether its driver reads further parameters. @defaultValue `false` */
+  readonly hasOthers?: boolean;
+  readonly connect: (url: StoreUrl) => Promise<CoordinationStore>;
+}
 
-const postgres: Connect = (url) => connectPostgres({ url });
-const redis: Connect = (url) => connectRedis({ url });
+const postgres: Engine = {
+  hasOthers: true,
+  connect: (url) =>
+    connectPostgres({ url: driverUrl(url), ...given({ tls: url.tls, schema: url.parameters['prefix'] }) }),
+};
+
+const redis: Engine = {
+  hasOthers: true,
+  connect: (url) =>
+    connectRedis({ url: driverUrl(url), ...given({ tls: url.tls, keyPrefix: url.parameters['prefix'] }) }),
+};
 
 /** How to connect to an engine, by the first part of its address. */
-const engines: Readonly<Record<string, Connect>> = {
-  'etcd:': (url) => connectEtcd({ endpoints: url.replace(/^etcd/, 'http') }),
-  'consul:': (url) => connectConsul({ endpoints: url.replace(/^consul/, 'http') }),
-  'zookeeper:': (url) => connectZooKeeper({ servers: new URL(url).host }),
-  'nats:': (url) => connectNats({ servers: url }),
-  'postgres:': postgres,
-  'postgresql:': postgres,
-  'redis:': redis,
-  'rediss:': redis,
+const engines: Readonly<Record<string, Engine>> = {
+  etcd: {
+    connect: ({ username, password, tls, parameters: { prefix }, ...url }) =>
+      connectEtcd({ endpoints: endpointsOf(url, tls), ...given({ username, password, tls, prefix }) }),
+  },
+  consul: {
+    takes: ['token'],
+    connect({ username, password, tls, parameters: { prefix, token }, ...url }) {
+      if ((username ?? password) !== undefined) throw wrong('Consul has no users: add ?token-file=FILE to --store');
+      return connectConsul({ endpoints: endpointsOf(url, tls), ...given({ token, tls, prefix }) });
+    },
+  },
+  zookeeper: {
+    connect({ hosts, path, username, password, tls, parameters: { prefix: root } }) {
+      if (path.length > 1) warn({}, 'unknown-option', `--store ignores the path ${path}; write ?prefix=${path}`);
+      return connectZooKeeper({ servers: hosts.join(','), ...given({ username, password, tls, root }) });
+    },
+  },
+  nats: {
+    takes: ['token', 'credentials', 'replicas'],
+    connect({ hosts, username, password, tls, parameters: { prefix: bucket, token, credentials, replicas } }) {
+      const login = password === undefined ? { token: token ?? username } : { username, password, token }; // as in NATS's own tools
+      const count = replicas === undefined ? undefined : numberOf('replicas in --store', replicas, 5, 1);
+      return connectNats({ servers: hosts, ...given({ ...login, credentials, tls, bucket, replicas: count }) });
+    },
+  },
+  postgres,
+  postgresql: postgres,
+  ...Object.fromEntries(
+    ['redis', 'rediss'].flatMap((name) => ['', '+sentinel', '+cluster'].map((kind) => [name + kind, redis])),
+  ),
 };
 
 /** Connects to the store that a call names. @throws UsageError */
 export async function connectTo(choice: StoreChoice): Promise<CoordinationStore> {
   if (choice.url === null) return connectStore({ members: choice.members, ...(await secretOf(choice)) });
-  const scheme = /^[a-z]+:/.exec(choice.url)?.[0] ?? '';
-  const connect = engines[scheme];
-  if (connect !== undefined) return connect(choice.url);
-  const known = Object.keys(engines).map((name) => `${name}//`);
-  throw wrong(`--store must begin with ${known.join(', ')}, found ${choice.url.split('@').at(-1)}`);
+  const scheme = /^([a-z+]+):/.exec(choice.url)?.[1] ?? '';
+  if (!Object.hasOwn(engines, scheme)) {
+    const known = Object.keys(engines).map((name) => `${name}://`);
+    throw wrong(`--store must begin with ${known.join(', ')}, found ${choice.url.split('@').at(-1)!.split('?')[0]}`);
+  }
+  const { takes = [], hasOthers = false, connect } = engines[scheme]!;
+  const url = await readStoreUrl(choice.url, ['prefix', ...takes]);
+  const [unknown] = url.others;
+  if (hasOthers || unknown === undefined) return connect(url);
+  const known = ['prefix', ...takes, 'password-file', 'tls', 'ca-file', 'cert-file', 'key-file', 'servername'];
+  throw wrong(`--store for ${scheme} takes ${known.join(', ')}, each once; found ${unknown.split('=')[0]}`);
+}
+
+function endpointsOf({ hosts, path }: Pick<StoreUrl, 'hosts' | 'path'>, tls: StoreUrl['tls']): string[] {
+  return hosts.map((host) => `${tls === undefined ? 'http' : 'https'}://${host}${path}`);
+}
+
+/** Leaves out the options that the address does not have. */
+function given<Options extends object>(options: Options): { [Name in keyof Options]?: NonNullable<Options[Name]> } {
+  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as object;
 }
 
 /**

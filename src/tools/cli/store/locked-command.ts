@@ -9,7 +9,7 @@ import { onAbort, waitAtMost, withAnySignal } from '../../../base/waiting/index.
 import type { Grant } from '../../../services/coordination/recipes/grant.js';
 import { Mutex } from '../../../services/coordination/recipes/mutex.js';
 import type { CoordinationStore } from '../../../services/coordination/store.js';
-import { untilSignal } from '../shell.js';
+import { untilSignal, wrong } from '../shell.js';
 import type { StoreCommand } from './arguments.js';
 
 type LockCommand = Extract<StoreCommand, { readonly type: 'lock' | 'elect' }>;
@@ -28,13 +28,15 @@ export async function runLocked(
   call: LockCommand,
   tell: (text: string) => void,
 ): Promise<number> {
+  if (store.caps.fencing === 'none' && !call.unsafe)
+    throw wrong(`${store.engine} may give a lock to two processes after a failover; add --unsafe if that does no harm`);
   const stopped = untilSignal();
   const owner = `process ${process.pid} on ${hostname()}`;
   const name = call.type === 'elect' ? `election/${call.name}` : call.name;
   const onError = (error: unknown): void => {
     if (meaningOf(error).kind !== 'outdated') tell(`quorate: WARNING: ${reasonOf(error)}\n`); // a loss is told below
   };
-  const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner, onError });
+  const mutex = new Mutex(store, name, { ttlMs: call.ttlMs, owner, onError, unsafe: call.unsafe });
   for (;;) {
     let grant: Grant;
     try {
@@ -48,18 +50,19 @@ export async function runLocked(
     }
     const code = await runUnder(grant, call, stopped, tell);
     await grant.release();
-    if (code !== EXIT.lost) return code;
+    if (code !== null) return code;
     tell(`quorate: ${call.name} was lost, and ${call.command[0]} ended\n`);
-    if (call.type === 'lock' || stopped.aborted) return code;
+    if (call.type === 'lock' || stopped.aborted) return EXIT.lost;
   }
 }
 
+/** Resolves with the exit code of the command; `null` when the lock was lost. */
 async function runUnder(
   grant: Grant,
   { command: [file, ...args], name, ttlMs, graceMs }: LockCommand,
   stopped: AbortSignal,
   tell: (text: string) => void,
-): Promise<number> {
+): Promise<number | null> {
   const env = { ...process.env, QUORATE_LOCK: name, QUORATE_TOKEN: String(grant.token) };
   // With a process group of its own all that it started ends with it; a terminal, though, talks to one group only.
   const ownGroup = process.stdin.isTTY !== true;
@@ -76,7 +79,7 @@ async function runUnder(
       if (over.aborted) end();
       return ended.finally(onAbort(over, end));
     });
-    return grant.signal.aborted ? EXIT.lost : code;
+    return grant.signal.aborted ? null : code;
   } finally {
     watchdog.dismiss();
   }

@@ -1,0 +1,90 @@
+import { readTextFile } from '../../../base/config/node/text-file.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { EngineTlsOptions } from '../../../services/coordination/tls.js';
+import { shown, wrong } from '../shell.js';
+
+/** What `--store` says. `URL` cannot read it: it may have several hosts. */
+export interface StoreUrl {
+  /** Such as `etcd`. */
+  readonly scheme: string;
+  readonly hosts: readonly string[];
+  /** With its first slash; `''` for none. */
+  readonly path: string;
+  readonly username: string | undefined;
+  readonly password: string | undefined;
+  readonly tls: EngineTlsOptions | undefined;
+  /** Those that the engine was said to take, each also from its `NAME-file`. */
+  readonly parameters: Readonly<Record<string, string | undefined>>;
+  /** The parameters that are left, as they were written. */
+  readonly others: readonly string[];
+}
+
+const PARTS = /^([a-z+]+):\/\/(?:([^:@/?]*)(?::([^/?]*))?@)?([^/?@]*)(\/[^?]*)?(?:\?(.*))?$/s;
+
+/**
+ * Reads the address of a store, and the files that it names. No error shows a password or a token.
+ *
+ * @param known - the parameters of this engine, beside those for TLS and the password
+ * @throws UsageError
+ */
+export async function readStoreUrl(url: string, known: readonly string[]): Promise<StoreUrl> {
+  const [, scheme, user, secret, hosts, path = '', query = ''] = PARTS.exec(url) ?? [];
+  if (scheme === undefined || path.includes('@'))
+    throw wrong(
+      '--store must be like ENGINE://USER:PASSWORD@HOST:PORT,HOST:PORT; write / ? @ in a password as %2F %3F %40',
+    );
+  const given = new Parameters(query);
+  const parameters: Record<string, string | undefined> = {};
+  for (const name of known) parameters[name] = given.take(name) ?? (await given.takeFile(name));
+  const password = (await given.takeFile('password')) ?? (secret && decoded(secret));
+  const tls = await tlsOf(given);
+  const username = user === undefined || user === '' ? undefined : decoded(user);
+  return { scheme, hosts: hosts!.split(','), path, username, password, tls, parameters, others: given.left };
+}
+
+/** The address for a driver that reads it itself, without the parameters that were taken. */
+export function driverUrl({ scheme, username = '', password, hosts, path, others }: StoreUrl): string {
+  const user = [username, ...(password === undefined ? [] : [password])].map(encodeURIComponent).join(':');
+  const query = others.length === 0 ? '' : `?${others.join('&')}`;
+  return `${scheme}://${user === '' ? '' : `${user}@`}${hosts.join(',')}${path}${query}`;
+}
+
+async function tlsOf(given: Parameters): Promise<EngineTlsOptions | undefined> {
+  const [wanted, servername] = [given.take('tls'), given.take('servername')];
+  if (wanted !== undefined && wanted !== 'true') throw wrong(`tls in --store must be true, found ${shown(wanted)}`);
+  const [ca, cert, key] = [await given.takeFile('ca'), await given.takeFile('cert'), await given.takeFile('key')];
+  const entries = Object.entries({ ca, cert, key, servername }).filter(([, value]) => value !== undefined);
+  return wanted === undefined && entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+class Parameters {
+  /** Those that nobody has taken, as `name=value`. */
+  readonly left: string[];
+
+  constructor(query: string) {
+    this.left = query.split('&').filter((pair) => pair !== '');
+  }
+
+  take(name: string): string | undefined {
+    const at = this.left.findIndex((pair) => pair.startsWith(`${name}=`));
+    return at < 0 ? undefined : decoded(this.left.splice(at, 1)[0]!.slice(name.length + 1));
+  }
+
+  /** The text of the file that `NAME-file` names, without the end of its last line. */
+  async takeFile(name: string): Promise<string | undefined> {
+    const path = this.take(`${name}-file`);
+    if (path === undefined) return undefined;
+    const text = await readTextFile(path).catch((error: unknown) => {
+      throw wrong(`${name}-file in --store cannot be read: ${reasonOf(error)}`);
+    });
+    return text.replace(/[\r\n]+$/, '');
+  }
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    throw wrong('--store has a % that is not followed by two hex digits; write it as %25');
+  }
+}

@@ -1,0 +1,62 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { connectTo } from '../../../src/tools/cli/store/connect.js';
+import { driverUrl, readStoreUrl } from '../../../src/tools/cli/store/url.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+
+async function fileWith(text: string): Promise<string> {
+  const path = join(await temporaryDirectory(), 'file');
+  await writeFile(path, text);
+  return path;
+}
+
+describe('the address of a store', () => {
+  it('has several hosts, and an encoded user and password', async () => {
+    expect(await readStoreUrl('etcd://a%40b:p%2Fw@one:2379,[::1]:2379?prefix=shop/', ['prefix'])).toMatchObject({
+      hosts: ['one:2379', '[::1]:2379'],
+      username: 'a@b',
+      password: 'p/w',
+      parameters: { prefix: 'shop/' },
+      tls: undefined,
+    });
+  });
+
+  it('takes secrets from files as Windows saves them', async () => {
+    const file = await fileWith('\uFEFFs3 cret\r\n');
+    const url = await readStoreUrl(`nats://me@one?password-file=${file}&token-file=${file}`, ['token']);
+    expect([url.password, url.parameters['token']]).toEqual(['s3 cret', 's3 cret']);
+  });
+
+  it('turns TLS on with a file of authorities', async () => {
+    expect((await readStoreUrl(`etcd://one?ca-file=${await fileWith('PEM')}`, [])).tls).toEqual({ ca: 'PEM' });
+  });
+
+  it.each([
+    'postgres://me:p%40ss@one:1,two:2/shop?sslmode=require&options=-c%20a',
+    'postgres:///shop?host=/run/postgresql',
+    'postgres://one/shop?application_name=a@b',
+    'redis://:secret@one/2',
+  ])('reaches a driver as it is: %s', async (url) => {
+    expect(driverUrl(await readStoreUrl(url, ['prefix']))).toBe(url);
+  });
+
+  it('reaches a driver with the password of its file, and without our parameters', async () => {
+    const url = `redis://me@one?prefix=a&db=1&tls=true&password-file=${await fileWith('p@ss\n')}`;
+    expect(driverUrl(await readStoreUrl(url, ['prefix']))).toBe('redis://me:p%40ss@one?db=1');
+  });
+
+  it.each([
+    ['etcd://me:hid/den@127.0.0.1:1', '%2F'],
+    ['etcd://127.0.0.1:1?ca_file=hidden', 'found ca_file'],
+    ['etcd://127.0.0.1:1?token=hidden', 'found token'],
+    ['etcd://127.0.0.1:1?tls=yes', 'must be true'],
+    ['etcd://127.0.0.1:1?key-file=/no/such/file', 'key-file in --store cannot be read'],
+    ['consul://me:hidden@127.0.0.1:1', 'token-file'],
+    ['constructor://127.0.0.1:1?token=hidden', 'must begin with'],
+  ])('is refused without showing a secret: %s', async (url, said) => {
+    const error = (await connectTo({ url, members: {}, secretFile: null }).catch((error: unknown) => error)) as Error;
+    expect(error.message).toContain(said);
+    expect(error.message).not.toMatch(/hid|den/);
+  });
+});
