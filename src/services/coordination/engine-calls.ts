@@ -14,6 +14,14 @@ export interface EngineCallsOptions {
 /** How many calls may be under way. What comes beyond is refused: an engine that is so far behind answers none in time. */
 const MOST_OPEN = 10_000;
 
+const upkeep = new WeakSet<AbortSignal>();
+
+/** Gives the call with this signal room beyond the limit. For renewals, of which each session has one at a time: load must not starve them. */
+export function asUpkeep(signal: AbortSignal): AbortSignal {
+  upkeep.add(signal);
+  return signal;
+}
+
 /** The calls of an engine that are under way. Each ends when it has its answer, when its time is over or its signal aborts, and on closing. */
 export class EngineCalls {
   readonly #options: EngineCallsOptions;
@@ -33,7 +41,8 @@ export class EngineCalls {
   async run<Result>(given: AbortSignal | undefined, action: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const { engine, clock, timeoutMs } = this.#options;
     if (this.#isClosed) throw this.#closedError();
-    if (this.#open.size >= MOST_OPEN) throw new OverloadedError(`the calls to ${engine}`, MOST_OPEN);
+    const isFull = this.#open.size >= MOST_OPEN && (given === undefined || !upkeep.has(given));
+    if (isFull) throw new OverloadedError(`the calls to ${engine}`, MOST_OPEN);
     const call = new AbortController();
     const { promise, resolve, reject } = deferred<Result>();
     const giveUp = (reason: unknown): void => {

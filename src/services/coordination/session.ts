@@ -6,6 +6,7 @@ import type { Report, ReportOptions } from '../../base/core/report.js';
 import { backOffMs, onDeadline, waitAtMost, whileHeld, withLimit } from '../../base/waiting/index.js';
 import type { CallOptions } from '../../io/requests/call-options.js';
 import { unlessAway, whenLasting } from './background.js';
+import { asUpkeep } from './engine-calls.js';
 import type { EngineSession } from './engine.js';
 import { SessionLostError } from './errors.js';
 
@@ -83,7 +84,7 @@ export const LATE_SHARE = 0.9;
 export async function renewedAt(session: EngineSession, clock: Clock): Promise<number | null> {
   const sentAt = clock.now();
   const limit = { clock, timeoutMs: session.ttlMs / RENEWALS, what: 'a renewal of the session' };
-  return (await withLimit(limit, (signal) => session.renew(signal)).catch(() => false)) ? sentAt : null;
+  return (await withLimit(limit, (signal) => session.renew(asUpkeep(signal))).catch(() => false)) ? sentAt : null;
 }
 
 /** Keeps a session alive that was just opened. */
@@ -145,7 +146,7 @@ export class KeptSession implements Session {
     let pauseMs = backOffMs({ backoffMs: intervalMs / 10, maxBackoffMs: Infinity }, 1, this.#random);
     const limit = { clock, timeoutMs: intervalMs, what: 'a renewal of the session', letsProcessEnd: true };
     try {
-      const isAlive = await withLimit(limit, (signal) => this.#session.renew(signal));
+      const isAlive = await withLimit(limit, (signal) => this.#session.renew(asUpkeep(signal)));
       if (this.#over.signal.aborted) return;
       if (!isAlive) return this.lose(ENDED);
       this.#extend(sentAt);

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { pauseInBackground } from '../../../src/base/waiting/index.js';
 import { busyClock } from '../../busy-clock.js';
+import { EngineCalls } from '../../../src/services/coordination/engine-calls.js';
 import { Owners } from './owners.js';
 
 describe('a session', () => {
@@ -65,5 +66,18 @@ describe('a session', () => {
     await store.openSession({ ttlMs: 3000 });
     await owners.clock.run(2000);
     expect(signals[0]!.aborted).toBe(false);
+  });
+});
+
+describe('a session on an engine that has as many calls as it takes', () => {
+  it('is renewed', async () => {
+    const owners = new Owners();
+    const calls = new EngineCalls({ engine: 'memory', clock: owners.clock, timeoutMs: Infinity });
+    const renew = (signal: AbortSignal) => calls.run(signal, async () => true);
+    const store = owners.open({ openSession: async (ttlMs) => ({ id: '1', ttlMs, renew, end: async () => {} }) });
+    const session = await store.openSession({ ttlMs: 1000 });
+    for (let n = 0; n < 10_000; n++) void calls.run(undefined, () => new Promise(() => {}));
+    await owners.run(2000, 100);
+    expect(session.signal.aborted).toBe(false);
   });
 });
