@@ -31,6 +31,9 @@ const SESSION = 'Quorate-Session';
 /** The header by which buckets mark deleted keys. */
 const OPERATION = 'KV-Operation';
 
+/** How many entries of a listing are asked for at once: renewals wait behind them. */
+const READS_AT_ONCE = 256;
+
 /** An entry that may live with a session. */
 class OwnedEntry extends StoredEntry {
   readonly session: string;
@@ -127,7 +130,7 @@ export class NatsEngine implements StoreEngine {
     return { entry: null, sequence };
   }
 
-  async list(prefix: string, signal?: AbortSignal): Promise<Listing> {
+  async list(prefix: string, signal?: AbortSignal, limit = Infinity): Promise<Listing> {
     return this.#calls.run(signal, async (until) => {
       const { keys, last } = await this.#entries.keys(until, filterOf(prefix));
       if (last < this.#latest) throw unavailableError(this.name, 'an old leader answers', { outcome: 'failed' });
@@ -138,8 +141,12 @@ export class NatsEngine implements StoreEngine {
         return asked;
       };
       const wanted = keys.map(decodeKey).filter((key) => key.startsWith(prefix));
-      const found = await Promise.all(wanted.sort().map((key) => this.#find(until, key, isAlive)));
-      const entries = found.flatMap(({ entry }) => (entry === null ? [] : [entry]));
+      const entries: Entry[] = [];
+      for (wanted.sort(); wanted.length > 0 && entries.length < limit;) {
+        const next = wanted.splice(0, Math.min(limit - entries.length, READS_AT_ONCE));
+        const found = await Promise.all(next.map((key) => this.#find(until, key, isAlive)));
+        entries.push(...found.flatMap(({ entry }) => entry ?? []));
+      }
       return { entries, revision: BigInt(last) };
     });
   }

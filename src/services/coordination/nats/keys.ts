@@ -18,6 +18,7 @@ function encodePart(part: string): string {
 
 /** Undoes {@link encodeKey}. */
 export function decodeKey(subject: string): string {
+  if (!subject.includes('=')) return subject.replaceAll('.', '/');
   const parts = subject.split('.').map((part) => {
     const bytes = part === '=' ? [] : (part.match(/=..|./g) ?? []);
     return decoder.decode(Uint8Array.from(bytes, byteOf));
