@@ -26,12 +26,12 @@ onEachDatabase(
       const [on, off] =
         here.dialect === 'postgres'
           ? ['ALTER ROLE postgres SET default_transaction_read_only = on', 'ALTER ROLE postgres RESET ALL']
-          : ['SET GLOBAL tx_read_only = 1', 'SET GLOBAL tx_read_only = 0'];
-      await run(on);
+          : [1, 0].map((value) => `SET GLOBAL ${here.name === 'mysql' ? 'transaction' : 'tx'}_read_only = ${value}`);
+      await run(on!);
       const other = here.open();
       const write = () => other.transaction((query) => query('INSERT INTO writes VALUES (1)'));
       await expect(write()).rejects.toMatchObject({ code: 'database-unavailable', outcome: 'failed' });
-      await run(off);
+      await run(off!);
       await write();
     });
 
