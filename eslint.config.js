@@ -33,6 +33,7 @@ const packages = {
   'src/io/transport/stream/*.ts': ['p-retry'],
   'src/io/transport/websocket/node/*.ts': ['ws', 'node:.*'],
   'src/services/coordination/redis/*.ts': ['ioredis', 'node:.*'],
+  'src/services/coordination/requests/tls-fetch.ts': ['node:.*'], // types only
   'src/services/coordination/postgres/*.ts': ['postgres'],
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
@@ -45,7 +46,7 @@ const platformFiles = [
   'src/io/requests/traced.ts',
   'src/tools/inspect/**/*.ts',
   'src/base/{core/{system,report},waiting/process-hold}.ts',
-  'src/services/coordination/requests/fetch.ts',
+  'src/services/coordination/requests/{,tls-}fetch.ts',
   'src/traffic/http/balanced-fetch.ts',
   'src/replication/state/log-platform.ts',
   'src/tools/metrics/opentelemetry/api.ts',

@@ -21,7 +21,7 @@ const HOUR_MS = 3_600_000;
 /** What a certificate says, where it is not a good one for the node. */
 export interface Wanted {
   /** The alternative names. @defaultValue the id, as a DNS name */
-  readonly names?: readonly { readonly type: 'dns' | 'url' | 'email'; readonly value: string }[];
+  readonly names?: readonly { readonly type: 'dns' | 'ip' | 'url' | 'email'; readonly value: string }[];
   /** @defaultValue a name that is no id */
   readonly commonName?: string;
   readonly expired?: boolean;

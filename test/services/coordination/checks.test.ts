@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkUrl } from '../../../src/services/coordination/checks.js';
-import { checkEndpoints } from '../../../src/services/coordination/requests/endpoints.js';
+import { checkHttpOptions } from '../../../src/services/coordination/requests/settings.js';
 
 describe('the url of an engine', () => {
   it.each(['sec/ret', 'sec?ret', 'se:c/ret'])('is refused when the password %s would be read as a host', (password) => {
@@ -19,6 +19,6 @@ describe('the url of an engine', () => {
   });
 
   it('is refused as an endpoint without showing its password', () => {
-    expect(() => checkEndpoints('http://me:secret@host', '')).toThrow('"...@host"');
+    expect(() => checkHttpOptions({ endpoints: 'http://me:secret@host' }, '')).toThrow('"...@host"');
   });
 });

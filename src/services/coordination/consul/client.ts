@@ -2,8 +2,9 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { withAnySignal } from '../../../base/waiting/index.js';
 import { EngineCalls } from '../engine-calls.js';
 import { SessionLostError, unavailableError } from '../errors.js';
-import { Endpoints, type HttpSettings } from '../requests/endpoints.js';
+import { Endpoints } from '../requests/endpoints.js';
 import { networkError, readAnswerText } from '../requests/fetch.js';
+import type { HttpSettings } from '../requests/settings.js';
 
 /** The settings of a store on Consul. */
 export interface ConsulSettings extends HttpSettings {
@@ -69,6 +70,7 @@ export class ConsulClient {
   close(): void {
     this.#calls.close();
     this.#waits.close();
+    this.#options.closeConnections();
   }
 }
 

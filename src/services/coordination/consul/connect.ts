@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkEndpoints } from '../requests/endpoints.js';
-import { checkFetch, type Fetch } from '../requests/fetch.js';
-import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import type { Fetch } from '../requests/fetch.js';
+import { checkHttpOptions } from '../requests/settings.js';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { ConsulEngine } from './engine.js';
 
@@ -16,7 +16,7 @@ export interface ConsulOptions extends ServerStoreOptions {
   readonly prefix?: string;
   /** The shortest TTL that the servers grant (`session_ttl_min`), in milliseconds. @defaultValue 10,000, as that of Consul */
   readonly minTtlMs?: number;
-  /** What sends requests: one of your own can bring certificates along. @defaultValue `fetch` of the platform */
+  /** What sends requests. Not together with certificates in `tls`. @defaultValue `fetch` of the platform */
   readonly fetch?: Fetch;
 }
 
@@ -27,20 +27,13 @@ export interface ConsulOptions extends ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */
 export async function connectConsul(options: ConsulOptions = {}): Promise<CoordinationStore> {
-  const { endpoints = EXAMPLE, token = '', prefix = '' } = checkOptions('options', options);
+  const { token = '' } = checkOptions('options', options);
   checkOptionKeys('connectConsul', options, `endpoints token prefix minTtlMs fetch ${SERVER_KEYS}`);
-  const settings = checkServerOptions(options);
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
   if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'an ACL token, a text');
   const engine = new ConsulEngine({
-    ...settings,
-    prefix,
-    endpoints: checkEndpoints(endpoints, EXAMPLE),
+    ...checkHttpOptions(options, '127.0.0.1:8500'),
     token,
-    fetch: checkFetch(options.fetch),
     minTtlMs: checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 }),
   });
   return startStore(engine, options, () => engine.get('quorate')); // whether it is there or not, Consul answers
 }
-
-const EXAMPLE = 'http://127.0.0.1:8500';

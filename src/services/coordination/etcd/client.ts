@@ -3,8 +3,9 @@ import { linkAbort, onAbort } from '../../../base/waiting/index.js';
 import type { User } from '../checks.js';
 import { EngineCalls } from '../engine-calls.js';
 import { unavailableError } from '../errors.js';
-import { Endpoints, type HttpSettings } from '../requests/endpoints.js';
+import { Endpoints } from '../requests/endpoints.js';
 import { networkError, readAnswerText, readLines } from '../requests/fetch.js';
+import type { HttpSettings } from '../requests/settings.js';
 import { readAnswer } from './answers.js';
 
 /** The settings of a store on etcd. */
@@ -94,6 +95,7 @@ export class EtcdClient {
   /** Rejects calls under way, and later ones. */
   close(): void {
     this.#calls.close();
+    this.#options.closeConnections();
   }
 
   /** Sends a request with the token that is there, and once more with a new one: etcd forgets them after minutes. */

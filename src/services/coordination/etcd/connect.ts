@@ -1,9 +1,8 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkUser } from '../checks.js';
-import { checkEndpoints } from '../requests/endpoints.js';
-import { checkFetch, type Fetch } from '../requests/fetch.js';
-import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
+import type { Fetch } from '../requests/fetch.js';
+import { checkHttpOptions } from '../requests/settings.js';
+import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { EtcdEngine } from './engine.js';
 
@@ -20,7 +19,7 @@ export interface EtcdOptions extends ServerStoreOptions {
   readonly password?: string;
   /** What all keys in etcd begin with. Stores with different prefixes have nothing in common. @defaultValue `''` */
   readonly prefix?: string;
-  /** What sends requests: one of your own can bring certificates along. @defaultValue `fetch` of the platform */
+  /** What sends requests. Not together with certificates in `tls`. @defaultValue `fetch` of the platform */
   readonly fetch?: Fetch;
 }
 
@@ -31,18 +30,11 @@ export interface EtcdOptions extends ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */
 export async function connectEtcd(options: EtcdOptions = {}): Promise<CoordinationStore> {
-  const { endpoints = EXAMPLE, prefix = '' } = checkOptions('options', options);
+  checkOptions('options', options);
   checkOptionKeys('connectEtcd', options, `endpoints username password prefix fetch ${SERVER_KEYS}`);
-  const settings = checkServerOptions(options);
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
   const engine = new EtcdEngine({
-    ...settings,
-    prefix,
-    endpoints: checkEndpoints(endpoints, EXAMPLE),
+    ...checkHttpOptions(options, '127.0.0.1:2379'),
     user: checkUser(options),
-    fetch: checkFetch(options.fetch),
   });
   return startStore(engine, options, () => engine.list('', undefined, 1));
 }
-
-const EXAMPLE = 'http://127.0.0.1:2379';

@@ -1,17 +1,5 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
-import { checkList } from '../../../base/core/options.js';
-import { withoutPassword } from '../checks.js';
-import type { ServerSettings } from '../server.js';
-import { explainNotHttp, type Fetch } from './fetch.js';
-
-/** The settings of an engine that is reached by HTTP. */
-export interface HttpSettings extends ServerSettings {
-  /** URLs without a slash at their ends. */
-  readonly endpoints: readonly string[];
-  readonly fetch: Fetch;
-  /** What all keys begin with. */
-  readonly prefix: string;
-}
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { explainNotHttp } from './fetch.js';
 
 /** The servers of an engine: requests go to the one that answered last, and to the next when it does not. */
 export class Endpoints {
@@ -67,24 +55,4 @@ export class Endpoints {
     this.#silences.delete(url);
     silence?.abort(new QuorateError('unavailable', `${url} has not answered another request in time`));
   }
-}
-
-/**
- * The addresses of servers as the beginnings of URLs.
- *
- * @param example - a URL that is right
- * @throws InvalidOptionError
- */
-export function checkEndpoints(endpoints: string | readonly string[], example: string): readonly string[] {
-  const list = typeof endpoints === 'string' ? [endpoints] : checkList('endpoints', endpoints, 'URLs');
-  if (list.length === 0) throw new InvalidOptionError('endpoints', endpoints, `at least one URL, such as ${example}`);
-  return list.map((endpoint) => {
-    const text = /^https?:\/\//i.test(endpoint) ? endpoint : `http://${endpoint}`;
-    const url = URL.canParse(text) ? new URL(text) : null;
-    if (url === null || url.username !== '' || url.search !== '' || url.hash !== '') {
-      const allowed = `a URL without user, query and fragment, such as ${example}`;
-      throw new InvalidOptionError('endpoints', withoutPassword(endpoint), allowed);
-    }
-    return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
-  });
 }

@@ -1,0 +1,59 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkList } from '../../../base/core/options.js';
+import { withoutPassword } from '../checks.js';
+import { checkServerOptions, type ServerSettings, type ServerStoreOptions } from '../server.js';
+import type { EngineTls } from '../tls.js';
+import { checkFetch, type Fetch } from './fetch.js';
+import { createTlsFetch, type Requester } from './tls-fetch.js';
+
+interface HttpOptions extends ServerStoreOptions {
+  readonly endpoints?: string | readonly string[];
+  readonly prefix?: string;
+  readonly fetch?: Fetch;
+}
+
+/** The settings of an engine that is reached by HTTP. Its `close` must call `closeConnections`. */
+export interface HttpSettings extends ServerSettings, Requester {
+  /** URLs without a slash at their ends. */
+  readonly endpoints: readonly string[];
+  /** What all keys begin with. */
+  readonly prefix: string;
+}
+
+/**
+ * Checks the options that all engines over HTTP have. Opens no connection.
+ *
+ * @param address - where the server is by default, as `host:port`
+ * @throws InvalidOptionError; QuorateError with code `not-supported`
+ */
+export function checkHttpOptions(options: HttpOptions, address: string): HttpSettings {
+  const settings = checkServerOptions(options);
+  const { endpoints = address, prefix = '' } = options;
+  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a text');
+  const urls = checkEndpoints(endpoints, settings.tls === null ? 'http' : 'https', address);
+  return { ...settings, prefix, endpoints: urls, ...requesterOf(options.fetch, settings.tls ?? {}) };
+}
+
+function requesterOf(fetch: Fetch | undefined, tls: EngineTls): Requester {
+  if (Object.keys(tls).length === 0) return { fetch: checkFetch(fetch), closeConnections: () => {} };
+  if (fetch === undefined) return createTlsFetch(tls);
+  throw new InvalidOptionError('fetch', fetch, 'left out when tls has certificates or a name: it would not get them');
+}
+
+/** The addresses of servers as the beginnings of URLs. */
+function checkEndpoints(endpoints: string | readonly string[], scheme: 'http' | 'https', address: string): string[] {
+  const example = `${scheme}://${address}`;
+  const list = typeof endpoints === 'string' ? [endpoints] : checkList('endpoints', endpoints, 'URLs');
+  if (list.length === 0) throw new InvalidOptionError('endpoints', endpoints, `at least one URL, such as ${example}`);
+  return list.map((endpoint) => {
+    const text = /^https?:\/\//i.test(endpoint) ? endpoint : `${scheme}://${endpoint}`;
+    const url = URL.canParse(text) ? new URL(text) : null;
+    if (url === null || url.username !== '' || url.search !== '' || url.hash !== '') {
+      const allowed = `a URL without user, query and fragment, such as ${example}`;
+      throw new InvalidOptionError('endpoints', withoutPassword(endpoint), allowed);
+    }
+    if (scheme === 'https' && url.protocol !== 'https:')
+      throw new InvalidOptionError('endpoints', url.origin, `a URL such as ${example}, since tls is given`);
+    return `${url.origin}${url.pathname}`.replace(/\/+$/, '');
+  });
+}

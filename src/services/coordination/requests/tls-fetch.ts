@@ -1,0 +1,83 @@
+import type { IncomingMessage } from 'node:http';
+import type * as Https from 'node:https';
+import type * as Tls from 'node:tls';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import type { EngineTls } from '../tls.js';
+import type { Fetch } from './fetch.js';
+
+/** What sends requests, and what ends the connections that it keeps between them. */
+export interface Requester {
+  readonly fetch: Fetch;
+  readonly closeConnections: () => void;
+}
+
+/** How long an unused connection stays open. Shorter than servers wait: a write into one that they close has an unknown outcome. */
+const IDLE_MS = 4000;
+
+/** After this silence TCP asks whether the server is still there: a watch may hear nothing for hours. */
+const PROBE_MS = 30_000;
+
+/**
+ * A `fetch` with certificates, which that of the platform does not take. It sends texts only, and follows no redirect.
+ *
+ * @throws InvalidOptionError; QuorateError with code `not-supported` where the modules of Node.js are missing
+ */
+export function createTlsFetch({ servername, ...certificates }: EngineTls): Requester {
+  const https = builtin('https') as typeof Https;
+  const agent = new https.Agent({
+    keepAlive: true,
+    timeout: IDLE_MS,
+    rejectUnauthorized: true,
+    secureContext: contextOf(certificates),
+    ...(servername !== undefined && { servername }),
+  });
+  const fetch: Fetch = async (url, { method = 'GET', headers, body, signal }) => {
+    const options = { agent, method, headers: Object.fromEntries(new Headers(headers)), ...(signal && { signal }) };
+    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+      const request = https.request(url, options, resolve);
+      request.on('error', (cause) => reject(new TypeError('fetch failed', { cause })));
+      request.setSocketKeepAlive(true, PROBE_MS);
+      request.end(body ?? undefined);
+    });
+    return toResponse(answer);
+  };
+  return { fetch, closeConnections: () => agent.destroy() };
+}
+
+/** Not imported, so that bundlers and browsers load this file. */
+function builtin(name: string): unknown {
+  const { process } = globalThis as { readonly process?: { getBuiltinModule?(name: string): unknown } };
+  const module = process?.getBuiltinModule?.(`node:${name}`);
+  if (module !== undefined) return module;
+  throw new QuorateError('not-supported', `certificates in tls need node:${name}; here, pass a fetch that has them`);
+}
+
+function contextOf(certificates: EngineTls): Tls.SecureContext {
+  const tls = builtin('tls') as typeof Tls;
+  try {
+    return tls.createSecureContext(certificates);
+  } catch (error) {
+    throw new InvalidOptionError('tls', reasonOf(error), 'a certificate with its own key, which is not encrypted');
+  }
+}
+
+function toResponse(answer: IncomingMessage): Response {
+  const status = answer.statusCode!;
+  const headers = Object.entries(answer.headers).map(([name, value]): [string, string] => [name, String(value)]);
+  if (![204, 205, 304].includes(status)) return new Response(toStream(answer), { status, headers });
+  answer.resume();
+  return new Response(null, { status, headers });
+}
+
+function toStream(answer: IncomingMessage): ReadableStream<Uint8Array> {
+  const pieces: AsyncIterator<Uint8Array, unknown> = answer[Symbol.asyncIterator]();
+  return new ReadableStream({
+    async pull(controller) {
+      const piece = await pieces.next();
+      if (piece.done === true) controller.close();
+      else controller.enqueue(piece.value);
+    },
+    cancel: () => void answer.destroy(),
+  });
+}

@@ -1,0 +1,88 @@
+import { once } from 'node:events';
+import type { RequestListener, ServerResponse } from 'node:http';
+import { createServer } from 'node:https';
+import type { AddressInfo, Socket } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { connectConsul } from '../../../src/entries/coordination/consul.js';
+import { connectEtcd } from '../../../src/entries/coordination/etcd.js';
+import { readLines } from '../../../src/services/coordination/requests/fetch.js';
+import { createTlsFetch } from '../../../src/services/coordination/requests/tls-fetch.js';
+import { Authority } from '../../io/transport/certificates.js';
+
+const authority = await Authority.create('engines');
+const tls = { ...(await authority.identity('client')), servername: 'engine' };
+
+/** A server that demands a certificate. */
+async function serve(answer: RequestListener) {
+  const server = createServer({ ...(await authority.identity('engine')), requestCert: true }, answer);
+  const sockets: Socket[] = [];
+  server.on('secureConnection', (socket) => sockets.push(socket));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, sockets };
+}
+
+describe.each([
+  ['etcd', connectEtcd, '{"header":{"revision":"5"}}'],
+  ['Consul', connectConsul, '[]'],
+])('%s with tls', (_, connect, body) => {
+  const answer: RequestListener = (_, response) => response.setHeader('x-consul-index', 5).end(body);
+
+  it('shows its certificate, keeps its connection, and closes it with the store', async () => {
+    const { address, sockets } = await serve(answer);
+    const store = await connect({ endpoints: address, tls });
+    for (let read = 0; read < 4; read++) expect(await store.get('a')).toBeNull();
+    expect(sockets.length).toBeLessThan(3);
+    await Promise.all([...sockets.map((socket) => once(socket, 'close')), store.close()]);
+  });
+
+  it('sends nothing to a server with another name', async () => {
+    const connecting = connect({ endpoints: (await serve(answer)).address, tls: { ...tls, servername: 'other' } });
+    await expect(connecting).rejects.toMatchObject({
+      outcome: 'failed',
+      message: expect.stringMatching(/altnames/) as string,
+    });
+  });
+
+  it('refuses an address without encryption', async () => {
+    await expect(connect({ endpoints: 'http://a.invalid', tls: true })).rejects.toThrow(/endpoints.*tls is given/);
+  });
+
+  it('refuses a fetch that would not get the certificates', async () => {
+    await expect(connect({ endpoints: 'a.invalid', tls, fetch })).rejects.toThrow(/fetch.*left out/);
+  });
+});
+
+describe('a fetch with certificates', () => {
+  async function openStream() {
+    const responses: ServerResponse[] = [];
+    const { address } = await serve((_, response) => responses.push(response) && response.write('first\n'));
+    const stop = new AbortController();
+    const lines = readLines(await createTlsFetch(tls).fetch(`https://${address}`, { signal: stop.signal }));
+    expect((await lines.next()).value).toBe('first');
+    return { lines, stop, response: responses[0]! };
+  }
+
+  it('ends an answer on both sides when its signal aborts', async () => {
+    const { lines, stop, response } = await openStream();
+    stop.abort();
+    await Promise.all([expect(lines.next()).rejects.toThrow(/abort/), once(response, 'close')]);
+  });
+
+  it('ends an answer that is no longer read', async () => {
+    const { lines, response } = await openStream();
+    await Promise.all([once(response, 'close'), lines.return()]);
+    expect(response.destroyed).toBe(true);
+  });
+
+  it('does not take an answer that breaks off for a whole one', async () => {
+    const { lines, response } = await openStream();
+    response.destroy();
+    await expect(lines.next()).rejects.toMatchObject({ code: 'ECONNRESET' });
+  });
+
+  it('refuses the key of another certificate', async () => {
+    const { key } = await authority.identity('engine');
+    expect(() => createTlsFetch({ ...tls, key })).toThrow(/tls.*its own key/);
+  });
+});
