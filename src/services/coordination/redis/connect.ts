@@ -1,16 +1,36 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { loadOptional } from '../../../base/core/optional-package.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { checkUrl } from '../checks.js';
+import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
+import { readAddress, withHashTag } from './address.js';
 import { RedisEngine } from './engine.js';
 
 /** Options of {@link connectRedis}. */
 export interface RedisOptions extends ServerStoreOptions {
-  /** Where the server is, such as `redis://user:password@host:6379/0`, or `rediss://` for TLS. */
+  /**
+   * Where the servers are. `rediss` in place of `redis` turns on TLS.
+   *
+   * - One server: `redis://user:password@host:6379/0`
+   * - Sentinel: `redis+sentinel://user:password@host:26379,host:26379/name/0`
+   * - Cluster: `redis+cluster://user:password@host:6379,host:6379`
+   */
   readonly url: string;
-  /** What the names of all keys in Redis begin with. Stores with different ones have nothing in common. @defaultValue `'quorate:'` */
+  /** The name of the user, if the url has none. @defaultValue the default user */
+  readonly username?: string;
+  /** The password of the user, if the url has none. @defaultValue none */
+  readonly password?: string;
+  /** The name of the user at the sentinels. @defaultValue their default user */
+  readonly sentinelUsername?: string;
+  /** The password at the sentinels. @defaultValue sentinels that ask for one get user and password of the primary */
+  readonly sentinelPassword?: string;
+  /**
+   * What the names of all keys in Redis begin with. Stores with different ones have nothing in common. In a cluster a hash tag is
+   * appended, unless it has one.
+   *
+   * @defaultValue `'quorate:'`
+   */
   readonly keyPrefix?: string;
   /**
    * The pause between two looks for changes while something is watched, in milliseconds: watches and locks are told of changes by the server at
@@ -32,14 +52,25 @@ export interface RedisOptions extends ServerStoreOptions {
  */
 export async function connectRedis(options: RedisOptions): Promise<CoordinationStore> {
   const { url, keyPrefix = 'quorate:', pollMs = 1000 } = checkOptions('options', options);
-  checkOptionKeys('connectRedis', options, `url keyPrefix pollMs ${SERVER_KEYS}`);
+  checkOptionKeys(
+    'connectRedis',
+    options,
+    `url username password sentinelUsername sentinelPassword keyPrefix pollMs ${SERVER_KEYS}`,
+  );
   const settings = checkServerOptions(options);
   if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a text');
-  checkUrl(url, ['redis', 'rediss']);
+  const address = readAddress(url, options);
+  const prefix = address.kind === 'cluster' ? withHashTag(keyPrefix) : keyPrefix;
   checkNumber('pollMs', pollMs, { min: 1 });
   const { Redis } = await loadOptional('ioredis', 'coordination on Redis', async () => ({
     Redis: (await import('ioredis')).default.Redis,
   }));
-  const engine = new RedisEngine(Redis, { ...settings, url, keyPrefix, pollMs });
-  return startStore(engine, options, () => engine.look());
+  const engine = new RedisEngine(Redis, { ...settings, address, keyPrefix: prefix, pollMs });
+  return startStore(engine, options, async () => {
+    await engine.look();
+    const policy = await engine.evictionPolicy();
+    if (policy === null) return;
+    const what = `Redis has maxmemory-policy ${policy}, so it throws away locks and entries when it is full`;
+    warn(options, 'unsafe-setting', `${what}; set it to noeviction`);
+  });
 }

@@ -1,31 +1,23 @@
 import type { Redis } from 'ioredis';
 import { Buffer } from 'node:buffer';
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
-import type { Report } from '../../../base/core/report.js';
-import { onAbort } from '../../../base/waiting/index.js';
-import { urlError } from '../checks.js';
-import { KEYS, SCRIPT } from './script.js';
-
-/** The client of the package `ioredis`. */
-export type RedisClient = typeof Redis;
+import { QuorateError } from '../../../base/core/errors.js';
+import { retryTemporary } from '../../../base/waiting/index.js';
+import type { ServerSettings } from '../server.js';
+import type { RedisAddress } from './address.js';
+import { Cluster, redirectOf } from './cluster.js';
+import { Connection, createDial, Subscription, type Dial, type RedisClient } from './connection.js';
+import { wordsOf } from './errors.js';
+import { KEYS } from './script.js';
+import { requirePrimary, Sentinels } from './sentinels.js';
 
 /** What an operation of the script gives. */
 export type RedisReply = readonly (Uint8Array | null)[];
 
 /** How {@link RedisConnections} connect. */
-export interface RedisConnectionsOptions {
-  readonly url: string;
+export interface RedisConnectionsOptions extends ServerSettings {
+  readonly address: RedisAddress;
   readonly keyPrefix: string;
   readonly hint: (message: string) => void;
-  /** Gets what fails outside of calls. */
-  readonly report: Report;
-}
-
-interface Connection {
-  readonly client: InstanceType<RedisClient>;
-  /** Rejects when it cannot be made. */
-  readonly ready: Promise<void>;
 }
 
 /** The script as a command of the client, which sends it again to a server that has lost it. */
@@ -33,122 +25,140 @@ interface WithScript {
   quorateBuffer(...args: (string | Buffer)[]): Promise<RedisReply>;
 }
 
-/** How long the system waits before it asks whether a silent server is there, in milliseconds. */
-const KEEP_ALIVE_MS = 10_000;
+/** Refusals that say that nothing was done, and that pass in a moment. */
+const PASSING = /^(MOVED|ASK|TRYAGAIN|LOADING) /;
 
-/** Two connections to Redis: one for operations, and one for hints once they are needed. What is lost is opened again when it is next needed. */
+/** Refusals of a server that is not the primary any more, or is cut off from the others. */
+const DEMOTED = /^(READONLY|MASTERDOWN|CLUSTERDOWN) /;
+
+/**
+ * The connections to the primary, wherever that is: one for operations, and one for hints once they are needed. What is lost is opened again
+ * when it is next needed.
+ */
 export class RedisConnections {
-  readonly #Redis: RedisClient;
   readonly #options: RedisConnectionsOptions;
+  readonly #dial: Dial;
+  readonly #keys: readonly string[];
+  readonly #sentinels: Sentinels | null;
+  readonly #cluster: Cluster | null;
+  readonly #hints: Subscription;
+  /** Where the primary was last found; `''` for a single server. */
+  #host = '';
   #operations: Connection | null = null;
-  #hints: Connection | null = null;
+  /** The one before, which may still wait for answers. */
+  #retired: Connection | null = null;
+  /** To the node that the slot is being moved to. */
+  #importing: { readonly host: string; readonly connection: Connection } | null = null;
   #isOpen = true;
 
-  constructor(Redis: RedisClient, options: RedisConnectionsOptions) {
-    this.#Redis = Redis;
+  constructor(Client: RedisClient, options: RedisConnectionsOptions) {
+    const { address, keyPrefix, clock, report, hint } = options;
+    const dial = createDial(Client, options);
     this.#options = options;
+    this.#dial = dial;
+    this.#keys = KEYS.map((key) => keyPrefix + key);
+    const onFailover = (host: string): void => this.#follow(host);
+    this.#sentinels = address.kind === 'sentinel' ? new Sentinels({ address, dial, clock, report, onFailover }) : null;
+    this.#cluster = address.kind === 'cluster' ? new Cluster(address, dial, this.#keys[0]!) : null;
+    const open = (signal: AbortSignal): Promise<Redis> => dial(address.urlOf(this.#host), signal);
+    this.#hints = new Subscription({ clock, report, open, channels: [this.#keys[0]!], take: hint });
   }
 
-  /** Runs an operation of the script. @throws QuorateError as of `CoordinationStore` */
-  async run(args: readonly (string | Uint8Array)[], signal: AbortSignal): Promise<RedisReply> {
-    const connection = (this.#operations ??= this.#connect());
-    const unwatch = onAbort(signal, () => {
-      if (isQuorateError(signal.reason, 'timeout')) this.#drop(connection); // it may be cut off without notice
-    });
+  /** Runs an operation of the script. It is sent again only after a refusal. @throws QuorateError as of `CoordinationStore` */
+  run(args: readonly (string | Uint8Array)[], signal: AbortSignal): Promise<RedisReply> {
+    const { address, clock, callTimeoutMs, random } = this.#options;
+    const buffers = args.map((arg) => (typeof arg === 'string' ? arg : Buffer.from(arg)));
+    const send = (client: Redis): Promise<RedisReply> =>
+      (client as unknown as WithScript).quorateBuffer(...this.#keys, ...buffers);
+    const giveUpAt = clock.now() + callTimeoutMs / 2; // the refusal says more than a timeout would
+    const mayRetry = (error: unknown): boolean => {
+      const words = wordsOf(error);
+      return (PASSING.test(words) || (address.kind !== 'server' && DEMOTED.test(words))) && clock.now() < giveUpAt;
+    };
+    const pauses = { clock, signal, random, backoffMs: 10, maxBackoffMs: 500 };
+    return retryTemporary(pauses, () => this.#attempt(signal, send), mayRetry);
+  }
+
+  /** A section of what the primary says about itself. */
+  info(section: string, signal: AbortSignal): Promise<string> {
+    return this.#primary().run(signal, (client) => client.info(section));
+  }
+
+  async #attempt(signal: AbortSignal, send: (client: Redis) => Promise<RedisReply>): Promise<RedisReply> {
+    this.#sentinels?.listen();
+    const connection = this.#primary();
     try {
-      await connection.ready;
-      signal.throwIfAborted();
-      const keys = KEYS.map((key) => this.#options.keyPrefix + key);
-      const buffers = args.map((arg) => (typeof arg === 'string' ? arg : Buffer.from(arg)));
-      return await (connection.client as unknown as WithScript).quorateBuffer(...keys, ...buffers);
+      return await connection.run(signal, send);
     } catch (error) {
-      if (String(error).includes('READONLY')) this.#drop(connection); // the url may lead to a new primary by now
-      throw storeError(error, 'unknown');
-    } finally {
-      unwatch();
+      if (DEMOTED.test(wordsOf(error))) connection.retire(); // also a single url may lead to a new primary by now
+      const redirect = redirectOf(error, this.#host);
+      if (redirect === null || signal.aborted) throw error;
+      if (this.#cluster === null) {
+        const message = `Redis: ${wordsOf(error)}; use redis+cluster:// for a cluster`;
+        throw new QuorateError('wrong-server', message);
+      }
+      if (redirect.isOnce) return this.#sendToImporting(redirect.host, signal, send);
+      if (connection === this.#operations) this.#connect(redirect.host);
+      throw error;
     }
+  }
+
+  #sendToImporting(
+    host: string,
+    signal: AbortSignal,
+    send: (client: Redis) => Promise<RedisReply>,
+  ): Promise<RedisReply> {
+    if (this.#importing?.host !== host || !this.#importing.connection.takesCalls) {
+      this.#importing?.connection.close();
+      this.#importing = { host, connection: new Connection((until) => this.#open(host, until)) };
+    }
+    return this.#importing.connection.run(signal, async (client) => {
+      const [asking, reply] = await Promise.allSettled([client.asking(), send(client)]);
+      if (reply.status === 'fulfilled') return reply.value;
+      throw asking.status === 'rejected' ? asking.reason : reply.reason;
+    });
+  }
+
+  #primary(): Connection {
+    return this.#operations?.takesCalls === true ? this.#operations : this.#connect();
+  }
+
+  /** @param known - where the primary is, if a server has just said so */
+  #connect(known?: string): Connection {
+    this.#retired?.close();
+    this.#retired = this.#operations;
+    this.#retired?.retire();
+    this.#importing?.connection.retire();
+    return (this.#operations = new Connection(async (signal) => {
+      const host = known ?? (await (this.#sentinels ?? this.#cluster)?.locate(signal)) ?? '';
+      if (host !== this.#host) this.#hints.end();
+      this.#host = host;
+      return this.#open(host, signal);
+    }));
+  }
+
+  async #open(host: string, signal: AbortSignal): Promise<Redis> {
+    const client = await this.#dial(this.#options.address.urlOf(host), signal);
+    if (this.#sentinels !== null) await requirePrimary(client);
+    return client;
+  }
+
+  /** Leaves the old primary at once: what it acknowledges from now on is lost. */
+  #follow(host: string): void {
+    if (host === this.#host || !this.#isOpen) return;
+    this.#operations?.close();
+    this.#connect(host);
   }
 
   /** Begins to listen for hints, if it does not yet. */
   listen(): void {
-    if (this.#hints !== null || !this.#isOpen) return;
-    const connection = (this.#hints = this.#connect());
-    const { client, ready } = connection;
-    client.on('message', (_, message) => this.#options.hint(message));
-    const channel = `${this.#options.keyPrefix}${KEYS[0]}`;
-    ready
-      .then(() => client.subscribe(channel))
-      .catch((error: unknown) => {
-        if (this.#isOpen) this.#options.report(storeError(error, 'failed')); // watches go on by polling
-        this.#drop(connection);
-      });
-  }
-
-  #newClient(): Connection['client'] {
-    try {
-      return new this.#Redis(this.#options.url, {
-        lazyConnect: true,
-        // A call is sent once, or not at all: what comes later than its answer was wanted does harm.
-        enableOfflineQueue: false,
-        autoResendUnfulfilledCommands: false,
-        maxRetriesPerRequest: null,
-        retryStrategy: null,
-        keepAlive: KEEP_ALIVE_MS,
-        scripts: { quorate: { lua: SCRIPT, numberOfKeys: KEYS.length } },
-      });
-    } catch {
-      throw urlError(this.#options.url, 'redis'); // the cause has the password in it
-    }
-  }
-
-  #connect(): Connection {
-    const client = this.#newClient();
-    let reason: unknown = null;
-    let isReady = false;
-    client.on('error', (error) => {
-      reason = error;
-      if (isReady && this.#isOpen) this.#options.report(storeError(error, 'unknown'));
-    });
-    client.on('end', () => this.#drop(connection));
-    const ready = client.connect().then(
-      () => {
-        isReady = reason === null;
-        if (isReady) return;
-        this.#drop(connection); // the client would go on in database 0 when the server refuses that of the url
-        throw storeError(reason, 'failed');
-      },
-      (error: unknown) => {
-        throw storeError(reason ?? error, 'failed');
-      },
-    );
-    const connection: Connection = { client, ready };
-    return connection;
-  }
-
-  #drop(connection: Connection): void {
-    if (this.#operations === connection) this.#operations = null;
-    if (this.#hints === connection) this.#hints = null;
-    connection.client.disconnect();
+    if (this.#isOpen) this.#hints.keep();
   }
 
   close(): void {
     this.#isOpen = false;
-    for (const connection of [this.#operations, this.#hints]) if (connection !== null) this.#drop(connection);
+    for (const connection of [this.#operations, this.#retired, this.#importing?.connection]) connection?.close();
+    this.#hints.end();
+    this.#sentinels?.close();
   }
-}
-
-/** What the messages of errors begin with, or what else is in them, with the code for a store and a remedy. */
-const KINDS: readonly (readonly [RegExp, string, string])[] = [
-  [/^(NOAUTH|WRONGPASS|NOPERM|ERR AUTH)/, 'unauthorized', 'check user, password and permissions'],
-  [/^(WRONGTYPE|MOVED|CROSSSLOT|ERR )|RESP type|reply type byte/, 'wrong-server', 'check that the url leads to Redis'],
-  [/^READONLY/, 'unavailable', 'connect to the primary'],
-];
-
-/** An error as stores have it. @param outcome - of a call that had no answer; an answer says that nothing happened */
-function storeError(cause: unknown, outcome: Outcome): QuorateError {
-  if (isQuorateError(cause)) return cause;
-  const reason = reasonOf(cause);
-  const [, code, remedy] = KINDS.find(([begin]) => begin.test(reason)) ?? [null, 'unavailable', 'try again later'];
-  const isAnswer = /^[A-Z]+ /.test(reason);
-  return new QuorateError(code, `Redis: ${reason}; ${remedy}`, { cause, outcome: isAnswer ? 'failed' : outcome });
 }

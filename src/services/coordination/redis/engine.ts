@@ -4,15 +4,17 @@ import { newIdentity } from '../../../io/driver/group.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { decoder, StoredEntry, type Entry } from '../entry.js';
-import { requireWritten } from '../errors.js';
+import { requireWritten, unlessRefused } from '../errors.js';
 import { Lookout } from '../lookout.js';
 import type { ServerSettings } from '../server.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import { RedisConnections, type RedisClient, type RedisReply } from './connections.js';
+import type { RedisAddress } from './address.js';
+import type { RedisClient } from './connection.js';
+import { RedisConnections, type RedisReply } from './connections.js';
 
 /** What a {@link RedisEngine} is made with. */
 export interface RedisEngineOptions extends ServerSettings {
-  readonly url: string;
+  readonly address: RedisAddress;
   readonly keyPrefix: string;
   readonly pollMs: number;
 }
@@ -25,6 +27,7 @@ export class RedisEngine implements StoreEngine {
   readonly name = 'Redis';
   readonly caps: StoreCapabilities = {
     ...USUAL_CAPS,
+    keepsTtl: false,
     fencing: 'none',
     linearizable: false, // a failover loses acknowledged writes
   };
@@ -51,6 +54,13 @@ export class RedisEngine implements StoreEngine {
     return BigInt(textOf(revision));
   }
 
+  /** The policy by which a full server would throw away the keys of the store; `null` for none, or if the user may not ask. */
+  async evictionPolicy(): Promise<string | null> {
+    const asking = this.#calls.run(undefined, (until) => this.#connections.info('memory', until));
+    const info = (await unlessRefused('unauthorized', unlessRefused('wrong-server', asking))) ?? '';
+    return /^maxmemory:0\b/m.test(info) ? null : (/^maxmemory_policy:(allkeys\S+)/m.exec(info)?.[1] ?? null);
+  }
+
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const id = newIdentity();
     const ttl = `${Math.ceil(ttlMs)}`;
@@ -71,6 +81,10 @@ export class RedisEngine implements StoreEngine {
   async list(prefix: string, signal?: AbortSignal, limit = ALL): Promise<Listing> {
     const [revision, ...found] = await this.#run(signal, 'list', prefix, `${limit}`);
     return { entries: entriesOf(found), revision: BigInt(textOf(revision)) };
+  }
+
+  async count(prefix: string, signal?: AbortSignal): Promise<number> {
+    return Number(textOf((await this.#run(signal, 'count', prefix))[0]));
   }
 
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {

@@ -6,7 +6,7 @@ export const KEYS = ['revision', 'keys', 'entries', 'sessions', 'owned'] as cons
  * the server.
  *
  * `entries` has for each key its revision, its session and its value, parted by spaces; `keys` has them in their order; `sessions` when each
- * ends; `owned` the keys of each session, after its id. Revisions begin at the time, so that they rise also after a restart without data.
+ * ends; `owned` the keys of each session, after its id. Revisions keep up with the time, so that they rise also after writes were lost.
  */
 export const SCRIPT = `
 local REVISION, SORTED, ENTRIES, SESSIONS, OWNED = unpack(KEYS)
@@ -18,10 +18,20 @@ local function parse(entry)
   return string.match(entry or '0  ', '^(%d+) (%S*) ')
 end
 
+-- While a slot is moved, a cluster runs a script only where all its keys exist. No operation finds these members.
+local function keep_keys()
+  redis.call('ZADD', SORTED, 0, '\\255')
+  redis.call('HSET', ENTRIES, '', '')
+  redis.call('ZADD', SESSIONS, '+inf', '')
+  redis.call('ZADD', OWNED, 0, '')
+end
+
 local function next_revision(key)
-  redis.call('SET', REVISION, string.format('%.0f', now * 1000), 'NX')
-  local revision = string.format('%.0f', redis.call('INCR', REVISION))
-  redis.call('PUBLISH', CHANNEL, revision .. ' ' .. key)
+  local last = redis.call('GET', REVISION)
+  local revision = string.format('%.0f', math.max((last or 0) + 1, now * 1000))
+  redis.call('SET', REVISION, revision)
+  if not last and string.find(REVISION, '{.+}') then keep_keys() end
+  redis.pcall('PUBLISH', CHANNEL, revision .. ' ' .. key) -- without the right to, watches poll
   return revision
 end
 
@@ -79,10 +89,17 @@ function operations.list(prefix, limit)
   local found = operations.look()
   local keys = redis.call('ZRANGEBYLEX', SORTED, '[' .. prefix, '(' .. prefix .. '\\255', 'LIMIT', 0, limit)
   for _, key in ipairs(keys) do
-    found[#found + 1] = key
-    found[#found + 1] = redis.call('HGET', ENTRIES, key)
+    local entry = redis.call('HGET', ENTRIES, key)
+    if entry then -- a server that evicts keys may have left one without the other
+      found[#found + 1] = key
+      found[#found + 1] = entry
+    end
   end
   return found
+end
+
+function operations.count(prefix)
+  return { tostring(redis.call('ZLEXCOUNT', SORTED, '[' .. prefix, '(' .. prefix .. '\\255')) }
 end
 
 function operations.previous(prefix, before)

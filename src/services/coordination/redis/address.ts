@@ -1,0 +1,100 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkUrl, urlError } from '../checks.js';
+
+/** What the url of a store says. */
+export interface RedisAddress {
+  readonly kind: 'server' | 'sentinel' | 'cluster';
+  /** The sentinels, or nodes of the cluster, each as `host:port`. None for a single server. */
+  readonly hosts: readonly string[];
+  /** How the sentinels call the primary. */
+  readonly name: string;
+  /** The url of a server that has the data, as the client reads it. */
+  urlOf(host: string): string;
+  /** The urls of a sentinel: the next one is tried when it refuses the user of the one before. */
+  sentinelUrlsOf(host: string): readonly string[];
+}
+
+/** Users that are given beside the url. */
+export interface RedisUsers {
+  readonly username?: string;
+  readonly password?: string;
+  readonly sentinelUsername?: string;
+  readonly sentinelPassword?: string;
+}
+
+const SEVERAL = /^(rediss?)\+(sentinel|cluster):\/\/([^/?#]*@)?([^/?#@]+)(\/[^?#@]*)?(?:\?([^#]*))?$/;
+const HOST = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i;
+const PATHS = { sentinel: /^\/([^/]+)(\/\d+)?\/?$/, cluster: /^(?:\/0?)?$/ };
+const PORTS = { sentinel: 26_379, cluster: 6379 };
+const FORMS = {
+  sentinel: 'redis+sentinel://user:password@host:port,host:port/name/database',
+  cluster: 'redis+cluster://user:password@host:port,host:port',
+};
+
+/** @throws InvalidOptionError, which shows no password */
+export function readAddress(url: string, users: RedisUsers): RedisAddress {
+  const kind = /^rediss?\+(sentinel|cluster):/.exec(url)?.[1] as keyof typeof FORMS | undefined;
+  if (kind !== undefined) return readSeveral(url, kind, users);
+  const [, scheme, login, rest] = /^(\w+:\/\/)([^/?#]*@)?(.*)$/s.exec(checkUrl(url, ['redis', 'rediss']))!;
+  const whole = `${scheme}${oneLogin(login, users)}${rest}`;
+  return { kind: 'server', hosts: [], name: '', urlOf: () => whole, sentinelUrlsOf: () => [] };
+}
+
+function readSeveral(url: string, kind: keyof typeof FORMS, users: RedisUsers): RedisAddress {
+  const [, scheme, , loginOfUrl, list = '', path = '', query] = SEVERAL.exec(url) ?? [];
+  const [whole, name = '', database = ''] = PATHS[kind].exec(path) ?? [];
+  const given = list.split(',');
+  if (whole === undefined || !given.every((host) => HOST.test(host))) {
+    const shown = url.replace(/^.*@/s, '...@').replace(/\?.*/s, '');
+    throw new InvalidOptionError('url', shown, `like ${FORMS[kind]}, with the password through encodeURIComponent`);
+  }
+  const login = oneLogin(loginOfUrl, users);
+  const ofSentinels = loginOf(users, 'sentinelUsername', 'sentinelPassword');
+  const logins = ofSentinels === '' ? [...new Set(['', login])] : [ofSentinels];
+  const parameters = query === undefined ? '' : `?${query}`;
+  return {
+    kind,
+    hosts: [...new Set(given.map((host) => (/:\d+$/.test(host) ? host : `${host}:${PORTS[kind]}`)))],
+    name: decodeName(name),
+    urlOf: (host) => `${scheme}://${login}${host}${database}${parameters}`,
+    sentinelUrlsOf: (host) => logins.map((each) => `${scheme}://${each}${host}`),
+  };
+}
+
+function decodeName(name: string): string {
+  try {
+    return decodeURIComponent(name);
+  } catch {
+    throw urlError(name, 'redis+sentinel');
+  }
+}
+
+function oneLogin(ofUrl: string | undefined, users: RedisUsers): string {
+  const ofOptions = loginOf(users, 'username', 'password');
+  if (ofUrl === undefined || ofOptions === '') return ofUrl ?? ofOptions;
+  throw new InvalidOptionError('url', 'one with a user', 'without one, since the options have a username or password');
+}
+
+/** A user as it stands in a url before the host; `''` for none. */
+function loginOf(users: RedisUsers, ...names: readonly (keyof RedisUsers)[]): string {
+  if (names.every((name) => users[name] === undefined)) return '';
+  const parts = names.map((name) => {
+    const { [name]: text = '' } = users;
+    if (typeof text !== 'string') throw new InvalidOptionError(name, typeof text, 'a text');
+    return encodeURIComponent(text);
+  });
+  return `${parts.join(':')}@`;
+}
+
+/** An address that a server has named, as `host:port`. @param asked - that server: an empty host means its own */
+export function hostOf(host: string, port: string | number, asked = ''): string {
+  if (host === '') return asked.replace(/\d+$/, `${port}`);
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** What the keys of a store begin with in a cluster, where they must share a slot. @throws InvalidOptionError */
+export function withHashTag(keyPrefix: string): string {
+  if (/^[^{]*\{[^}]+\}/.test(keyPrefix)) return keyPrefix;
+  if (!/[{}]/.test(keyPrefix)) return `${keyPrefix}{${keyPrefix || 'quorate'}}`; // rights for the prefix still apply
+  throw new InvalidOptionError('keyPrefix', keyPrefix, 'without braces, or with a hash tag such as {shop}:');
+}

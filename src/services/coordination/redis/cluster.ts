@@ -1,0 +1,71 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import { hostOf, type RedisAddress } from './address.js';
+import { briefly, type Dial } from './connection.js';
+import { allFailed, storeError, wordsOf } from './errors.js';
+
+/** Where a node of a cluster sends a call. */
+export interface Redirect {
+  readonly host: string;
+  /** `ASK`: the slot is being moved, and only this call goes there. */
+  readonly isOnce: boolean;
+}
+
+/** `null` for other errors. @param asked - the node that has answered */
+export function redirectOf(error: unknown, asked: string): Redirect | null {
+  const [, kind, host, port] = /^(MOVED|ASK) \d+ (\S*):(\d+)/.exec(wordsOf(error)) ?? [];
+  return kind === undefined ? null : { host: hostOf(host!, port!, asked), isOnce: kind === 'ASK' };
+}
+
+/** A row of `CLUSTER SLOTS`. */
+type SlotRange = readonly [first: number, last: number, ...nodes: (readonly [host: string | null, port: number])[]];
+
+/** How many nodes are remembered beside those of the url. All are asked when the primary is lost. */
+const MOST_LEARNT = 5;
+
+/** A Redis Cluster. All keys of a store are in one slot, so one node has them. */
+export class Cluster {
+  readonly #address: RedisAddress;
+  readonly #dial: Dial;
+  readonly #key: string;
+  #learnt: readonly string[] = [];
+
+  /** @param key - one of the store */
+  constructor(address: RedisAddress, dial: Dial, key: string) {
+    this.#address = address;
+    this.#dial = dial;
+    this.#key = key;
+  }
+
+  /** The primary of the slot, as the quickest node knows it. If that is wrong, there is a redirect. */
+  locate(signal: AbortSignal): Promise<string> {
+    const hosts = [...this.#address.hosts, ...this.#learnt];
+    return briefly(signal, (until) =>
+      Promise.any(hosts.map((host) => this.#ask(host, until))).catch(({ errors }: AggregateError) => {
+        throw allFailed('no node of the cluster names the primary', errors);
+      }),
+    );
+  }
+
+  async #ask(host: string, signal: AbortSignal): Promise<string> {
+    const client = await this.#dial(this.#address.urlOf(host), signal);
+    try {
+      this.#learn((await client.call('CLUSTER', 'SLOTS')) as readonly SlotRange[], host);
+    } catch (error) {
+      const failure = storeError(error, 'failed');
+      if (!isQuorateError(failure, 'unauthorized')) throw failure; // without that right the nodes of the url must do
+    }
+    try {
+      await client.get(this.#key);
+      return host;
+    } catch (error) {
+      const redirect = redirectOf(error, host);
+      if (redirect === null) throw storeError(error, 'failed');
+      return redirect.isOnce ? host : redirect.host;
+    }
+  }
+
+  #learn(ranges: readonly SlotRange[], asked: string): void {
+    const hosts = ranges.flatMap(([, , ...nodes]) => nodes.map(([host, port]) => hostOf(host ?? '', port, asked)));
+    this.#learnt = [...new Set(hosts)].filter((host) => !this.#address.hosts.includes(host)).slice(0, MOST_LEARNT);
+  }
+}

@@ -1,0 +1,108 @@
+import type { Redis } from 'ioredis';
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { deferred, waitAtMost } from '../../../base/waiting/index.js';
+import { hostOf, type RedisAddress } from './address.js';
+import { briefly, Subscription, type Dial } from './connection.js';
+import { allFailed, storeError } from './errors.js';
+
+/** What {@link Sentinels} are made with. */
+export interface SentinelsOptions {
+  readonly address: RedisAddress;
+  readonly dial: Dial;
+  readonly clock: Clock;
+  readonly report: Report;
+  /** Is told of a new primary: the old one goes on taking writes for a while, and loses them. */
+  readonly onFailover: (host: string) => void;
+}
+
+/** How long after the first answer those of the other sentinels are waited for, in milliseconds. */
+const OTHERS_WITHIN_MS = 200;
+
+/** The sentinel that leads a failover sends the first, and all send the second. */
+const CHANNELS = ['+promoted-slave', '+switch-master'];
+const MESSAGES = [
+  /^slave \S+ (?<host>\S+) (?<port>\d+) @ (?<name>\S+) /,
+  /^(?<name>\S+) \S+ \d+ (?<host>\S+) (?<port>\d+)$/,
+];
+
+/** The sentinels of a primary. */
+export class Sentinels {
+  readonly #options: SentinelsOptions;
+  readonly #subscriptions: readonly Subscription[];
+
+  constructor(options: SentinelsOptions) {
+    const { address, clock, report } = options;
+    this.#options = options;
+    this.#subscriptions = address.hosts.map((host) => {
+      const open = (signal: AbortSignal): Promise<Redis> => this.#dial(host, signal);
+      return new Subscription({ clock, report, open, channels: CHANNELS, take: (message) => this.#take(message) });
+    });
+  }
+
+  /** Listens for failovers, also at sentinels that were lost. */
+  listen(): void {
+    for (const subscription of this.#subscriptions) subscription.keep();
+  }
+
+  #take(message: string): void {
+    const { name, host, port } = MESSAGES.map((form) => form.exec(message)).find(Boolean)?.groups ?? {};
+    if (name === this.#options.address.name) this.#options.onFailover(hostOf(host!, port!));
+  }
+
+  /** The primary that most of them name: one that is cut off still names the old one. */
+  locate(signal: AbortSignal): Promise<string> {
+    const { address, clock } = this.#options;
+    return briefly(signal, async (until) => {
+      const named: string[] = [];
+      const votesOf = (primary: string): number => named.filter((each) => each === primary).length;
+      const decided = deferred();
+      const answers = address.hosts.map(async (host) => {
+        const primary = await this.#ask(host, until);
+        named.push(primary);
+        if (2 * votesOf(primary) > address.hosts.length) decided.resolve();
+      });
+      void Promise.allSettled(answers).then(() => decided.resolve());
+      await Promise.any(answers).catch(({ errors }: AggregateError) => {
+        throw allFailed('no sentinel names the primary', errors);
+      });
+      await waitAtMost({ clock, timeoutMs: OTHERS_WITHIN_MS, signal }, decided.promise);
+      return named.toSorted((a, b) => votesOf(b) - votesOf(a))[0]!;
+    });
+  }
+
+  async #ask(host: string, signal: AbortSignal): Promise<string> {
+    const { name } = this.#options.address;
+    const client = await this.#dial(host, signal);
+    const answer = await client.call('SENTINEL', 'get-master-addr-by-name', name).catch((error: unknown) => {
+      throw storeError(error, 'failed');
+    });
+    if (Array.isArray(answer)) return hostOf(...(answer as [string, string]));
+    const message = `Redis: the sentinel ${host} has no primary ${JSON.stringify(name)}; check the name in the url`;
+    throw new QuorateError('wrong-server', message);
+  }
+
+  async #dial(host: string, signal: AbortSignal): Promise<Redis> {
+    const { address, dial } = this.#options;
+    const [first, second] = address.sentinelUrlsOf(host);
+    return dial(first!, signal).catch((error: unknown) => {
+      if (second === undefined || !isQuorateError(error, 'unauthorized')) throw error;
+      return dial(second, signal);
+    });
+  }
+
+  close(): void {
+    for (const subscription of this.#subscriptions) subscription.end();
+  }
+}
+
+/** Sentinels may name a primary that has been demoted. @throws QuorateError with code `unavailable` */
+export async function requirePrimary(client: Redis): Promise<void> {
+  const fields = await client.call('HELLO').catch((error: unknown) => {
+    throw storeError(error, 'failed');
+  }); // unlike ROLE, it needs no right
+  const all = Array.isArray(fields) ? fields : Object.entries(fields as object).flat();
+  if (all[all.indexOf('role') + 1] !== 'master')
+    throw storeError(new Error('READONLY the sentinels name a server that is a replica'), 'failed');
+}
