@@ -12,7 +12,7 @@ const nodeFiles = [
   `src/io/transport/!(${portableTransports}){.ts,/**/*.ts}`,
   'src/io/transport/websocket/node{.ts,/**/*.ts}',
   'src/io/storage/!(memory){.ts,/**/*.ts}',
-  'src/services/coordination/{zookeeper/**/*,redis/connections}.ts',
+  'src/services/coordination/{zookeeper/**/*,redis/connections,nats/dial}.ts',
   'src/tools/{cli,supervisor/run,supervisor/agent}/**/*.ts',
   'src/tools/{supervisor/notify,inspect/page/files}.ts',
 ];
@@ -35,7 +35,7 @@ const packages = {
   'src/services/coordination/redis/*.ts': ['ioredis', 'node:.*'],
   'src/services/coordination/requests/tls-fetch.ts': ['node:.*'], // types only
   'src/services/coordination/postgres/*.ts': ['postgres'],
-  'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+'],
+  'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
 };
 

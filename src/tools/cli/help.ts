@@ -34,7 +34,8 @@ const STORE = `  --member ID=HOST:PORT       a member of the store; repeated. Or
                                 prefix=TEXT                   where the keys are: the root, schema or bucket
                                 password-file=FILE            in place of :PASSWORD
                                 token-file=FILE               for Consul and NATS
-                                credentials-file=FILE, replicas=NUMBER    for NATS
+                                credentials-file=FILE, nkey-file=FILE     for NATS
+                                replicas=NUMBER                           for NATS
                                 tls=true, ca-file=FILE, cert-file=FILE, key-file=FILE, servername=NAME    each turns TLS on
   --secret-file FILE          the secret that members and clients share
 `;

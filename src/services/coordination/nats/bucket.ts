@@ -1,10 +1,13 @@
+import type { StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { compactBytes } from '../../../base/core/bytes.js';
-import type { Outcome } from '../../../base/core/errors.js';
-import { isConflict, storeError, type JetStream, type NatsLink } from './connection.js';
+import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import type { JetStream, NatsLink } from './connection.js';
+import { hadNoResponders, isAnswer } from './errors.js';
 
-/** The last message of a subject. */
+/** A message of a bucket. */
 export interface Message {
+  readonly key: string;
   readonly sequence: number;
   readonly data: Uint8Array;
   readonly headers: MsgHdrs | undefined;
@@ -17,33 +20,71 @@ export interface WriteOptions {
   readonly headers?: MsgHdrs | undefined;
 }
 
-/** A bucket as the key-value store of NATS has it: a stream that keeps the last message of each subject. */
+/** What a bucket is like. */
+export interface BucketState {
+  readonly config: StreamConfig;
+  /** When it was made. Servers may name another time after a restart. */
+  readonly created: string;
+  /** The sequence of the last message of all. */
+  readonly last: number;
+  /** The keys that were asked for. */
+  readonly keys: readonly string[];
+}
+
+/** How a bucket is created. */
+export interface BucketOptions {
+  readonly name: string;
+  readonly replicas: () => number;
+  /** How long messages live, in milliseconds; 0: until they are deleted. */
+  readonly maxAgeMs: number;
+}
+
+const NANOS_PER_MS = 1_000_000;
+
+/** A bucket as the key-value store of NATS has it: a stream with a subject for each key. It is created whenever it is missing. */
 export class Bucket {
+  readonly stream: string;
   readonly #link: NatsLink;
-  readonly #name: string;
+  readonly #options: BucketOptions;
+  readonly #prefix: string;
 
-  constructor(link: NatsLink, name: string) {
+  constructor(link: NatsLink, options: BucketOptions) {
+    this.stream = `KV_${options.name}`;
     this.#link = link;
-    this.#name = name;
+    this.#options = options;
+    this.#prefix = `$KV.${options.name}.`;
   }
 
-  get #stream(): string {
-    return `KV_${this.#name}`;
+  /** The subject of a key. */
+  subjectOf(key: string): string {
+    return this.#prefix + key;
   }
 
-  get #prefix(): string {
-    return `$KV.${this.#name}.`;
+  /** Creates it unless it is there. @throws QuorateError with code `not-supported` if its settings would lose messages */
+  async open(signal: AbortSignal): Promise<BucketState> {
+    const look = (): Promise<StreamInfo> =>
+      this.#link.run(signal, 'failed', ({ manager }) => manager.streams.info(this.stream));
+    const info = await look().catch((error: unknown) => {
+      if (!isAnswer(error, 'no-stream') && !isQuorateError(error, 'unauthorized')) throw error;
+      return this.#create(signal).catch((refusal: unknown) =>
+        isAnswer(refusal, 'stream-exists') ? look() : Promise.reject(refusal),
+      );
+    });
+    const wanted = this.#missingSetting(info.config);
+    if (wanted === null) return this.#stateOf(info);
+    const message = `NATS: the stream ${this.stream} must have ${wanted}; change that, or choose another bucket`;
+    throw new QuorateError('not-supported', message);
   }
 
-  /** Creates it unless it is there. @param maxAgeMs - how long messages live; 0: until they are deleted */
-  async create(signal: AbortSignal, replicas: number, maxAgeMs = 0): Promise<void> {
-    await this.#run(signal, 'failed', ({ manager }) =>
+  /** Released versions send this configuration each time, and fail if the stream has another one. */
+  #create(signal: AbortSignal): Promise<StreamInfo> {
+    return this.#link.run(signal, 'failed', ({ manager }) =>
       manager.streams.add({
-        name: this.#stream,
-        subjects: [`${this.#prefix}>`],
+        name: this.stream,
+        subjects: [this.subjectOf('>')],
         max_msgs_per_subject: 1,
-        max_age: maxAgeMs * 1_000_000,
-        num_replicas: replicas,
+        max_age: this.#options.maxAgeMs * NANOS_PER_MS,
+        num_replicas: this.#options.replicas(),
         discard: 'new',
         allow_rollup_hdrs: true,
         allow_direct: false, // followers would answer, too, and may be behind
@@ -51,11 +92,47 @@ export class Bucket {
     );
   }
 
+  #missingSetting(config: StreamConfig): string | null {
+    const { maxAgeMs } = this.#options;
+    if (config.mirror !== undefined || !config.subjects.includes(this.subjectOf('>')))
+      return `the subject ${this.subjectOf('>')}, and no mirror`;
+    if (config.retention !== 'limits') return 'the retention limits, or readers delete its keys';
+    if (config.max_age !== maxAgeMs * NANOS_PER_MS)
+      return maxAgeMs === 0
+        ? 'no max_age, or its keys expire'
+        : `a max_age of ${maxAgeMs / 1000} s, the TTL of its sessions`;
+    const hasLimit = config.max_bytes > 0 || config.max_msgs > 0;
+    return hasLimit && config.discard !== 'new' ? 'the discard policy new, or it drops keys when it is full' : null;
+  }
+
+  /** What it is like, with the keys that a filter lets through; `null` for none. */
+  async state(signal: AbortSignal, filter: string | null): Promise<BucketState> {
+    const query = filter === null ? {} : { subjects_filter: this.subjectOf(filter) };
+    return this.#stateOf(await this.#run(signal, 'failed', ({ manager }) => manager.streams.info(this.stream, query)));
+  }
+
+  #stateOf({ config, created, state }: StreamInfo): BucketState {
+    const keys = Object.keys(state.subjects ?? {}).map((subject) => subject.slice(this.#prefix.length));
+    return { config, created, keys, last: state.last_seq };
+  }
+
   /** The last message of a key. */
-  async last(signal: AbortSignal, key: string): Promise<Message | null> {
-    const query = { last_by_subj: this.#prefix + key };
-    const found = await this.#run(signal, 'failed', ({ manager }) => manager.streams.getMessage(this.#stream, query));
-    return found === null ? null : { sequence: found.seq, data: compactBytes(found.data), headers: found.header };
+  last(signal: AbortSignal, key: string): Promise<Message | null> {
+    return this.#read(signal, { last_by_subj: this.subjectOf(key) });
+  }
+
+  /** The first message from a sequence on that a filter lets through. */
+  next(signal: AbortSignal, filter: string, seq: number): Promise<Message | null> {
+    const query = { seq, next_by_subj: this.subjectOf(filter) };
+    return this.#read(signal, query);
+  }
+
+  async #read(signal: AbortSignal, query: { seq: number } | { last_by_subj: string }): Promise<Message | null> {
+    const read = ({ manager }: JetStream): Promise<StoredMsg | null> => manager.streams.getMessage(this.stream, query);
+    const found = await this.#run(signal, 'failed', read);
+    if (found === null) return null;
+    const key = found.subject.slice(this.#prefix.length);
+    return { key, sequence: found.seq, data: compactBytes(found.data), headers: found.header };
   }
 
   /** Writes a message, and returns its sequence; `null` when the last message of the key is not the expected one. */
@@ -67,31 +144,37 @@ export class Bucket {
   ): Promise<number | null> {
     const { expected, headers } = options;
     const expect = expected === undefined ? {} : { expect: { lastSubjectSequence: expected } };
+    const publish = { ...expect, ...(headers && { headers }) };
     try {
-      const publish = { ...expect, ...(headers && { headers }) };
-      return await this.#run(signal, 'unknown', async ({ client }) => {
-        return (await client.publish(this.#prefix + key, data, publish)).seq;
-      });
+      return (await this.#run(signal, 'unknown', ({ client }) => client.publish(this.subjectOf(key), data, publish)))
+        .seq;
     } catch (error) {
-      if (isConflict((error as Error).cause)) return null;
+      if (isAnswer(error, 'conflict')) return null;
       throw error;
     }
   }
 
-  /** Removes a message, unless it is gone already. */
-  async remove(signal: AbortSignal, sequence: number): Promise<void> {
-    await this.#run(signal, 'unknown', ({ manager }) => manager.streams.deleteMessage(this.#stream, sequence, false));
-  }
-
-  /** The keys that a filter lets through, `null` for none, and the sequence of the last message of all. */
-  async keys(
+  /**
+   * Removes a message and the older ones of its key, which would count again otherwise.
+   *
+   * @returns false if it is gone already, or the settings of the bucket do not allow it
+   */
+  async remove(
     signal: AbortSignal,
-    filter: string | null,
-  ): Promise<{ readonly keys: readonly string[]; readonly last: number }> {
-    const query = filter === null ? {} : { subjects_filter: this.#prefix + filter };
-    const { state } = await this.#run(signal, 'failed', ({ manager }) => manager.streams.info(this.#stream, query));
-    const keys = Object.keys(state.subjects ?? {}).map((subject) => subject.slice(this.#prefix.length));
-    return { keys, last: state.last_seq };
+    { key, sequence }: Pick<Message, 'key' | 'sequence'>,
+    config: StreamConfig,
+  ): Promise<boolean> {
+    if (config.max_msgs_per_subject === 1 && !config.deny_delete) {
+      const remove = ({ manager }: JetStream): Promise<boolean> =>
+        manager.streams.deleteMessage(this.stream, sequence, false);
+      return this.#run(signal, 'unknown', remove).catch((error: unknown) => {
+        if (/no message found|not found|EOF/.test(String(error))) return false;
+        throw error;
+      });
+    }
+    if (config.deny_purge) return false;
+    const upTo = { filter: this.subjectOf(key), seq: sequence + 1 };
+    return (await this.#run(signal, 'unknown', ({ manager }) => manager.streams.purge(this.stream, upTo))).purged > 0;
   }
 
   /** @param outcome - of a call without an answer */
@@ -101,9 +184,11 @@ export class Bucket {
     action: (jetStream: JetStream) => Promise<Result>,
   ): Promise<Result> {
     try {
-      return await this.#link.run(signal, action);
+      return await this.#link.run(signal, outcome, action);
     } catch (error) {
-      throw storeError(error, outcome);
+      if (!isAnswer(error, 'no-stream') && !hadNoResponders(error)) throw error;
     }
+    await this.open(signal);
+    return this.#link.run(signal, outcome, action);
   }
 }

@@ -1,11 +1,13 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { loadOptional } from '../../../base/core/optional-package.js';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { backOffMs } from '../../../base/waiting/index.js';
+import { warn } from '../../../base/core/report.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { NatsLink, storeError } from './connection.js';
+import { NatsLink } from './connection.js';
+import { dial } from './dial.js';
 import { NatsEngine } from './engine.js';
+import { loginOf } from './login.js';
 
 /** Options of {@link connectNats}. */
 export interface NatsOptions extends ServerStoreOptions {
@@ -21,9 +23,13 @@ export interface NatsOptions extends ServerStoreOptions {
   readonly pass?: string;
   /** In place of user and password. @defaultValue none */
   readonly token?: string;
+  /** In place of user and password: the contents of a `.creds` file. @defaultValue none */
+  readonly credentials?: string | Uint8Array;
+  /** In place of user and password: the seed of an NKey, which begins with `SU`. @defaultValue none */
+  readonly nkey?: string | Uint8Array;
   /** The bucket, which is created when it is missing: letters, digits, `-` and `_`. @defaultValue `'quorate'` */
   readonly bucket?: string;
-  /** How many servers keep a bucket that is created: 3 survive the loss of one. @defaultValue 1 */
+  /** How many servers keep a bucket that is created: 3 survive the loss of one. One that exists keeps its number. @defaultValue 1 */
   readonly replicas?: number;
   /**
    * The pause between two looks for changes while something is watched, in milliseconds: clients tell each other at once, but not of sessions that
@@ -34,15 +40,6 @@ export interface NatsOptions extends ServerStoreOptions {
   readonly pollMs?: number;
 }
 
-/** What headers take of a message. */
-const HEADER_BYTES = 4096;
-
-/** The largest value, whatever the server takes. */
-const MAX_VALUE_BYTES = 512 * 1024;
-
-/** The pauses of the client before it connects again: short, since sessions are lost meanwhile. */
-const RECONNECTS = { backoffMs: 350, maxBackoffMs: 350 };
-
 /**
  * Opens a store in a bucket of NATS 2.9 or newer.
  *
@@ -50,17 +47,17 @@ const RECONNECTS = { backoffMs: 350, maxBackoffMs: 350 };
  * token of the lock along with what you write elsewhere.
  *
  * @throws InvalidOptionError
- * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
+ * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`; `not-supported` for a
+ * bucket whose settings would lose keys
  */
 export async function connectNats(options: NatsOptions): Promise<CoordinationStore> {
-  const { servers, token, bucket = 'quorate', replicas = 1 } = checkOptions('options', options);
+  const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = checkOptions('options', options);
   checkOptionKeys(
     'connectNats',
     options,
-    `servers username password user pass token bucket replicas pollMs ${SERVER_KEYS}`,
+    `servers username password user pass token credentials nkey bucket replicas pollMs ${SERVER_KEYS}`,
   );
   const settings = checkServerOptions(options);
-  const { username: user = options.user, password: pass = options.pass, pollMs = 1000 } = options;
   const list = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
   if (list.some((server) => server.includes('@'))) {
     throw new InvalidOptionError(
@@ -72,34 +69,25 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   if (!/^[\w-]+$/.test(bucket)) throw new InvalidOptionError('bucket', bucket, 'letters, digits, - and _');
   checkNumber('replicas', replicas, { min: 1, max: 5 });
   checkNumber('pollMs', pollMs, { min: 1 });
-  const { callTimeoutMs, random, report } = settings;
+  const { callTimeoutMs, clock, report } = settings;
   const need = 'coordination on NATS, with @nats-io/transport-node and @nats-io/jetstream,';
   const transport = await loadOptional('@nats-io/transport-node', need, () => import('@nats-io/transport-node'));
   const { jetstream } = await loadOptional('@nats-io/jetstream', need, () => import('@nats-io/jetstream'));
-  const { connect, headers } = transport;
-  const connection = await connect({
-    servers: [...list],
-    ...(user !== undefined && { user }),
-    ...(pass !== undefined && { pass }),
-    ...(token !== undefined && { token }),
-    timeout: callTimeoutMs,
-    maxReconnectAttempts: -1,
-    ignoreAuthErrorAbort: true, // a server that just started may not know its users yet
-    reconnectTimeWait: RECONNECTS.backoffMs / 2,
-    reconnectDelayHandler: () => backOffMs(RECONNECTS, 1, random),
-  }).catch((error: unknown) => {
-    throw storeError(error, 'failed');
-  });
+  const connection = await dial(transport, list, loginOf(transport, options), settings);
+  const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
   const client = jetstream(connection, { timeout: 2 * callTimeoutMs }); // the engine gives up first
   const manager = await client.jetstreamManager(false);
-  const engine = new NatsEngine({
-    ...settings,
-    link: new NatsLink(connection, { client, manager }, report),
-    headers,
-    bucket,
-    replicas,
-    pollMs,
-    maxValueBytes: Math.min(MAX_VALUE_BYTES, (connection.info?.max_payload ?? Infinity) - HEADER_BYTES),
+  const link = new NatsLink({ connection, client, manager }, { clock, report, hints: `quorate.${bucket}` });
+  const { headers } = transport;
+  const engine = new NatsEngine({ ...settings, link, headers, bucket, replicas, pollMs, maxPayloadBytes });
+  return startStore(engine, options, async () => {
+    const { config } = await engine.open();
+    const unsafe = (message: string): void => warn(options, 'unsafe-setting', message);
+    if (list.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
+      unsafe('NATS is named with tls://, but offers no TLS, so nothing is encrypted; pass tls: true to refuse that');
+    if (config.num_replicas < replicas)
+      unsafe(`the stream ${config.name} has ${config.num_replicas} of ${replicas} replicas; raise them in NATS`);
+    if (config.storage === 'memory')
+      unsafe(`the stream ${config.name} is kept in memory, so a restart loses it; use a bucket with file storage`);
   });
-  return startStore(engine, options, () => engine.create());
 }

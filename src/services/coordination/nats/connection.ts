@@ -1,105 +1,150 @@
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
-import type { NatsConnection } from '@nats-io/transport-node';
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
-import { reasonOf } from '../../../base/core/reason.js';
+import type { NatsConnection, Status } from '@nats-io/transport-node';
+import type { Clock } from '../../../base/core/clock.js';
+import { isQuorateError, type Outcome } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
 import { deferred, onAbort, unlessAborted } from '../../../base/waiting/index.js';
+import { unavailableError } from '../errors.js';
+import { hangUp } from './dial.js';
+import { hadNoResponders, isAnswer, storeError } from './errors.js';
 
 /** What runs on a {@link NatsLink}. */
 export interface JetStream {
+  readonly connection: NatsConnection;
   readonly client: JetStreamClient;
   readonly manager: JetStreamManager;
 }
+
+/** What a {@link NatsLink} is made with. */
+export interface NatsLinkOptions {
+  readonly clock: Clock;
+  readonly report: Report;
+  /** The subject on which clients tell each other what they have written. */
+  readonly hints: string;
+}
+
+/** How long a server of a cluster may refuse all requests before another one is tried, in milliseconds. */
+const LEAVE_AFTER_MS = 2000;
 
 /**
  * A connection to NATS that sends nothing while it is cut, and fails what was under way: the client would send it as soon as there is a server
  * again, however late that is.
  */
 export class NatsLink {
-  readonly #connection: NatsConnection;
   readonly #jetStream: JetStream;
+  readonly #options: NatsLinkOptions;
   /** Aborts when the connection is cut. */
   #cut = new AbortController();
   #isUp = true;
   #up = deferred();
-  readonly #report: Report;
+  /** Why the last attempt to connect again was refused. */
+  #refusal: Error | null = null;
+  /** How many requests have succeeded. */
+  #successes = 0;
+  /** Since when the server has found no leader for any request. */
+  #leaderlessSince: number | null = null;
+  /** Rights may have changed with a new connection, so both are tried again then. */
+  #mayTell = true;
+  #hearing: 'no' | 'yes' | 'refused' = 'no';
 
-  constructor(connection: NatsConnection, jetStream: JetStream, report: Report) {
-    this.#report = report;
-    this.#connection = connection;
+  constructor(jetStream: JetStream, options: NatsLinkOptions) {
     this.#jetStream = jetStream;
-    this.#follow().catch(report);
+    this.#options = options;
+    this.#follow().catch(options.report);
   }
 
   async #follow(): Promise<void> {
-    for await (const status of this.#connection.status()) {
-      const { type } = status;
-      if (type === 'error') this.#report(storeError(status.error, 'unknown'));
-      if (type === 'disconnect' && this.#isUp) {
-        this.#isUp = false;
-        this.#up = deferred();
-        this.#cut.abort(storeError(new Error('the connection was cut'), 'unknown'));
-      }
-      if (type === 'reconnect') {
-        this.#cut = new AbortController();
-        this.#isUp = true;
-        this.#up.resolve();
-      }
+    for await (const status of this.#jetStream.connection.status()) this.#take(status);
+  }
+
+  #take(status: Status): void {
+    if (status.type === 'error') this.#takeError(status.error);
+    if (status.type === 'disconnect' && this.#isUp) {
+      this.#isUp = false;
+      this.#up = deferred();
+      this.#cut.abort(storeError(new Error('the connection was cut'), 'unknown'));
+    }
+    if (status.type === 'reconnect') {
+      this.#cut = new AbortController();
+      this.#isUp = this.#mayTell = true;
+      this.#refusal = this.#leaderlessSince = null;
+      if (this.#hearing === 'refused') this.#hearing = 'no';
+      this.#up.resolve();
     }
   }
 
-  /** Does something on JetStream, once there is a connection. @throws QuorateError as of `CoordinationStore` */
-  async run<Result>(signal: AbortSignal, action: (jetStream: JetStream) => Promise<Result>): Promise<Result> {
-    while (!this.#isUp) await unlessAborted(this.#up.promise, signal);
+  #takeError(error: Error): void {
+    const { operation, subject } = error as { readonly operation?: string; readonly subject?: string };
+    if (subject !== undefined && subject !== this.#options.hints) return; // a right for a request, which fails with this error
+    if (operation === 'publish') this.#mayTell = false;
+    if (operation === 'subscription') this.#hearing = 'refused';
+    if (!this.#isUp) this.#refusal = error;
+    this.#options.report(storeError(error, 'failed'));
+  }
+
+  /**
+   * Does something on JetStream, once there is a connection.
+   *
+   * @param outcome - of a request without an answer
+   * @throws QuorateError as of `CoordinationStore`
+   */
+  async run<Result>(
+    signal: AbortSignal,
+    outcome: Outcome,
+    action: (jetStream: JetStream) => Promise<Result>,
+  ): Promise<Result> {
+    while (!this.#isUp) {
+      // A server that has just started may not know its users yet, so this is not final.
+      const cause = this.#refusal;
+      if (cause !== null) throw unavailableError('NATS', cause.message, { cause, outcome: 'failed' });
+      await unlessAborted(this.#up.promise, signal);
+    }
+    signal.throwIfAborted();
+    const before = this.#successes;
     const unwatch = onAbort(signal, () => {
-      // Perhaps it is cut off. This fails only on a closed connection.
-      if (isQuorateError(signal.reason, 'timeout')) this.#connection.reconnect().catch(() => {});
+      if (isQuorateError(signal.reason, 'timeout') && this.#successes === before) this.#leave(); // perhaps it is cut off
     });
     try {
-      return await unlessAborted(action(this.#jetStream), this.#cut.signal);
+      const result = await unlessAborted(action(this.#jetStream), this.#cut.signal);
+      this.#successes++;
+      this.#leaderlessSince = null;
+      return result;
+    } catch (error) {
+      if (hadNoResponders(error) || isAnswer(error, 'no-leader')) this.#missLeader();
+      throw storeError(error, outcome);
     } finally {
       unwatch();
     }
   }
 
-  /** Tells others something, if there is a connection. */
-  tell(subject: string, message: string): void {
-    if (this.#isUp) this.#connection.publish(subject, message);
+  /** A server that is cut off from the others answers, but finds no leader. */
+  #missLeader(): void {
+    const now = this.#options.clock.now();
+    this.#leaderlessSince ??= now;
+    const isInCluster = this.#jetStream.connection.info?.cluster !== undefined;
+    if (isInCluster && now - this.#leaderlessSince >= LEAVE_AFTER_MS) this.#leave();
   }
 
-  /** Gets what others tell. */
-  hear(subject: string, take: (message: string) => void): void {
-    this.#connection.subscribe(subject, {
-      callback: (error, message) =>
-        error === null ? take(message.string()) : this.#report(storeError(error, 'failed')),
+  /** Connects again, to the next server. */
+  #leave(): void {
+    this.#jetStream.connection.reconnect().catch(() => {}); // this fails only on a closed connection
+  }
+
+  /** Gives other clients a hint, if there is a connection and the user may. */
+  tell(message: string): void {
+    if (this.#isUp && this.#mayTell) this.#jetStream.connection.publish(this.#options.hints, message);
+  }
+
+  /** Begins to take the hints of others, if it does not yet and the user may. */
+  hear(take: (message: string) => void): void {
+    if (this.#hearing !== 'no') return;
+    this.#hearing = 'yes';
+    this.#jetStream.connection.subscribe(this.#options.hints, {
+      callback: (error, message) => void (error === null && take(message.string())),
     });
   }
 
   close(): Promise<void> {
-    return this.#connection.close();
+    return hangUp(this.#jetStream.connection);
   }
-}
-
-/** What names and messages of errors have, with the code for a store and a remedy. */
-const KINDS: readonly (readonly [RegExp, string, string])[] = [
-  [/Authorization|PermissionViolation|authentication/i, 'unauthorized', 'check user, password and permissions'],
-  [/unexpected response/, 'wrong-server', 'check that the servers are those of NATS'],
-  [/JetStreamNotEnabled/, 'unavailable', 'run the servers with JetStream (-js), or wait until they have started'],
-];
-
-/** An error as stores have it. @param outcome - of a call that had no answer; an error of the API says that nothing happened */
-export function storeError(cause: unknown, outcome: Outcome): QuorateError {
-  if (isQuorateError(cause)) return cause;
-  const reason = reasonOf(cause);
-  const name = cause instanceof Error ? cause.name : '';
-  const found = KINDS.find(([pattern]) => pattern.test(`${name} ${reason}`));
-  const [, code, remedy] = found ?? [null, 'unavailable', 'check that the servers are reachable, and try again'];
-  const isAnswer = found !== undefined || /^(JetStreamApi|Stream)/.test(name);
-  return new QuorateError(code, `NATS: ${reason}; ${remedy}`, { cause, outcome: isAnswer ? 'failed' : outcome });
-}
-
-/** Whether a write was refused since the subject has another last message than expected. */
-export function isConflict(error: unknown): boolean {
-  const { code } = Object(error) as { readonly code?: unknown };
-  return code === 10071 || code === 10164;
 }

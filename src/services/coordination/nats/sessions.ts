@@ -1,61 +1,82 @@
+import type { StreamConfig } from '@nats-io/jetstream';
 import { newIdentity } from '../../../io/driver/group.js';
+import { unavailableError, unlessRefused } from '../errors.js';
 import { Bucket } from './bucket.js';
 import type { NatsLink } from './connection.js';
 
 /** All messages of a bucket live equally long, so that there is one for each of these TTLs, in seconds: a session gets the next longer one. */
 const TTLS = [1, 2, 5, 10, 15, 20, 30, 60, 120, 300, 600, 1800, 3600, 21_600, 86_400];
 
+/** Up to so many sessions are asked for one by one. For more, their buckets are listed. */
+const FEW = 4;
+
+/** A session that was opened here. */
+export interface OpenSession {
+  /** Begins with its TTL in seconds. */
+  readonly id: string;
+  readonly ttlMs: number;
+  /** Of its bucket. */
+  readonly config: StreamConfig;
+}
+
 /** The sessions of a store: keys in buckets whose messages expire. */
 export class Sessions {
   readonly #link: NatsLink;
   readonly #name: string;
-  readonly #replicas: number;
-  /** By the seconds that their messages live. */
-  readonly #buckets = new Map<number, Bucket>();
+  readonly #replicas: () => number;
 
-  constructor(link: NatsLink, name: string, replicas: number) {
+  constructor(link: NatsLink, name: string, replicas: () => number) {
     this.#link = link;
     this.#name = name;
     this.#replicas = replicas;
   }
 
-  /** @returns its id, which begins with its TTL in seconds, and the TTL */
-  async open(signal: AbortSignal, ttlMs: number): Promise<{ readonly id: string; readonly ttlMs: number }> {
+  async open(signal: AbortSignal, ttlMs: number): Promise<OpenSession> {
     const seconds = TTLS.find((ttl) => ttl * 1000 >= ttlMs)!;
     const bucket = this.#bucket(seconds);
-    await bucket.create(signal, this.#replicas, seconds * 1000);
+    const { config } = await bucket.open(signal);
     const id = `${seconds}-${newIdentity()}`;
     await bucket.write(signal, id, '', { expected: 0 });
-    return { id, ttlMs: seconds * 1000 };
+    return { id, ttlMs: seconds * 1000, config };
   }
 
   /** Resolves with false when it has ended. */
   async renew(signal: AbortSignal, id: string): Promise<boolean> {
-    const bucket = this.#bucketOf(id);
-    for (;;) {
-      const message = await bucket.last(signal, id);
-      if (message === null) return false;
-      if ((await bucket.write(signal, id, '', { expected: message.sequence })) !== null) return true;
-    }
+    const bucket = this.#bucket(secondsOf(id));
+    const message = await bucket.last(signal, id);
+    if (message === null) return false;
+    if ((await bucket.write(signal, id, '', { expected: message.sequence })) !== null) return true;
+    if (!(await this.isAlive(signal, id))) return false;
+    throw unavailableError('NATS', 'a renewal has met an earlier one, or an old leader', { outcome: 'failed' });
   }
 
   async isAlive(signal: AbortSignal, id: string): Promise<boolean> {
-    return (await this.#bucketOf(id).last(signal, id)) !== null;
+    return (await this.#bucket(secondsOf(id)).last(signal, id)) !== null;
   }
 
-  async end(signal: AbortSignal, id: string): Promise<void> {
-    const bucket = this.#bucketOf(id);
+  /** Those of some sessions that have ended. */
+  async ended(signal: AbortSignal, ids: ReadonlySet<string>): Promise<ReadonlySet<string>> {
+    const all = [...ids];
+    const ttls = all.length <= FEW ? [] : [...new Set(all.map(secondsOf))];
+    const states = ttls.map((seconds) => unlessRefused('unauthorized', this.#bucket(seconds).state(signal, '>')));
+    const listed = new Set((await Promise.all(states)).flatMap((state) => state?.keys ?? []));
+    const doubtful = all.filter((id) => !listed.has(id));
+    const areAlive = await Promise.all(doubtful.map((id) => this.isAlive(signal, id)));
+    return new Set(doubtful.filter((_, at) => !areAlive[at]));
+  }
+
+  async end(signal: AbortSignal, { id, config }: OpenSession): Promise<void> {
+    const bucket = this.#bucket(secondsOf(id));
     const message = await bucket.last(signal, id);
-    if (message !== null) await bucket.remove(signal, message.sequence);
-  }
-
-  #bucketOf(id: string): Bucket {
-    return this.#bucket(Number.parseInt(id, 10));
+    if (message !== null) await bucket.remove(signal, message, config);
   }
 
   #bucket(seconds: number): Bucket {
-    const bucket = this.#buckets.get(seconds) ?? new Bucket(this.#link, `${this.#name}_sessions_${seconds}`);
-    this.#buckets.set(seconds, bucket);
-    return bucket;
+    const name = `${this.#name}_sessions_${seconds}`;
+    return new Bucket(this.#link, { name, replicas: this.#replicas, maxAgeMs: seconds * 1000 });
   }
+}
+
+function secondsOf(id: string): number {
+  return Number.parseInt(id, 10);
 }

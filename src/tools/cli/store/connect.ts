@@ -53,11 +53,11 @@ const engines: Readonly<Record<string, Engine>> = {
     },
   },
   nats: {
-    takes: ['token', 'credentials', 'replicas'],
-    connect({ hosts, username, password, tls, parameters: { prefix: bucket, token, credentials, replicas } }) {
+    takes: ['token', 'credentials', 'nkey', 'replicas'],
+    connect({ hosts, username, password, tls, parameters: { prefix: bucket, token, credentials, nkey, replicas } }) {
       const login = password === undefined ? { token: token ?? username } : { username, password, token }; // as in NATS's own tools
       const count = replicas === undefined ? undefined : numberOf('replicas in --store', replicas, 5, 1);
-      return connectNats({ servers: hosts, ...given({ ...login, credentials, tls, bucket, replicas: count }) });
+      return connectNats({ servers: hosts, ...given({ ...login, credentials, nkey, tls, bucket, replicas: count }) });
     },
   },
   postgres,

@@ -1,0 +1,74 @@
+import type * as Transport from '@nats-io/transport-node';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { isIP, type Socket } from 'node:net';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
+import { backOffMs } from '../../../base/waiting/index.js';
+import type { ServerSettings } from '../server.js';
+import type { EngineTls } from '../tls.js';
+import { storeError } from './errors.js';
+import type { Login } from './login.js';
+
+/** The pauses of the client before it connects again: short, since sessions are lost meanwhile. */
+const RECONNECTS = { backoffMs: 350, maxBackoffMs: 350 };
+
+/** Connects to one of the servers. The client connects again by itself. @throws QuorateError with outcome `failed` */
+export async function dial(
+  { connect }: typeof Transport,
+  servers: readonly string[],
+  login: Login,
+  { tls, callTimeoutMs, random }: ServerSettings,
+): Promise<Transport.NatsConnection> {
+  const options = {
+    servers: [...servers],
+    ...login,
+    ...(tls !== null && { tls: withIdentityCheck(tls, servers) as Transport.TlsOptions }),
+    timeout: callTimeoutMs,
+    maxReconnectAttempts: -1,
+    ignoreAuthErrorAbort: true, // a server that just started may not know its users yet
+    reconnectTimeWait: RECONNECTS.backoffMs / 2,
+    reconnectDelayHandler: () => backOffMs(RECONNECTS, 1, random),
+  };
+  return closingOnFailure(() => connect(options)).catch((error: unknown) => {
+    throw storeError(error, 'failed');
+  });
+}
+
+/** The client checks the certificate of a server that is named by its IP address against `localhost`. */
+function withIdentityCheck(tls: EngineTls, servers: readonly string[]): ConnectionOptions {
+  const hosts = servers.map((server) => server.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[|\]$/g, ''));
+  if (tls.servername !== undefined || !hosts.some((host) => isIP(host) !== 0)) return tls;
+  return {
+    ...tls,
+    checkServerIdentity(name, certificate) {
+      const errors = (name === 'localhost' ? hosts : [name]).map((host) => checkServerIdentity(host, certificate));
+      return errors.includes(undefined) ? undefined : errors[0];
+    },
+  };
+}
+
+/** The channel on which Node.js shows each socket that connects. */
+const NEW_SOCKETS = 'net.client.socket';
+
+/** Closes the sockets that an action has opened if it fails. The client leaves one open when a server does not greet, and gives no handle. */
+async function closingOnFailure<Result>(action: () => Promise<Result>): Promise<Result> {
+  const context = new AsyncLocalStorage<Socket[]>();
+  const sockets: Socket[] = [];
+  const note = (message: unknown): void => void context.getStore()?.push((message as { socket: Socket }).socket);
+  subscribe(NEW_SOCKETS, note);
+  try {
+    return await context.run(sockets, action);
+  } catch (error) {
+    for (const socket of sockets) socket.destroy();
+    throw error;
+  } finally {
+    unsubscribe(NEW_SOCKETS, note);
+    context.disable();
+  }
+}
+
+/** Closes a connection, and also the socket with which it waits for the greeting of a server. */
+export async function hangUp(connection: Transport.NatsConnection): Promise<void> {
+  await connection.close();
+  (connection as { protocol?: { transport?: { discard?(): void } } }).protocol?.transport?.discard?.();
+}

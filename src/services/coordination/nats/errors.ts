@@ -1,0 +1,54 @@
+import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.js';
+import { causesOf, reasonOf } from '../../../base/core/reason.js';
+
+/** The numbers of the errors of JetStream that are looked for. */
+const NUMBERS = {
+  conflict: [10_071, 10_164],
+  'no-stream': [10_059],
+  'stream-exists': [10_058],
+  'no-leader': [10_008],
+} as const;
+
+/** What names and messages of errors have, with the code for a store and a remedy. After each of them, nothing has happened. */
+const KINDS: readonly (readonly [RegExp, string, string])[] = [
+  [/Permissions? ?Violation/i, 'unauthorized', 'give the user this right'],
+  [/Authorization|authentication/i, 'unauthorized', 'check user, password, token or credentials'],
+  [/unexpected response/, 'wrong-server', 'check that the servers are those of NATS'],
+  [/does not support 'tls'|'tls' is not (available|supported)/, 'wrong-server', 'turn on TLS at the servers'],
+  [/certificate/i, 'unavailable', 'check ca, cert and servername of the option tls'],
+  [/JetStreamNotEnabled/, 'unavailable', 'run the servers with JetStream (-js), or wait until they have a leader'],
+  [/temporarily unavailable|no suitable peers/, 'unavailable', 'wait until most servers are running'],
+  [/max_payload|size exceeds maximum/, 'too-large', 'store less, or raise max_payload and max_msg_size'],
+  [
+    /maximum (bytes|messages) exceeded|resource limits exceeded|insufficient (storage|memory) resources/,
+    'store-full',
+    'delete keys, or raise the limits of the bucket, the account or the server',
+  ],
+  [
+    /not supported in non-clustered|maximum number of streams|maximum consumers|max bytes set|subjects overlap|sealed/,
+    'not-supported',
+    'check replicas and the limits of the account, or have an operator create the buckets',
+  ],
+];
+
+/** An error as stores have it. All that is not sorted counts as passing. @param outcome - of a call that had no answer */
+export function storeError(cause: unknown, outcome: Outcome): QuorateError {
+  if (isQuorateError(cause)) return cause;
+  const reason = reasonOf(cause);
+  const { name = '', status } = Object(cause) as { readonly name?: string; readonly status?: number };
+  const found = KINDS.find(([pattern]) => pattern.test(`${name} ${reason}`));
+  const remedy = status === undefined ? 'check that the servers are reachable, and try again' : 'try again later';
+  const [, code, advice] = found ?? [null, 'unavailable', remedy];
+  const isRefusal = found !== undefined || (status !== undefined && status < 500);
+  return new QuorateError(code, `NATS: ${reason}; ${advice}`, { cause, outcome: isRefusal ? 'failed' : outcome });
+}
+
+/** Whether JetStream has answered with this error. */
+export function isAnswer(error: unknown, kind: keyof typeof NUMBERS): boolean {
+  return causesOf(error).some((cause) => NUMBERS[kind].some((number) => 'code' in cause && cause.code === number));
+}
+
+/** Whether the server had nobody to give a request to: the stream is missing, or its leader. */
+export function hadNoResponders(error: unknown): boolean {
+  return causesOf(error).some(({ name }) => name === 'NoResponders');
+}

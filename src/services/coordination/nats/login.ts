@@ -1,0 +1,44 @@
+import type * as Transport from '@nats-io/transport-node';
+import { isBytes } from '../../../base/core/bytes.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { decoder, encoder } from '../entry.js';
+import type { NatsOptions } from './connect.js';
+
+/** Who connects, as the client takes it. */
+export type Login = Pick<Transport.ConnectionOptions, 'user' | 'pass' | 'token' | 'authenticator'>;
+
+/** @throws InvalidOptionError, which shows no secret */
+export function loginOf({ credsAuthenticator, nkeyAuthenticator }: typeof Transport, options: NatsOptions): Login {
+  const { username: user = options.user, password: pass = options.pass, token, credentials, nkey } = options;
+  const authenticator: Transport.Authenticator[] = [];
+  if (credentials !== undefined) {
+    const read = (text: string) => credsAuthenticator(encoder.encode(`${text.replaceAll('\r', '')}\n`));
+    authenticator.push(signerOf('credentials', credentials, read, 'the contents of a .creds file, not its path'));
+  }
+  if (nkey !== undefined) {
+    if (credentials !== undefined) throw new InvalidOptionError('nkey', 'given', 'left out: credentials have a key');
+    const read = (text: string) => nkeyAuthenticator(encoder.encode(text));
+    authenticator.push(signerOf('nkey', nkey, read, 'the seed of a user, which begins with SU'));
+  }
+  return {
+    ...(user !== undefined && { user }),
+    ...(pass !== undefined && { pass }),
+    ...(token !== undefined && { token }),
+    authenticator,
+  };
+}
+
+function signerOf(
+  option: string,
+  secret: string | Uint8Array,
+  read: (text: string) => Transport.Authenticator,
+  allowed: string,
+): Transport.Authenticator {
+  try {
+    const signer = read((isBytes(secret) ? decoder.decode(secret) : secret).trim());
+    signer('a trial');
+    return signer;
+  } catch {
+    throw new InvalidOptionError(option, 'something else', allowed);
+  }
+}

@@ -1,0 +1,120 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { unavailableError } from '../errors.js';
+import type { Bucket, BucketState } from './bucket.js';
+import type { NatsLink } from './connection.js';
+
+/** What an {@link Origin} is made with. */
+export interface OriginOptions {
+  readonly link: NatsLink;
+  readonly bucket: Bucket;
+  readonly report: Report;
+  /** Is told when the bucket has lost what was written to it. */
+  readonly onLoss: () => void;
+}
+
+/** What the name of the consumer begins with that marks a bucket. */
+const MARK = 'quorate-origin-';
+
+/** No key is encoded like this. */
+const NO_KEY = '=none';
+
+/**
+ * Knows which bucket it is that has our name, and how far that has got. Sequences begin again in a bucket that is made anew.
+ *
+ * A bucket is told from its successor by the name of a consumer that never gets a message. That lives as long as the stream, in backups
+ * too. The stream's own time of creation can change with a restart, and a key would make the server remember each gap after it.
+ */
+export class Origin {
+  /** `undefined` if the user may not read or make consumers. */
+  id: string | undefined;
+  /** How many servers kept the bucket when it was last seen. */
+  replicas: number | undefined;
+  readonly #options: OriginOptions;
+  #created: string | undefined;
+  /** The sequence of the last write from here: who does not know it is behind. */
+  #latest = 0;
+
+  constructor(options: OriginOptions) {
+    this.#options = options;
+  }
+
+  /** Asks for the state of the bucket, and learns from it. @throws QuorateError with code `unavailable` if that is out of date */
+  async read(signal: AbortSignal, ask: () => Promise<BucketState>): Promise<BucketState> {
+    const written = this.#latest;
+    const state = await ask();
+    this.replicas = state.config.num_replicas;
+    const mayBeOther = state.created !== this.#created;
+    if (mayBeOther) {
+      const id = await this.#identify(signal, state.created);
+      const isOther = this.id !== undefined && id !== undefined && id !== this.id;
+      [this.id, this.#created] = [id, state.created];
+      if (isOther) this.#lose('was made anew');
+    }
+    if (state.last >= Math.min(written, this.#latest)) return state;
+    const mayBeOldLeader = this.replicas > 1 && (this.id !== undefined || !mayBeOther);
+    if (mayBeOldLeader) throw unavailableError('NATS', 'an old leader answers', { outcome: 'failed' });
+    this.#lose(`went back from revision ${written} to ${state.last}`);
+    return state;
+  }
+
+  /** Writes a message, and learns from its sequence. */
+  async write(signal: AbortSignal, write: () => Promise<number | null>): Promise<number | null> {
+    const written = this.#latest;
+    const sequence = await write();
+    if (sequence === null) return null;
+    if (sequence <= Math.min(written, this.#latest)) {
+      this.#lose(`went back from revision ${written} to ${sequence}`);
+      await this.read(signal, () => this.#options.bucket.state(signal, null)).catch((cause: unknown) => {
+        throw unavailableError('NATS', 'it has lost data, and does not say which bucket has the write', { cause });
+      });
+    }
+    this.#latest = Math.max(this.#latest, sequence);
+    return sequence;
+  }
+
+  #lose(how: string): void {
+    const { bucket, report, onLoss } = this.#options;
+    this.#latest = 0;
+    onLoss();
+    const effect = 'so entries and locks are lost, and tokens and ids may be given again';
+    report(new QuorateError('went-back', `NATS: the stream ${bucket.stream} ${how}, ${effect}; check its storage`));
+  }
+
+  async #identify(signal: AbortSignal, created: string): Promise<string | undefined> {
+    try {
+      const [mark] = (await this.#consumers(signal)).filter((name) => name.startsWith(MARK)).sort();
+      return mark?.slice(MARK.length) ?? (await this.#mark(signal, created.replace(/\D/g, '')));
+    } catch (error) {
+      if (isQuorateError(error, 'unauthorized') || isQuorateError(error, 'not-supported')) return undefined;
+      throw error;
+    }
+  }
+
+  /** The client can only list all about them, which waits for the leader of each. */
+  #consumers(signal: AbortSignal): Promise<readonly string[]> {
+    const { link, bucket } = this.#options;
+    return link.run(signal, 'failed', async ({ connection, manager }) => {
+      const { apiPrefix, timeout } = manager.getOptions();
+      const reply = await connection.request(`${apiPrefix}.CONSUMER.NAMES.${bucket.stream}`, '', { timeout: timeout! });
+      const { consumers, error } = reply.json<{ consumers?: string[] | null; error?: { description: string } }>();
+      if (error !== undefined) throw new Error(error.description);
+      return consumers ?? [];
+    });
+  }
+
+  /** Processes that do this at once make the same consumer. */
+  async #mark(signal: AbortSignal, id: string): Promise<string> {
+    const { link, bucket } = this.#options;
+    await link.run(signal, 'failed', ({ manager }) =>
+      manager.consumers.add(bucket.stream, {
+        durable_name: MARK + id,
+        description: 'Its name tells this bucket from a later one, for fencing tokens. Keep it.',
+        filter_subject: bucket.subjectOf(NO_KEY),
+        deliver_policy: 'new',
+        ack_policy: 'explicit',
+      }),
+    );
+    return id;
+  }
+}
