@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { createMissing } from './create.js';
 import type { Database, SqlDialect } from './database.js';
 import { changedRows } from './query.js';
 import { statement } from './statement.js';
@@ -111,10 +112,8 @@ export class SqlTable {
   }
 
   /** Creates it unless it is there. */
-  async create(): Promise<void> {
-    await this.database.connection(async (query) => {
-      for (const text of this.schema) await query(text);
-    });
+  create(): Promise<void> {
+    return createMissing(this.database, this.schema);
   }
 
   /**

@@ -1,4 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { createMissing } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { DriverQuery, Query, Row } from '../../../io/sql/query.js';
@@ -109,24 +110,9 @@ export class MessageTable {
   }
 
   /** Creates it unless it is there. */
-  async create(): Promise<void> {
-    await this.database.connection(async (query) => {
-      for (const text of this.schema) await query(text);
-      if (this.#traces) await this.#addTraceColumn(query);
-    });
-  }
-
-  /** To a table that was made without it. Another process may do the same at the same time. */
-  async #addTraceColumn(query: Query): Promise<void> {
-    const isThere = (): Promise<boolean> =>
-      query(`SELECT traceparent FROM ${this.name} WHERE 1 = 0`).then(
-        () => true,
-        () => false,
-      );
-    if (await isThere()) return;
-    await query(`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`).catch(async (error: unknown) => {
-      if (!(await isThere())) throw error;
-    });
+  create(): Promise<void> {
+    const later = this.#traces ? [`ALTER TABLE ${this.name} ADD COLUMN ${TRACE_COLUMN}`] : [];
+    return createMissing(this.database, [...this.schema, ...later]);
   }
 
   /** What decides which messages wait for each other, and which relay has them. */

@@ -1,0 +1,113 @@
+import { reporter } from '../../base/core/report.js';
+import { systemRandom } from '../../base/core/system.js';
+import { retryTemporary } from '../../base/waiting/index.js';
+import type { Database, SqlDialect } from './database.js';
+import { faultOf } from './errors.js';
+import type { Query } from './query.js';
+import { statement } from './statement.js';
+
+/** What one statement of a schema creates. */
+interface Part {
+  readonly kind: 'table' | 'index' | 'column';
+  readonly table: string;
+  /** The name of the index or the column. */
+  readonly name?: string;
+  readonly text: string;
+}
+
+const FORMS = {
+  table: /^CREATE TABLE IF NOT EXISTS (?<table>\S+)/,
+  index: /^CREATE INDEX IF NOT EXISTS (?<name>\S+) ON (?<table>\S+)/,
+  column: /^ALTER TABLE (?<table>\S+) ADD COLUMN (?<name>\S+)/,
+} as const;
+
+/** Queries that find a table by its schema (or null) and name, or its index `$3`. They wait for no lock. */
+const LOOKUPS: Readonly<Record<SqlDialect, { readonly table: string; readonly index?: string }>> = {
+  postgres: {
+    // A table further down the search path counts only if none can be created in front of it.
+    table: `SELECT 1 FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+      WHERE relname = lower($2)::name AND (nspname = COALESCE(lower($1), current_schema())
+        OR $1 IS NULL AND pg_table_is_visible(pg_class.oid) AND NOT has_schema_privilege(current_schema(), 'CREATE'))`,
+    index: `SELECT 1 FROM pg_index JOIN pg_class ON oid = indexrelid
+      WHERE indrelid = to_regclass(concat_ws('.', $1::text, $2::text)) AND relname = lower($3)::name`,
+  },
+  mysql: {
+    table: 'SELECT 1 FROM information_schema.tables WHERE table_schema = COALESCE($1, DATABASE()) AND table_name = $2',
+  },
+  sqlite: {
+    table: "SELECT 1 FROM pragma_table_info($2, COALESCE($1, 'main'))",
+    index: "SELECT 1 FROM pragma_index_list($2, COALESCE($1, 'main')) WHERE name = $3 COLLATE NOCASE",
+  },
+};
+
+/** The statements around a change. It waits a second at most for a lock, since all other users of its table wait behind it. */
+const AROUND: Readonly<Record<SqlDialect, { begin: readonly string[]; end: string; undo: string }>> = {
+  postgres: { begin: ['BEGIN', 'SET LOCAL lock_timeout = 1000'], end: 'COMMIT', undo: 'ROLLBACK' },
+  mysql: {
+    begin: ['SET @quorate_table_wait = @@lock_wait_timeout, lock_wait_timeout = 1'],
+    end: 'SET lock_wait_timeout = @quorate_table_wait',
+    undo: 'SET lock_wait_timeout = @quorate_table_wait',
+  },
+  sqlite: { begin: ['BEGIN IMMEDIATE'], end: 'COMMIT', undo: 'ROLLBACK' },
+};
+
+const RETRIES = { backoffMs: 20, maxBackoffMs: 1000 };
+const MAX_RETRIES = 10;
+
+/**
+ * Creates those tables, indexes and columns that are missing. If none is, it takes no lock and needs no right to
+ * create. Any number of processes may call it at once. An index that cannot be added to an existing table is only a warning.
+ *
+ * @param schema - statements that begin with `CREATE TABLE IF NOT EXISTS`, `CREATE INDEX IF NOT EXISTS` or
+ *   `ALTER TABLE t ADD COLUMN`; the last kind is left out for a table that this call creates
+ */
+export async function createMissing(database: Database, schema: readonly string[]): Promise<void> {
+  const { dialect, clock } = database;
+  const parts = schema.map(partOf);
+  const attempt = async (query: Query): Promise<void> => {
+    const missing: Part[] = [];
+    const isNew = (table: string): boolean => missing.some((part) => part.kind === 'table' && part.table === table);
+    for (const part of parts) {
+      if (isNew(part.table) ? part.kind === 'index' : !(await isThere(dialect, query, part))) missing.push(part);
+    }
+    const optional = missing.filter(({ kind, table }) => kind === 'index' && !isNew(table));
+    const needed = missing.filter((part) => !optional.includes(part));
+    if (needed.length > 0) await change(dialect, query, needed);
+    for (const part of optional) {
+      await change(dialect, query, [part]).catch((error: unknown) => {
+        if (faultOf(error) === 'duplicate') return;
+        reporter({ clock }, `an index is missing, so queries are slow until you run "${part.text}"`)(error);
+      });
+    }
+  };
+  const isRace = (error: unknown, failures: number): boolean =>
+    failures <= MAX_RETRIES && ['duplicate', 'conflict'].includes(faultOf(error));
+  await retryTemporary({ ...RETRIES, clock, random: systemRandom }, () => database.connection(attempt), isRace);
+}
+
+function partOf(text: string): Part {
+  const kind = (['index', 'column'] as const).find((one) => FORMS[one].test(text)) ?? 'table';
+  return { ...(FORMS[kind].exec(text)!.groups as { table: string; name?: string }), kind, text };
+}
+
+async function isThere(dialect: SqlDialect, query: Query, { kind, table, name }: Part): Promise<boolean> {
+  if (kind === 'column') {
+    return query(`SELECT ${name} FROM ${table} WHERE 1 = 0`).then(
+      () => true,
+      (error: unknown) => (faultOf(error) === 'missing' ? false : Promise.reject(error as Error)),
+    );
+  }
+  const [bare, schema = null] = table.split('.').reverse();
+  const values = kind === 'index' ? [schema, bare, name] : [schema, bare];
+  return (await statement(dialect, LOOKUPS[dialect][kind]!)(query, ...values)).length > 0;
+}
+
+async function change(dialect: SqlDialect, query: Query, parts: readonly Part[]): Promise<void> {
+  const { begin, end, undo } = AROUND[dialect];
+  try {
+    for (const text of [...begin, ...parts.map((part) => part.text), end]) await query(text);
+  } catch (error) {
+    await query(undo).catch(() => {}); // the connection may be gone
+    throw error;
+  }
+}
