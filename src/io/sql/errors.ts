@@ -3,7 +3,7 @@ import { causesOf, reasonOf } from '../../base/core/reason.js';
 
 /**
  * What an error of a database means for a transaction. `conflict`: it was rolled back for the sake of another one, and can be run again.
- * `duplicate`: a row with this key is there. `missing`: a table or a column is missing. `lost`: the connection is gone, or leads to a
+ * `duplicate`: a row with this key is there, or a table or column with this name. `missing`: a table or a column is missing. `lost`: the connection is gone, or leads to a
  * server that takes no writes, as after a failover. `other`: the statement is wrong, or a rule of the database forbids it.
  */
 export type SqlFault = 'conflict' | 'duplicate' | 'missing' | 'lost' | 'other';
@@ -19,6 +19,9 @@ interface DriverError {
   readonly errcode?: unknown;
   /** What `mysql2` and `mariadb` say of errors after which the connection is gone. */
   readonly fatal?: unknown;
+  /** Where in PostgreSQL it arose; a pooler names no such place. */
+  readonly routine?: unknown;
+  readonly severity?: unknown;
   readonly message?: unknown;
 }
 
@@ -27,18 +30,29 @@ const SQL_STATES: Readonly<Record<string, SqlFault>> = {
   '40P01': 'conflict',
   '55P03': 'conflict',
   '23505': 'duplicate',
+  '42P07': 'duplicate',
+  '42701': 'duplicate',
+  '42710': 'duplicate',
   '42P01': 'missing',
   '42703': 'missing',
   '25006': 'lost',
+  '25P03': 'lost',
+  '25P04': 'lost',
   '57P01': 'lost',
   '57P02': 'lost',
   '57P03': 'lost',
+  '57P04': 'lost',
+  '57P05': 'lost',
 };
 
 const MYSQL_NUMBERS: Readonly<Record<number, SqlFault>> = {
   1205: 'conflict',
   1213: 'conflict',
   1020: 'conflict',
+  1614: 'conflict',
+  3572: 'conflict',
+  1050: 'duplicate',
+  1060: 'duplicate',
   1062: 'duplicate',
   1146: 'missing',
   1054: 'missing',
@@ -46,14 +60,18 @@ const MYSQL_NUMBERS: Readonly<Record<number, SqlFault>> = {
   1927: 'lost',
   1792: 'lost',
   1836: 'lost',
+  4031: 'lost',
 };
 
 /** Names that drivers and Node.js give to lost connections. */
 const LOST = /^(08|E?CONN|EPIPE|ETIMEDOUT|PROTOCOL_|ER_SOCKET|ER_CMD_CONNECTION_CLOSED|CONNECTION_)/;
 
-/** Drivers without a code for a connection that ended say so in words alone, and so does MySQL on a replica. */
+/** How `pg` and `mysql2` begin the messages that have no code. Users' text may stand anywhere else in a message. */
 const LOST_WORDS =
-  /connection (terminated|ended|closed|is closed|lost)|client (has encountered|was closed)|closed state|read-only option/i;
+  /^(connection (terminated|ended|closed|is closed|lost)|client (has encountered|was closed)|can't .* closed state$)/i;
+
+/** The error of MariaDB and MySQL for any option of the server that forbids a statement. */
+const OPTION_PREVENTS = 1290;
 
 /** What triggers say of a row that a branch has changed, and may still undo. */
 export const LOCKED_BY_BRANCH = 'a distributed transaction has changed this row, and has not ended; try again';
@@ -87,29 +105,42 @@ export function faultOf(error: unknown): SqlFault {
   return faults.find((fault) => fault !== 'other') ?? 'other';
 }
 
-function ownFaultOf({ code, errno, errcode, fatal, message }: DriverError): SqlFault {
+function ownFaultOf(error: DriverError): SqlFault {
+  const { code, errno, fatal, message } = error;
   const text = typeof message === 'string' ? message : '';
-  if (typeof code === 'string') {
-    if (code.startsWith('SQLITE_') || code === 'ERR_SQLITE_ERROR') return sqliteFault(code, errcode, text);
-    const fault = SQL_STATES[code];
-    if (fault !== undefined) return fault;
-  }
-  if (typeof errno === 'number' && errno in MYSQL_NUMBERS) return MYSQL_NUMBERS[errno]!;
-  if (fatal === true || (typeof code === 'string' && LOST.test(code)) || LOST_WORDS.test(text)) return 'lost';
-  return 'other';
+  if (isOfSqlite(error)) return sqliteFault(error, text);
+  if (isWrongCall(error)) return 'other';
+  const fault = SQL_STATES[String(code)] ?? MYSQL_NUMBERS[Number(errno)];
+  if (fault !== undefined) return fault;
+  if (errno === OPTION_PREVENTS) return /read-only/.test(text) ? 'lost' : 'other';
+  return fatal === true || (typeof code === 'string' ? LOST.test(code) : LOST_WORDS.test(text)) ? 'lost' : 'other';
 }
 
+const isOfSqlite = ({ code }: DriverError): boolean => /^(SQLITE_|ERR_SQLITE_ERROR$)/.test(String(code));
+
+/** Too few or too many parameters. PgBouncer gives the same code to its own troubles, which pass. */
+const isWrongCall = ({ code, routine, severity }: DriverError): boolean =>
+  code === '08P01' && routine !== undefined && severity !== 'FATAL';
+
 /**
- * SQLSTATE for what would fail again: values that do not fit, keys, checks and what triggers refuse, and statements that are wrong, or name what is
- * not there or not allowed.
+ * SQLSTATE for what would fail again: values that do not fit, keys, checks and what triggers refuse, and statements that are wrong, too large, or
+ * name what is not there or not allowed.
  */
-const PERMANENT_STATES = /^(22...|23...|3D000|3F000|42...|44000|45000|P0001)$/;
+const PERMANENT_STATES = /^((0A|2[0-37BDF]|3[BDF]|4[245]|54)[\dA-Z]{3}|25001|P000[1-4])$/;
 
-/** A prepared statement or a cursor that a pooler between has given to another client; and a limit of a user in MySQL. */
-const TEMPORARY: readonly unknown[] = ['42P03', '42P05', 1203, 1226];
+/**
+ * What passes in spite of its SQLSTATE: a prepared statement or a cursor that a pooler has given to another client, a
+ * plan from before a migration, and limits in MySQL.
+ */
+const TEMPORARY: readonly unknown[] = ['42P03', '42P05', 'RevalidateCachedQuery', 1203, 1226, 1461];
 
-/** What MySQL and MariaDB give no SQLSTATE of its own: a CHECK that failed, and a column that must have a value. */
-const PERMANENT_NUMBERS: readonly unknown[] = [3819, 1364];
+/** What would fail again, and has no SQLSTATE that says so. */
+const PERMANENT_CODES: readonly unknown[] = [
+  ...[1265, 1300, 1364, 1366, 1367, 1369, 1411, 1423, 1525, 1526, 3819, 3854, 3988], // values in MariaDB and MySQL
+  ...[1093, 1096, 1111, 1116, 1175, 1191, 1193, 1210, 1221, 1238, 1267, 1270, 1271, 1273], // their wrong statements
+  ...[1288, 1347, 1348, 1393, 1395, 1442, 1471, 1906, 3065, 3105],
+  ...['ER_MISSING_PARAMETER', 'ER_PARAMETER_UNDEFINED', 'UNDEFINED_VALUE', 'MAX_PARAMETERS_EXCEEDED'], // of drivers
+];
 
 /** What SQLite refuses: wrong statements, files that may only be read, values that do not fit, and changes against rules. */
 const SQLITE_PERMANENT = /^SQLITE_(ERROR|READONLY|PERM|AUTH|MISMATCH|TOOBIG|RANGE|CONSTRAINT.*)$/;
@@ -121,14 +152,20 @@ export function isPermanent(error: unknown): boolean {
   return layersOf(error).some(failsAgain);
 }
 
-function failsAgain({ code, errno, errcode, sqlState, message }: DriverError): boolean {
-  if (typeof code === 'string' && (code.startsWith('SQLITE_') || code === 'ERR_SQLITE_ERROR')) {
-    if (/within a transaction|no transaction is active/.test(String(message))) return false; // another statement left it so
-    return SQLITE_PERMANENT.test(code) || SQLITE_PERMANENT_NUMBERS.includes(Number(errcode) & 0xff);
+function failsAgain(error: DriverError): boolean {
+  const { code, errno, errcode, sqlState = code, routine } = error;
+  if (isOfSqlite(error)) {
+    if (isSqliteStateWrong(error)) return false; // another statement left it so
+    return SQLITE_PERMANENT.test(String(code)) || SQLITE_PERMANENT_NUMBERS.includes(Number(errcode) & 0xff);
   }
-  if (TEMPORARY.includes(code) || TEMPORARY.includes(errno)) return false;
-  return PERMANENT_NUMBERS.includes(errno) || PERMANENT_STATES.test(String(sqlState ?? code));
+  if ([code, errno, routine].some((mark) => TEMPORARY.includes(mark))) return false;
+  if (isWrongCall(error) || PERMANENT_CODES.includes(errno)) return true;
+  return typeof sqlState === 'string' && (PERMANENT_STATES.test(sqlState) || PERMANENT_CODES.includes(code));
 }
+
+/** SQLite has one code for all wrong statements, so its words must tell. */
+const isSqliteStateWrong = ({ message }: DriverError): boolean =>
+  /cannot (start a transaction within a transaction|\w+ - no transaction is active)$/.test(String(message));
 
 /** Whether the server refused the login. Another one may succeed: passwords are changed while transactions are open. */
 export function isRefusedLogin(error: unknown): boolean {
@@ -150,7 +187,7 @@ export function isLockTimeout(error: unknown): boolean {
 
 /** Whether a trigger refused to change a row that a branch may still undo. */
 export function isLockedByBranch(error: unknown): boolean {
-  return layersOf(error).some(({ message }) => String(message).includes(LOCKED_BY_BRANCH));
+  return faultOf(error) === 'conflict' && fullReasonOf(error).includes(LOCKED_BY_BRANCH);
 }
 
 /**
@@ -177,11 +214,15 @@ export function preparedFaultOf(error: unknown): PreparedFault | undefined {
   return faults.find((fault) => fault !== undefined);
 }
 
-function sqliteFault(code: string, errcode: unknown, message: string): SqlFault {
-  const primary = typeof errcode === 'number' ? errcode & 0xff : -1;
-  if (/^SQLITE_(BUSY|LOCKED)/.test(code) || primary === 5 || primary === 6) return 'conflict';
-  if (message.includes(LOCKED_BY_BRANCH)) return 'conflict';
-  if (/UNIQUE constraint failed/.test(message)) return 'duplicate';
-  if (/no such (table|column)|has no column named/.test(message)) return 'missing';
-  return 'other';
+function sqliteFault({ code, errcode }: DriverError, message: string): SqlFault {
+  const is = (names: RegExp, ...numbers: number[]): boolean =>
+    names.test(String(code)) || numbers.includes(Number(errcode)) || numbers.includes(Number(errcode) & 0xff);
+  if (is(/^SQLITE_(BUSY|LOCKED)/, 5, 6)) return 'conflict';
+  if (is(/^SQLITE_CONSTRAINT_(UNIQUE|PRIMARYKEY|ROWID)$/, 1555, 2067, 2579)) return 'duplicate';
+  if (is(/^SQLITE_CONSTRAINT/, 19) && message.endsWith(LOCKED_BY_BRANCH)) return 'conflict';
+  // Some drivers give only the primary code. They, and ORMs, may put words of their own first.
+  if (code === 'SQLITE_CONSTRAINT' && /(^|: | - )UNIQUE constraint failed: /.test(message)) return 'duplicate';
+  if (!is(/^SQLITE_ERROR$/, 1)) return 'other';
+  if (/(^|: | - )duplicate column name: /.test(message)) return 'duplicate';
+  return /(^|: | - )(no such (table|column): |table \S+ has no column named )/.test(message) ? 'missing' : 'other';
 }

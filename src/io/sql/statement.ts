@@ -7,6 +7,9 @@ import { rowsOf, withWrittenNames, type DriverQuery, type Row } from './query.js
 /** A statement with its table and parameters filled in by dialect. */
 export type Statement = (query: DriverQuery, ...values: readonly unknown[]) => Promise<readonly Row[]>;
 
+/** `$1` is no parameter in quotes, or at the end of a name. */
+const PARAMETER_OR_QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|(?<![\w$\x80-\uffff])\$(\d+)/g;
+
 /**
  * Prepares a statement whose parameters are written as `$1`, `$2` and so on, in any order and as often as needed.
  *
@@ -14,7 +17,8 @@ export type Statement = (query: DriverQuery, ...values: readonly unknown[]) => P
  */
 export function statement(dialect: SqlDialect, text: string): Statement {
   const order: number[] = [];
-  const written = text.replace(/\$(\d+)/g, (parameter, number: string) => {
+  const written = text.replace(PARAMETER_OR_QUOTED, (parameter, number: string | undefined) => {
+    if (number === undefined) return parameter;
     order.push(Number(number) - 1);
     return dialect === 'postgres' ? parameter : '?';
   });

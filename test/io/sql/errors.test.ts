@@ -3,7 +3,8 @@ import pg from 'pg';
 import { expect, it } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { BranchFence, Database, mysqlDatabase, postgresDatabase } from '../../../src/entries/transaction.js';
-import { faultOf, fullReasonOf, isPermanent } from '../../../src/io/sql/errors.js';
+import { faultOf, fullReasonOf, isPermanent, LOCKED_BY_BRANCH } from '../../../src/io/sql/errors.js';
+import { statement } from '../../../src/io/sql/statement.js';
 import { isFinal } from '../../../src/services/transaction/coordinator/errors.js';
 import { onEachDatabase, serversHere } from '../../services/transaction/databases.js';
 
@@ -26,6 +27,9 @@ it.each<[string, Error]>([
     'a transaction that another statement left open in SQLite',
     error({ code: 'SQLITE_ERROR' }, 'cannot start a transaction within a transaction'),
   ],
+  ['a pooler without a free connection', error({ code: '08P01', severity: 'FATAL' })],
+  ['a plan from before a migration', error({ code: '0A000', routine: 'RevalidateCachedQuery' })],
+  ['the numbered error of some other service', error({ code: 21211 })],
   ['an error without a code', new Error('socket hang up')],
 ])('%s may be over the next time', (_, found) => {
   expect(isPermanent(found)).toBe(false);
@@ -72,6 +76,38 @@ it.each([
   await expect(fence.enter(query, { transaction: 't1', branch: 'a', operation: 'run' })).rejects.toMatchObject({
     code,
     message: expect.stringContaining('the words of the database') as string,
+  });
+});
+
+it('does not read the values that an ORM quotes', () => {
+  const quoting = new Error('Failed query: INSERT\nparams: connection lost', { cause: error({ code: '22P02' }) });
+  expect(faultOf(quoting)).toBe('other');
+});
+
+it('takes $1 for a parameter only outside of names and quotes', async () => {
+  const text = 'SELECT over_$100, `$3`, "$4", \'$5\' WHERE a = $2 AND b=$1';
+  const rows = await statement('mysql', text)((written, values) => [{ written, values }], 'one', 'two');
+  expect(rows).toEqual([{ written: text.replace('$2 AND b=$1', '? AND b=?'), values: ['two', 'one'] }]);
+});
+
+onEachDatabase('wrong statements', (here) => {
+  it('are final, whatever their values say', async () => {
+    const { database, dialect } = here;
+    await database.connection((query) => query('CREATE TABLE numbers (n integer CHECK (n < 10))'));
+    const [first, second] = dialect === 'postgres' ? ['$1', '$2'] : ['?', '?'];
+    const wrong: [string, ...unknown[]][] = [
+      [`INSERT INTO numbers VALUES (${first})`, 'connection lost'],
+      [`INSERT INTO numbers VALUES (${first})`, '1 read-only option'],
+      [`INSERT INTO numbers VALUES (${first})`, LOCKED_BY_BRANCH],
+      ['INSERT INTO numbers VALUES (1, 2)'],
+      ['SELECT n FROM numbers WHERE COUNT(*) > 1'],
+    ];
+    if (dialect !== 'sqlite')
+      wrong.push([`SELECT 1 + ${first} + ${second}`, 1], ['SELECT (SELECT 1 UNION SELECT 2) AS n']);
+    for (const [text, ...values] of wrong) {
+      const found = await database.transaction((query) => query(text, values)).catch((thrown: unknown) => thrown);
+      expect([text, faultOf(found), isPermanent(found)]).toEqual([text, 'other', true]);
+    }
   });
 });
 
