@@ -59,6 +59,12 @@ export interface StoreEngine {
    * @param limit - how many entries are needed, the first ones by key: further ones are only cut off
    */
   list(prefix: string, signal?: AbortSignal, limit?: number): Promise<Listing>;
+  /**
+   * About how many keys begin with a prefix, without reading their values. The prefix ends with `/`, and no key has a further `/` after it.
+   *
+   * @defaultValue `Tasks` lists keys to count them
+   */
+  count?(prefix: string, signal?: AbortSignal): Promise<number>;
   /** As of `CoordinationStore`. @defaultValue looks for it in the whole listing */
   previous?(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null>;
   /**
