@@ -24,6 +24,13 @@ export interface EngineSession {
   readonly ttlMs: number;
   /** Resolves with false when the engine has ended it. Rejects when there was no answer. */
   renew(signal: AbortSignal): Promise<boolean>;
+  /**
+   * For engines that count a renewal only some time after they have answered it: when the last one was sent that they have certainly
+   * counted, by the engine's `clock`.
+   *
+   * @defaultValue the last one that was answered
+   */
+  countedAt?(): number;
   /** Ends it, and deletes its keys. */
   end(): Promise<void>;
 }

@@ -84,7 +84,8 @@ export const LATE_SHARE = 0.9;
 export async function renewedAt(session: EngineSession, clock: Clock): Promise<number | null> {
   const sentAt = clock.now();
   const limit = { clock, timeoutMs: session.ttlMs / RENEWALS, what: 'a renewal of the session' };
-  return (await withLimit(limit, (signal) => session.renew(asUpkeep(signal))).catch(() => false)) ? sentAt : null;
+  const isAlive = await withLimit(limit, (signal) => session.renew(asUpkeep(signal))).catch(() => false);
+  return isAlive ? (session.countedAt?.() ?? sentAt) : null;
 }
 
 /** Keeps a session alive that was just opened. */
@@ -149,9 +150,11 @@ export class KeptSession implements Session {
       const isAlive = await withLimit(limit, (signal) => this.#session.renew(asUpkeep(signal)));
       if (this.#over.signal.aborted) return;
       if (!isAlive) return this.lose(ENDED);
-      this.#extend(sentAt);
+      const countedAt = this.#session.countedAt?.() ?? sentAt;
+      this.#extend(countedAt);
       this.#outage = null;
-      pauseMs = Math.max(sentAt + intervalMs - clock.now(), pauseMs);
+      const leftMs = countedAt + this.#session.ttlMs - sentAt;
+      pauseMs = Math.max(sentAt + leftMs / RENEWALS - clock.now(), pauseMs);
     } catch (error) {
       if (this.#over.signal.aborted) return;
       if (isQuorateError(error, 'session-lost')) return this.lose(ENDED);

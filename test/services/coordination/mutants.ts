@@ -14,7 +14,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'counts the time of a session from the answer',
     suite: 'test/services/coordination/session.test.ts',
     file: 'services/coordination/session.ts',
-    find: 'this.#extend(sentAt);',
+    find: 'this.#extend(countedAt);',
     replace: 'this.#extend(clock.now());',
   },
   {

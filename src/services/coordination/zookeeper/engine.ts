@@ -1,17 +1,21 @@
 import { Buffer } from 'node:buffer';
 import type { Clock } from '../../../base/core/clock.js';
-import { isQuorateError, type QuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, TimeoutError, type QuorateError } from '../../../base/core/errors.js';
 import { WakeablePause } from '../../../base/waiting/index.js';
 import { unlessAway } from '../background.js';
 import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
-import { StoredEntry, type Entry } from '../entry.js';
+import type { Entry } from '../entry.js';
 import { conflictError, notHeldError, SessionLostError } from '../errors.js';
 import type { ServerSettings } from '../server.js';
 import { USUAL_CAPS, type Listing, type StoreCapabilities } from '../store.js';
 import { Connection, type ConnectionOptions } from './connection.js';
+import { isDisposable } from './empty-folders.js';
+import { listEntries, readEntry, type Reader } from './listing.js';
 import type { AccessList, Stat, Transaction, Watcher } from './load.js';
-import { readName, split, type Paths } from './paths.js';
+import { EMPTY, Nodes, revisionOf } from './nodes.js';
+import { split, type Paths } from './paths.js';
+import { Renewals } from './renewals.js';
 
 /** What a {@link ZooKeeperEngine} is made with. */
 export interface ZooKeeperEngineOptions
@@ -24,8 +28,6 @@ const CONNECTION_TTL_MS = 30_000;
 
 /** How long a watch trusts that it is told of changes, in milliseconds. */
 const LOOK_AGAIN_MS = 60_000;
-
-const EMPTY = Buffer.alloc(0);
 
 /** The session of nodes that have none. */
 const NOBODY = '0'.repeat(16);
@@ -48,8 +50,6 @@ interface Waiter {
   readonly pause: WakeablePause;
 }
 
-const revisionOf = (stat: Stat | null | undefined): bigint => stat?.mzxid.readBigUInt64BE() ?? 0n;
-
 /** A store on ZooKeeper. */
 export class ZooKeeperEngine implements StoreEngine {
   readonly name = 'ZooKeeper';
@@ -69,6 +69,7 @@ export class ZooKeeperEngine implements StoreEngine {
   };
   readonly #owners = new Map<string, Connection>();
   #connection: Connection;
+  #cluster: string | undefined;
 
   constructor(options: ZooKeeperEngineOptions) {
     const { clock, callTimeoutMs, library, paths, user } = options;
@@ -80,6 +81,11 @@ export class ZooKeeperEngine implements StoreEngine {
     this.#connection = this.#connect();
   }
 
+  /** ZooKeeper has no name for a cluster. The time when the store was created changes when the servers lose their data. */
+  get cluster(): string | undefined {
+    return this.#cluster;
+  }
+
   #connect(): Connection {
     const connection = new Connection({ ...this.#options, ttlMs: CONNECTION_TTL_MS, isOwner: false });
     connection.onChange(() => this.#waiters.forEach(({ pause }) => pause.wake())); // changes may have been missed
@@ -89,9 +95,27 @@ export class ZooKeeperEngine implements StoreEngine {
   /** Does something with the connection that no lock depends on. When its session is over there is another one. */
   #run<Result>(
     given: AbortSignal | undefined,
-    action: (connection: Connection, signal: AbortSignal) => Promise<Result>,
+    action: (nodes: Nodes) => Promise<Result>,
+    owner?: Connection,
   ): Promise<Result> {
-    return this.#calls.run(given, async (signal) => action(await this.#connected(signal), signal));
+    return this.#call(given, owner, async (signal) =>
+      action(new Nodes(owner ?? (await this.#connected(signal)), signal)),
+    );
+  }
+
+  /** A timeout says why there was no connection. */
+  async #call<Result>(
+    given: AbortSignal | undefined,
+    owner: Connection | undefined,
+    action: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      return await this.#calls.run(given, action);
+    } catch (error) {
+      const cause = (owner ?? this.#connection).refusal;
+      if (cause === undefined || given?.aborted === true || !isQuorateError(error, 'timeout')) throw error;
+      throw new TimeoutError(this.name, this.#options.callTimeoutMs, { cause });
+    }
   }
 
   async #connected(signal: AbortSignal): Promise<Connection> {
@@ -107,48 +131,40 @@ export class ZooKeeperEngine implements StoreEngine {
     }
   }
 
-  /** Creates the nodes that all stores need. */
-  prepare(): Promise<void> {
-    return this.#run(undefined, (connection, signal) => this.#prepare(connection, signal));
-  }
-
-  #prepare(connection: Connection, signal: AbortSignal): Promise<void> {
-    const { root, now } = this.#paths;
-    const above = root.split('/').map((_, index, names) => names.slice(0, index + 1).join('/'));
-    return this.#create(connection, signal, [...above.slice(1), now]);
-  }
-
-  async #create(connection: Connection, signal: AbortSignal, paths: readonly string[]): Promise<void> {
-    const { PERSISTENT } = this.#options.library.CreateMode;
-    for (const path of paths) {
-      await connection.ask(signal, (client, done) => client.create(path, EMPTY, this.#access, PERSISTENT, done));
-    }
+  /** Creates the nodes that all stores need, if they are missing. */
+  async prepare(): Promise<void> {
+    await this.#run(undefined, (nodes) => this.#sync(nodes));
   }
 
   async openSession(ttlMs: number, given?: AbortSignal): Promise<EngineSession> {
+    const { clock } = this;
+    const openedAt = clock.now();
     const connection = new Connection({ ...this.#options, ttlMs, isOwner: true });
     const end = async (): Promise<void> => {
       this.#owners.delete(connection.id);
       await this.#calls.run(undefined, (signal) => connection.close(signal));
     };
     try {
-      await this.#calls.run(given, (signal) => connection.connected(signal));
+      await this.#call(given, connection, (signal) => connection.connected(signal));
     } catch (error) {
       end().catch(unlessAway(this.#options.report));
       throw error;
     }
     const { id } = connection;
     this.#owners.set(id, connection);
+    const renewals = new Renewals(connection.ttlMs, openedAt);
     const renew = async (signal: AbortSignal): Promise<boolean> => {
-      await connection.ask(signal, (client, done) => client.exists(this.#paths.root, undefined, done));
+      const sentAt = clock.now();
+      await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1); // a follower that is cut off answers reads
+      renewals.add({ sentAt, answeredAt: clock.now() });
       return true;
     };
-    return { id, ttlMs: connection.ttlMs, renew, end };
+    return { id, ttlMs: connection.ttlMs, renew, countedAt: () => renewals.countedAt, end };
   }
 
   async get(key: string, given?: AbortSignal): Promise<Entry | null> {
-    return this.#run(given, async (connection, signal) => {
-      const [, entry] = await Promise.all([this.#sync(connection, signal), this.#read(connection, signal, key)]);
+    return this.#run(given, async (nodes) => {
+      const [, entry] = await Promise.all([this.#sync(nodes), readEntry(this.#reader(nodes), key)]);
       return entry;
     });
   }
@@ -156,24 +172,24 @@ export class ZooKeeperEngine implements StoreEngine {
   /**
    * Reads are answered by any server, which may be behind. A write takes it up to the present, and what is sent after it waits for it.
    *
-   * @returns the revision of the store
+   * @returns the node that was written, which has the revision of the store
    */
-  async #sync(connection: Connection, signal: AbortSignal): Promise<bigint> {
+  async #sync(nodes: Nodes): Promise<Stat> {
     const { now } = this.#paths;
-    const answer = await connection.ask<[Stat]>(signal, (client, done) => client.setData(now, EMPTY, -1, done));
-    if (answer !== null) return revisionOf(answer[0]);
-    await this.#prepare(connection, signal); // ZooKeeper has lost its data
-    return this.#sync(connection, signal);
+    for (;;) {
+      const stat = await nodes.write(now, EMPTY, -1);
+      if (stat !== null) {
+        this.#cluster = stat.ctime.readBigInt64BE().toString(16);
+        return stat;
+      }
+      const { PERSISTENT } = this.#options.library.CreateMode;
+      for (const path of await nodes.missing(now)) await nodes.create(path, this.#access, PERSISTENT);
+    }
   }
 
-  async #read(connection: Connection, signal: AbortSignal, key: string, waiter?: Waiter): Promise<Entry | null> {
-    const path = this.#paths.value(key);
-    waiter?.paths.add(path);
-    const watcher = waiter && this.#watcher;
-    const answer = await connection.ask<[Buffer | undefined, Stat]>(signal, (client, done) =>
-      client.getData(path, watcher, done),
-    );
-    return answer === null ? null : new StoredEntry(key, answer[0] ?? EMPTY, revisionOf(answer[1]));
+  #reader(nodes: Nodes, waiter?: Waiter): Reader {
+    const watch = waiter && ((path: string): Watcher => (waiter.paths.add(path), this.#watcher));
+    return { nodes, paths: this.#paths, watch };
   }
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, given?: AbortSignal): Promise<bigint> {
@@ -193,14 +209,14 @@ export class ZooKeeperEngine implements StoreEngine {
         .setData(this.#paths.folder(key), EMPTY, -1);
     };
     const write = { ...conditions, key, isDeletion: false, add };
-    return (await this.#run(given, (connection, signal) => this.#write(owner ?? connection, signal, write)))!;
+    return (await this.#run(given, (nodes) => this.#write(nodes, write), owner))!;
   }
 
   async delete(key: string, conditions: WriteConditions, given?: AbortSignal): Promise<boolean> {
     const add = (transaction: Transaction, found: Stat | null): Transaction =>
       transaction.remove(this.#paths.value(key), found!.version);
     const write = { ...conditions, key, isDeletion: true, add };
-    return (await this.#run(given, (connection, signal) => this.#write(connection, signal, write))) !== null;
+    return (await this.#run(given, (nodes) => this.#write(nodes, write))) !== null;
   }
 
   /**
@@ -208,13 +224,14 @@ export class ZooKeeperEngine implements StoreEngine {
    *
    * @returns the revision; `null` when there was nothing to delete
    */
-  async #write(connection: Connection, signal: AbortSignal, write: Write): Promise<bigint | null> {
+  async #write(nodes: Nodes, write: Write): Promise<bigint | null> {
     const { key, guard, isDeletion, add } = write;
+    const { PERSISTENT } = this.#options.library.CreateMode;
     for (let isPresent = false; ; isPresent = true) {
-      if (isPresent) await this.#sync(connection, signal);
+      if (isPresent) await this.#sync(nodes);
       const [target, lock] = await Promise.all([
-        this.#find(connection, signal, key),
-        guard === undefined ? null : this.#find(connection, signal, guard.key),
+        this.#find(nodes, key),
+        guard === undefined ? null : this.#find(nodes, guard.key),
       ]);
       const [folder, value] = target;
       if (isDeletion && value === null) {
@@ -226,25 +243,35 @@ export class ZooKeeperEngine implements StoreEngine {
         if (isPresent) throw refusal;
         continue;
       }
-      if (folder === null) await this.#create(connection, signal, this.#paths.foldersOf(key));
-      const answer = await connection.ask<[{ readonly stat?: Stat }[]]>(signal, (client, done) => {
-        const transaction = client.transaction();
+      const missing = folder === null ? await nodes.missing(this.#paths.folder(key)) : [];
+      const revision = await nodes.commit((transaction) => {
+        // Together with the key, since a listing may remove a folder that is empty.
+        for (const path of missing) transaction.create(path, EMPTY, this.#access, PERSISTENT);
         if (lock !== null) this.#require(transaction, guard!.key, lock);
         if (value !== null) this.#require(transaction, key, target);
-        add(transaction, value).commit(done);
+        add(transaction, value);
       });
-      if (answer !== null) return revisionOf(answer[0].find(({ stat }) => stat !== undefined)?.stat);
+      if (revision === null) continue;
+      if (isDeletion && folder!.numChildren === 1) await this.#removeFolders(nodes, key);
+      return revision;
     }
   }
 
-  #find(connection: Connection, signal: AbortSignal, key: string): Promise<Found> {
-    const stat = async (path: string): Promise<Stat | null> => {
-      const answer = await connection.ask<[Stat | null]>(signal, (client, done) =>
-        client.exists(path, undefined, done),
-      );
-      return answer?.[0] ?? null;
-    };
-    return Promise.all([stat(this.#paths.folder(key)), stat(this.#paths.value(key))]);
+  /** Removes the folders above a key that was deleted, as far as they are empty and may go. */
+  async #removeFolders(nodes: Nodes, key: string): Promise<void> {
+    for (let { folder } = split(key); isDisposable(folder); { folder } = split(folder.slice(0, -1))) {
+      const removed = await nodes.remove(this.#paths.folder(folder), -1).catch(unlessAway(this.#options.report));
+      if (!removed) return;
+    }
+  }
+
+  /** Looks again if the key was created between the two requests. */
+  async #find(nodes: Nodes, key: string): Promise<Found> {
+    for (;;) {
+      const found = await Promise.all([nodes.stat(this.#paths.folder(key)), nodes.stat(this.#paths.value(key))]);
+      const [folder, value] = found;
+      if (value === null || (folder !== null && value.czxid.compare(folder.pzxid) <= 0)) return found;
+    }
   }
 
   /** The versions of a node begin again when it is deleted and created; that of its folder tells such nodes apart. */
@@ -252,49 +279,26 @@ export class ZooKeeperEngine implements StoreEngine {
     transaction.check(this.#paths.folder(key), folder!.version).check(this.#paths.value(key), value!.version);
   }
 
-  list(prefix: string, given?: AbortSignal): Promise<Listing> {
-    return this.#run(given, (connection, signal) => this.#list(connection, signal, prefix));
+  list(prefix: string, given?: AbortSignal, limit = Infinity): Promise<Listing> {
+    return this.#list(prefix, given, limit);
   }
 
-  async #list(connection: Connection, signal: AbortSignal, prefix: string, waiter?: Waiter): Promise<Listing> {
-    const { folder, name } = split(prefix);
-    const now = await this.#sync(connection, signal);
-    const entries = await this.#entries(connection, signal, folder, name, waiter);
-    entries.sort((a, b) => (a.key < b.key ? -1 : 1));
-    const revision = entries.reduce((highest, entry) => (entry.revision > highest ? entry.revision : highest), now);
-    return { entries, revision };
-  }
-
-  /** The entries in a folder, and in those below it. */
-  async #entries(
-    connection: Connection,
-    signal: AbortSignal,
-    folder: string,
-    begin: string,
-    waiter?: Waiter,
-  ): Promise<Entry[]> {
-    const path = this.#paths.folder(folder);
-    waiter?.paths.add(path);
-    const watcher = waiter && this.#watcher;
-    const answer = await connection.ask<[string[], Stat]>(signal, (client, done) =>
-      client.getChildren(path, watcher, done),
+  #list(prefix: string, given: AbortSignal | undefined, limit: number, waiter?: Waiter): Promise<Listing> {
+    return this.#run(given, async (nodes) =>
+      listEntries(this.#reader(nodes, waiter), prefix, limit, await this.#sync(nodes)),
     );
-    if (answer === null && watcher !== undefined) {
-      await connection.ask(signal, (client, done) => client.exists(path, watcher, done));
-    }
-    const found = (answer?.[0] ?? []).map(async (node) => {
-      const { isFolder, name } = readName(node) ?? {};
-      if (name?.startsWith(begin) !== true) return [];
-      if (isFolder) return this.#entries(connection, signal, `${folder}${name}/`, '', waiter);
-      const entry = await this.#read(connection, signal, folder + name, waiter);
-      return entry === null ? [] : [entry];
+  }
+
+  count(prefix: string, given?: AbortSignal): Promise<number> {
+    return this.#run(given, async (nodes) => {
+      const [, folder] = await Promise.all([this.#sync(nodes), nodes.stat(this.#paths.folder(prefix))]);
+      return folder?.numChildren ?? 0;
     });
-    return (await Promise.all(found)).flat();
   }
 
   async changed(prefix: string, known: Listing, over: AbortSignal): Promise<void> {
     await this.#watch(over, async (waiter) => {
-      const { entries } = await this.#run(over, (connection, signal) => this.#list(connection, signal, prefix, waiter));
+      const { entries } = await this.#list(prefix, over, Infinity, waiter);
       const isSame = ({ key, revision }: Entry, index: number): boolean => {
         return known.entries[index]?.key === key && known.entries[index].revision === revision;
       };
@@ -304,9 +308,9 @@ export class ZooKeeperEngine implements StoreEngine {
 
   async untilGone(key: string, over: AbortSignal): Promise<void> {
     const isGone = async (waiter: Waiter): Promise<boolean> => {
-      return this.#run(over, async (connection, signal) => {
-        await this.#sync(connection, signal);
-        return (await this.#read(connection, signal, key, waiter)) === null;
+      return this.#run(over, async (nodes) => {
+        await this.#sync(nodes);
+        return (await readEntry(this.#reader(nodes, waiter), key)) === null;
       });
     };
     while (!(await this.#watch(over, isGone)));

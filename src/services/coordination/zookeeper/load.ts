@@ -17,7 +17,15 @@ export type AccessList = readonly object[];
 /** What ZooKeeper says of a node. Numbers of 64 bits are buffers. */
 export interface Stat {
   readonly mzxid: Buffer;
+  /** When its data was last written, by the clock of the leader. */
+  readonly mtime: Buffer;
+  /** The revision of its creation, and of the last change of its children. */
+  readonly czxid: Buffer;
+  readonly pzxid: Buffer;
+  readonly ctime: Buffer;
   readonly version: number;
+  readonly dataLength: number;
+  readonly numChildren: number;
   /** The session that the node lives with; 0 for none. */
   readonly ephemeralOwner: Buffer;
 }
@@ -45,6 +53,7 @@ export interface Client extends EventEmitter {
   getChildren(path: string, watcher: Watcher | undefined, done: Done<[string[], Stat]>): void;
   setData(path: string, data: Buffer, version: number, done: Done<[Stat]>): void;
   create(path: string, data: Buffer, access: AccessList, mode: number, done: Done<[string]>): void;
+  remove(path: string, version: number, done: Done<[]>): void;
   transaction(): Transaction;
 }
 
@@ -57,11 +66,34 @@ export interface Transaction {
   commit(done: Done<[{ readonly stat?: Stat }[]]>): void;
 }
 
+/** Where a server is. */
+export interface Address {
+  readonly host: string;
+  readonly port: string | number;
+}
+
+/** A request that waits in the package. */
+export interface Packet {
+  readonly callback: (error: Failure) => void;
+}
+
 /** An inner part of the package, which has no other way to what is needed of it. */
 export interface ConnectionManager {
+  readonly state: number;
   socket?: Socket;
   pendingBuffer: Buffer | null;
-  onSocketConnected: () => void;
+  /** Those that are not sent yet. */
+  readonly packetQueue: { shift(): Packet | undefined };
+  /** Those that are not answered yet. */
+  readonly pendingQueue: readonly Packet[];
+  readonly watcherManager: { isEmpty: () => boolean };
+  connect: () => void;
+  setState(state: number): void;
+  /** Pauses when it has given each server once. */
+  findNextServer(found: (address: Address) => void): void;
+  onSocketConnected(): void;
+  onSocketClosed(): void;
+  onPacketQueueReadable(): void;
   /** Sends a ping. */
   onSocketTimeout: () => void;
   onSocketData: (data: Buffer) => void;

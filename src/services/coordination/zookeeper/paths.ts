@@ -25,16 +25,6 @@ export class Paths {
     const names = begin.split('/').slice(0, -1);
     return this.root + names.map((name) => `/+${encodeURIComponent(name)}`).join('');
   }
-
-  /** The node above that of a key, and all above that. */
-  foldersOf(key: string): string[] {
-    const { folder } = split(key);
-    const folders = [this.root];
-    for (let at = folder.indexOf('/'); at >= 0; at = folder.indexOf('/', at + 1)) {
-      folders.push(this.folder(folder.slice(0, at + 1)));
-    }
-    return folders;
-  }
 }
 
 /** A key, or the beginning of keys, as all up to the last slash, and the rest. */

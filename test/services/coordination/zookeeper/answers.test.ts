@@ -3,17 +3,23 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.js';
 
-/** What a program gets when a server answers each packet so. */
-async function errorOf(answer: (count: number) => Buffer): Promise<unknown> {
+/** What a program gets when a server answers each packet so; without an answer it ends the connection. */
+async function errorOf(answer: (count: number) => Buffer | undefined): Promise<unknown> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     let count = 0;
     sockets.add(socket);
-    socket.on('error', () => {}).on('data', () => void socket.write(answer(count++)));
+    socket
+      .on('error', () => {})
+      .on('data', () => {
+        const packet = answer(count++);
+        if (packet === undefined) socket.end();
+        else socket.write(packet);
+      });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
-  const error = await connectZooKeeper({ servers: `127.0.0.1:${port}`, callTimeoutMs: 300 }).catch((e: unknown) => e);
+  const error = await connectZooKeeper({ servers: `127.0.0.1:${port}` }).catch((e: unknown) => e);
   for (const socket of sockets) socket.destroy();
   server.close();
   return error;
@@ -24,15 +30,23 @@ it('a server that is not ZooKeeper is named', async () => {
   expect(error).toMatchObject({ code: 'wrong-server', outcome: 'failed' });
 });
 
-it('an answer that the package does not know ends the connection, and not the process', async () => {
+it.each([
+  [-102, 'unauthorized', 'failed', 'NoAuth'],
+  [-118, 'unavailable', 'failed', 'SessionMoved'],
+  [-124, 'unauthorized', 'failed', 'RequireAuth'],
+  [-125, 'store-full', 'failed', 'QuotaExceeded'],
+  [-127, 'unavailable', 'failed', 'Throttled'],
+  [-999, 'unavailable', 'unknown', '-999'],
+])('the error %i of ZooKeeper is %s with outcome %s', async (number, code, outcome, words) => {
   const welcome = Buffer.alloc(40);
   welcome.writeInt32BE(36, 0);
   welcome.writeInt32BE(10_000, 8); // the timeout of the session
   welcome.writeInt32BE(16, 20); // the length of its password
   const reply = Buffer.alloc(20);
   reply.writeInt32BE(16, 0);
-  reply.writeInt32BE(-999, 16); // an error that does not exist
-  expect(await errorOf((count) => (count === 0 ? welcome : reply))).toMatchObject({ code: 'timeout' });
+  reply.writeInt32BE(number, 16);
+  const error = await errorOf((count) => [welcome, reply][count]);
+  expect(error).toMatchObject({ code, outcome, message: expect.stringContaining(words) as string });
 });
 
 it.each([

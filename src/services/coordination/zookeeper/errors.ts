@@ -1,0 +1,51 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { SessionLostError, unavailableError } from '../errors.js';
+
+/** Codes of ZooKeeper: the nodes are not as a request expects them. */
+export const UNEXPECTED: readonly unknown[] = [-101, -103, -110, -111]; // no node, bad version, node exists, not empty
+
+/** The code of ZooKeeper for a request without an answer. */
+export const CONNECTION_LOSS = -4;
+/** The code of ZooKeeper for a session that it has ended. */
+export const SESSION_EXPIRED = -112;
+/** The code of ZooKeeper for credentials that it refuses. */
+export const AUTH_FAILED = -115;
+
+const RIGHTS = 'check username and password, and that the user may create, delete, read and write below root';
+
+/** By code: what ZooKeeper calls it, what it is for a store, and what to do. Nothing was written. */
+const REFUSALS: Readonly<Record<number, readonly [name: string, code: QuorateError['code'], remedy: string]>> = {
+  [-6]: ['Unimplemented', 'not-supported', 'use ZooKeeper 3.4 or newer'],
+  [-8]: ['BadArguments', 'not-supported', 'check root'],
+  [-102]: ['NoAuth', 'unauthorized', RIGHTS],
+  [-108]: ['NoChildrenForEphemerals', 'not-supported', 'choose a root that is not an ephemeral node'],
+  [-114]: ['InvalidACL', 'unauthorized', 'turn on the scheme digest on the servers'],
+  [AUTH_FAILED]: ['AuthFailed', 'unauthorized', RIGHTS],
+  [-118]: ['SessionMoved', 'unavailable', 'try again'],
+  [-119]: ['NotReadOnly', 'unavailable', 'try again when the servers have a leader'],
+  [-124]: [
+    'SessionClosedRequireAuthScheme',
+    'unauthorized',
+    'pass username and password, or tls.cert; SASL is not supported',
+  ],
+  [-125]: ['QuotaExceeded', 'store-full', 'delete keys, or raise the quota of root'],
+  [-127]: ['ThrottledOp', 'unavailable', 'try again later'],
+};
+
+/** What a code of ZooKeeper is for a store. @param isOwner - whether locks depend on the session */
+export function errorOf(code: number | undefined, isOwner: boolean, cause?: Error): QuorateError {
+  const refusal = REFUSALS[code ?? 0];
+  if (refusal !== undefined) {
+    const [name, meaning, remedy] = refusal;
+    return new QuorateError(meaning, `ZooKeeper refuses the request: ${name}; ${remedy}`, { cause, outcome: 'failed' });
+  }
+  if (code !== SESSION_EXPIRED) return unavailableError('ZooKeeper', cause?.message ?? `error ${code}`, { cause });
+  if (isOwner) return new SessionLostError('ZooKeeper has ended it', { cause });
+  return unavailableError('ZooKeeper', 'the connection was lost for long', { cause });
+}
+
+/** The error for bytes that are not of ZooKeeper. */
+export function wrongServerError(servers: string): QuorateError {
+  const remedy = 'check the servers: ZooKeeper takes clients at port 2181 by default; its secureClientPort needs tls';
+  return new QuorateError('wrong-server', `one of ${servers} is not ZooKeeper; ${remedy}`);
+}

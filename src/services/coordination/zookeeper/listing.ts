@@ -1,0 +1,85 @@
+import { StoredEntry, type Entry } from '../entry.js';
+import type { Listing } from '../store.js';
+import { tidy } from './empty-folders.js';
+import type { Stat, Watcher } from './load.js';
+import { EMPTY, revisionOf, type Nodes } from './nodes.js';
+import { readName, split, type Paths } from './paths.js';
+
+/** What reads keys. */
+export interface Reader {
+  readonly nodes: Nodes;
+  readonly paths: Paths;
+  /** Gets each path that is read, and gives what is told of its next change. */
+  readonly watch?: ((path: string) => Watcher) | undefined;
+}
+
+/** A key or a folder that is not read yet. A folder ends with a slash, so that it is sorted as the keys in it. */
+interface Child {
+  readonly key: string;
+  readonly isFolder: boolean;
+}
+
+/** How many requests a listing sends at once: other calls wait behind them. */
+const AT_ONCE = 256;
+
+/** What is stored under a key; `null` for nothing. */
+export async function readEntry({ nodes, paths, watch }: Reader, key: string): Promise<Entry | null> {
+  const path = paths.value(key);
+  const answer = await nodes.read(path, watch?.(path));
+  return answer === null ? null : new StoredEntry(key, answer[0] ?? EMPTY, revisionOf(answer[1]));
+}
+
+/**
+ * The first entries under a prefix. Goes through the tree in the order of keys, so that its requests follow the limit, and tidies
+ * the empty folders that it meets.
+ *
+ * @param now - a node that was just written
+ */
+export async function listEntries(reader: Reader, prefix: string, limit: number, now: Stat): Promise<Listing> {
+  const entries: Entry[] = [];
+  const stack = (await childrenOf(reader, prefix)).children.reverse();
+  let emptied = 0;
+  const open = async (child: Child): Promise<readonly Child[]> => {
+    if (!child.isFolder) return [child];
+    const { children, path, stat } = await childrenOf(reader, child.key);
+    if (children.length === 0) emptied++;
+    if (stat?.numChildren === 0) await tidy(reader.nodes, { folder: child.key, path, stat }, now);
+    return children;
+  };
+  while (stack.length > 0 && entries.length < limit) {
+    const needed = limit - entries.length;
+    // Where many folders were empty, more will be.
+    const next = stack.splice(-Math.min(needed + emptied, AT_ONCE)).reverse();
+    const firstFolder = next.findIndex(({ isFolder }) => isFolder);
+    const keys = next.splice(0, Math.min(firstFolder < 0 ? next.length : firstFolder, needed));
+    const [read, rest] = await Promise.all([
+      Promise.all(keys.map(({ key }) => readEntry(reader, key))),
+      keys.length > 0 && limit < Infinity ? next : Promise.all(next.map(open)),
+    ]);
+    for (const entry of read) if (entry !== null) entries.push(entry);
+    for (const child of rest.flat().reverse()) stack.push(child);
+  }
+  const revision = entries.reduce((last, entry) => (entry.revision > last ? entry.revision : last), revisionOf(now));
+  return { entries, revision };
+}
+
+/** The keys and folders that begin with a prefix and are in its folder, in order. */
+async function childrenOf(
+  { nodes, paths, watch }: Reader,
+  prefix: string,
+): Promise<{ readonly children: Child[]; readonly path: string; readonly stat: Stat | undefined }> {
+  const { folder, name: begin } = split(prefix);
+  const path = paths.folder(folder);
+  const watcher = watch?.(path);
+  let answer = await nodes.children(path, watcher);
+  // It is created with its first key, which may happen between the two requests.
+  while (answer === null && watcher !== undefined && (await nodes.stat(path, watcher)) !== null) {
+    answer = await nodes.children(path, watcher);
+  }
+  const children: Child[] = [];
+  for (const node of answer?.[0] ?? []) {
+    const { isFolder = false, name } = readName(node) ?? {};
+    if (name?.startsWith(begin) === true) children.push({ key: `${folder}${name}${isFolder ? '/' : ''}`, isFolder });
+  }
+  return { children: children.sort((a, b) => (a.key < b.key ? -1 : 1)), path, stat: answer?.[1] };
+}

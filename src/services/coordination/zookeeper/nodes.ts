@@ -1,0 +1,69 @@
+import { Buffer } from 'node:buffer';
+import type { Connection } from './connection.js';
+import type { AccessList, Stat, Transaction, Watcher } from './load.js';
+
+/** The data of nodes that hold no value. */
+export const EMPTY = Buffer.alloc(0);
+
+/** The revision of a node; `0n` for none. */
+export const revisionOf = (stat: Stat | null | undefined): bigint => stat?.mzxid.readBigUInt64BE() ?? 0n;
+
+/** The requests of one call. Each resolves with `null` when the nodes are not as it expects them. */
+export class Nodes {
+  readonly #connection: Connection;
+  readonly #signal: AbortSignal;
+
+  constructor(connection: Connection, signal: AbortSignal) {
+    this.#connection = connection;
+    this.#signal = signal;
+  }
+
+  async stat(path: string, watcher?: Watcher): Promise<Stat | null> {
+    const answer = await this.#connection.ask<[Stat | null]>(this.#signal, (client, done) =>
+      client.exists(path, watcher, done),
+    );
+    return answer?.[0] ?? null;
+  }
+
+  read(path: string, watcher?: Watcher): Promise<[Buffer | undefined, Stat] | null> {
+    return this.#connection.ask(this.#signal, (client, done) => client.getData(path, watcher, done));
+  }
+
+  children(path: string, watcher?: Watcher): Promise<[string[], Stat] | null> {
+    return this.#connection.ask(this.#signal, (client, done) => client.getChildren(path, watcher, done));
+  }
+
+  /** @param version - `-1` for any */
+  async write(path: string, data: Buffer, version: number): Promise<Stat | null> {
+    const answer = await this.#connection.ask<[Stat]>(this.#signal, (client, done) =>
+      client.setData(path, data, version, done),
+    );
+    return answer?.[0] ?? null;
+  }
+
+  create(path: string, access: AccessList, mode: number): Promise<[string] | null> {
+    return this.#connection.ask(this.#signal, (client, done) => client.create(path, EMPTY, access, mode, done));
+  }
+
+  /** Fails for a node with others below it. @param version - `-1` for any */
+  remove(path: string, version: number): Promise<[] | null> {
+    return this.#connection.ask(this.#signal, (client, done) => client.remove(path, version, done));
+  }
+
+  /** Resolves with the revision of the transaction; `0n` if it changes no data. */
+  async commit(add: (transaction: Transaction) => void): Promise<bigint | null> {
+    const answer = await this.#connection.ask<[{ readonly stat?: Stat }[]]>(this.#signal, (client, done) => {
+      const transaction = client.transaction();
+      add(transaction);
+      transaction.commit(done);
+    });
+    return answer === null ? null : revisionOf(answer[0].find(({ stat }) => stat !== undefined)?.stat);
+  }
+
+  /** The nodes above one that is not there, as far as they are missing too, and itself. Looks no higher: the user may have no rights there. */
+  async missing(path: string): Promise<string[]> {
+    const above = path.slice(0, path.lastIndexOf('/'));
+    if (above === '' || (await this.stat(above)) !== null) return [path];
+    return [...(await this.missing(above)), path];
+  }
+}
