@@ -70,6 +70,7 @@ export class FakeConsul {
     const body: unknown = request.method === 'PUT' ? await json(request) : null;
     if (this.failure !== null) return this.failure;
     if (pathname === '/v1/txn') return this.#commit(body as { readonly KV: Operation }[]);
+    if (pathname.startsWith('/v1/catalog/node/')) return { body: { Node: { Meta: null } } };
     if (pathname.startsWith('/v1/kv/')) return this.#read(decodeURIComponent(pathname.slice(7)), searchParams);
     const [, , , action, id = ''] = pathname.split('/');
     if (action === 'create') return this.#open(Number.parseInt((body as { readonly TTL: string }).TTL));
@@ -87,12 +88,20 @@ export class FakeConsul {
     while (this.#index <= after && systemClock.now() < deadline) {
       await pauseInBackground(systemClock, deadline - systemClock.now(), this.#change.signal);
     }
-    const isMeant = (name: string): boolean => (options.has('recurse') ? name.startsWith(key) : name === key);
+    const isMeant = (name: string): boolean =>
+      options.has('recurse') || options.has('keys') ? name.startsWith(key) : name === key;
     const found = [...this.#pairs.values()].filter(({ Key }) => isMeant(Key));
-    return found.length === 0 ? { status: 404, body: '', index: this.#index } : { body: found, index: this.#index };
+    if (found.length === 0) return { status: 404, body: '', index: this.#index };
+    return { body: options.has('keys') ? found.map(({ Key }) => Key) : found, index: this.#index };
   }
 
   #commit(operations: readonly { readonly KV: Operation }[]): Answer {
+    if (operations.every(({ KV }) => KV.Verb === 'get-tree')) {
+      const pairs = operations.flatMap(({ KV }) =>
+        [...this.#pairs.values()].filter(({ Key }) => Key.startsWith(KV.Key)),
+      );
+      return { body: { Results: pairs.map((KV) => ({ KV })), Errors: null } };
+    }
     const before = new Map(this.#pairs);
     const results: object[] = [];
     const index = this.#index + 1;
@@ -116,6 +125,7 @@ export class FakeConsul {
       this.#pairs.delete(Key);
       return null;
     }
+    if (Verb === 'delete-cas') return pair === undefined ? null : `failed to delete key "${Key}", index is stale`;
     if (Verb === 'check-not-exists') return pair === undefined ? null : `key "${Key}" exists`;
     if (Verb === 'get' || Verb === 'check-index') {
       if (pair === undefined) return `key "${Key}" doesn't exist`;

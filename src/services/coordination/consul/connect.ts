@@ -1,10 +1,12 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { reporter } from '../../../base/core/report.js';
 import type { Fetch } from '../requests/fetch.js';
 import { checkHttpOptions } from '../requests/settings.js';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
 import { ConsulEngine } from './engine.js';
+import { isLiteral } from './keys.js';
 
 /** Options of {@link connectConsul}. */
 export interface ConsulOptions extends ServerStoreOptions {
@@ -14,7 +16,14 @@ export interface ConsulOptions extends ServerStoreOptions {
   readonly token?: string;
   /** What all keys in Consul begin with. Stores with different prefixes have nothing in common. @defaultValue `''` */
   readonly prefix?: string;
-  /** The shortest TTL that the servers grant (`session_ttl_min`), in milliseconds. @defaultValue 10,000, as that of Consul */
+  /**
+   * Whether the prefix is stored as keys are, `shop.example/` as `shop.2eexample/`. With `false` it is stored as it reads, so that a policy
+   * for it matches. All processes of a store must agree.
+   *
+   * @defaultValue `true`, unless only the other way has the rights: then it warns
+   */
+  readonly encodePrefix?: boolean;
+  /** The shortest `ttlMs` that may be asked for, in milliseconds. A TTL below `session_ttl_min` of the servers is raised. @defaultValue 10,000, as that of Consul */
   readonly minTtlMs?: number;
   /** What sends requests. Not together with certificates in `tls`. @defaultValue `fetch` of the platform */
   readonly fetch?: Fetch;
@@ -27,12 +36,22 @@ export interface ConsulOptions extends ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */
 export async function connectConsul(options: ConsulOptions = {}): Promise<CoordinationStore> {
-  const { token = '' } = checkOptions('options', options);
-  checkOptionKeys('connectConsul', options, `endpoints token prefix minTtlMs fetch ${SERVER_KEYS}`);
+  const { token = '', encodePrefix } = checkOptions('options', options);
+  checkOptionKeys('connectConsul', options, `endpoints token prefix encodePrefix minTtlMs fetch ${SERVER_KEYS}`);
   if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'an ACL token, a text');
-  const engine = new ConsulEngine({
-    ...checkHttpOptions(options, '127.0.0.1:8500'),
+  if (/[^ -~]/.test(token.trim())) throw new InvalidOptionError('token', 'other characters', 'one line of ASCII');
+  const settings = checkHttpOptions(options, '127.0.0.1:8500');
+  if (encodePrefix !== undefined && !checkBoolean('encodePrefix', encodePrefix) && !isLiteral(settings.prefix))
+    throw new InvalidOptionError(
+      'prefix',
+      settings.prefix,
+      'without a first slash, //, . and .., if it is not encoded',
+    );
+  const engine = await ConsulEngine.open({
+    ...settings,
     token,
+    encodePrefix,
+    warn: (error) => reporter(options, 'the token for Consul lacks a right')(error),
     minTtlMs: checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 }),
   });
   return startStore(engine, options, () => engine.get('quorate')); // whether it is there or not, Consul answers

@@ -40,10 +40,13 @@ const engines: Readonly<Record<string, Engine>> = {
       connectEtcd({ endpoints: endpointsOf(url, tls), ...given({ username, password, tls, prefix }) }),
   },
   consul: {
-    takes: ['token'],
-    connect({ username, password, tls, parameters: { prefix, token }, ...url }) {
+    takes: ['token', 'encode-prefix'],
+    connect({ username, password, tls, parameters: { prefix, token, 'encode-prefix': encodes }, ...url }) {
       if ((username ?? password) !== undefined) throw wrong('Consul has no users: add ?token-file=FILE to --store');
-      return connectConsul({ endpoints: endpointsOf(url, tls), ...given({ token, tls, prefix }) });
+      if (![undefined, 'true', 'false'].includes(encodes))
+        throw wrong('encode-prefix in --store must be true or false');
+      const encodePrefix = encodes === undefined ? undefined : encodes === 'true';
+      return connectConsul({ endpoints: endpointsOf(url, tls), ...given({ token, tls, prefix, encodePrefix }) });
     },
   },
   zookeeper: {

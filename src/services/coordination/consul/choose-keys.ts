@@ -1,0 +1,30 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { unlessRefused } from '../errors.js';
+import type { ConsulClient } from './client.js';
+import { isLiteral, Keys } from './keys.js';
+
+/**
+ * The prefix is stored encoded, as keys are. An operator writes a policy for the prefix as it reads, though: a token that may do more
+ * there keeps its keys there.
+ */
+export async function chooseKeys(client: ConsulClient, prefix: string, report: Report): Promise<Keys> {
+  const [encoded, literal] = [new Keys(prefix, true), new Keys(prefix, false)];
+  if (encoded.stored === prefix || !isLiteral(prefix)) return encoded;
+  const rights = await rightsOn(client, encoded);
+  if (rights === WRITE || (await rightsOn(client, literal)) <= rights) return encoded;
+  const why = `the token may not write ${encoded.stored}, so the keys are under ${prefix}`;
+  const remedy = 'pass encodePrefix: false in all processes, or one with more rights will not see these keys and locks';
+  report(new QuorateError('unauthorized', `${why}; ${remedy}`));
+  return literal;
+}
+
+const [NONE, READ, WRITE] = [0, 1, 2];
+
+async function rightsOn(client: ConsulClient, keys: Keys): Promise<number> {
+  // No key has the index 0, so this deletes nothing.
+  const deletion = client.transact([{ KV: { Verb: 'delete-cas', Key: keys.encode('quorate'), Index: 0 } }]);
+  if ((await unlessRefused('unauthorized', deletion)) !== null) return WRITE;
+  const read = client.ask({ path: `kv/${keys.path('quorate')}`, accept: 404, decode: () => READ });
+  return (await unlessRefused('unauthorized', read)) ?? NONE;
+}

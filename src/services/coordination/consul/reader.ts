@@ -1,0 +1,88 @@
+import { fromBase64 } from '../binary-text.js';
+import { StoredEntry, type Entry } from '../entry.js';
+import { unavailableError } from '../errors.js';
+import type { Listing } from '../store.js';
+import { WAIT_MS, type ConsulClient, type Pair } from './client.js';
+import type { Keys } from './keys.js';
+
+/** How many operations a transaction may have. */
+export const MOST_OPERATIONS = 64;
+
+const byKey = (a: Entry, b: Entry): number => (a.key < b.key ? -1 : 1);
+
+/** The reads of a store. The leader answers each, after it has made sure that it still leads. */
+export class Reader {
+  readonly #client: ConsulClient;
+  readonly #keys: Keys;
+
+  constructor(client: ConsulClient, keys: Keys) {
+    this.#client = client;
+    this.#keys = keys;
+  }
+
+  /** @param after - waits until the index is higher, or for a minute */
+  key(key: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
+    return this.#listing(key, '', signal, after);
+  }
+
+  /** @param after - as of {@link Reader.key} */
+  tree(prefix: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
+    return this.#listing(prefix, '&recurse', signal, after);
+  }
+
+  /** The keys under a prefix as Consul has them, without values. */
+  names(prefix: string, signal?: AbortSignal): Promise<{ readonly names: string[]; readonly revision: bigint }> {
+    return this.#client.ask({
+      path: `kv/${this.#keys.path(prefix)}?consistent&keys`,
+      signal,
+      accept: 404,
+      decode: (answer, response) => ({ names: (answer ?? []) as string[], revision: indexOf(response) }),
+    });
+  }
+
+  /** Consul has no limit for listings. This reads all names, and only the first values. */
+  async first(prefix: string, limit: number, signal?: AbortSignal): Promise<Listing> {
+    const { names, revision } = await this.names(prefix, signal);
+    const keys = names.map((name) => this.#keys.decode(name)).sort();
+    const entries: Entry[] = [];
+    while (entries.length < limit && keys.length > 0) {
+      const wanted = keys.splice(0, Math.min(limit - entries.length, MOST_OPERATIONS));
+      entries.push(...(await this.trees(wanted, signal)).filter(({ key }) => wanted.includes(key)));
+    }
+    return {
+      entries,
+      revision: entries.reduce((last, entry) => (entry.revision > last ? entry.revision : last), revision),
+    };
+  }
+
+  /** The entries under up to {@link MOST_OPERATIONS} prefixes, in one request. */
+  async trees(prefixes: readonly string[], signal?: AbortSignal): Promise<readonly Entry[]> {
+    const operations = prefixes.map((prefix) => ({ KV: { Verb: 'get-tree', Key: this.#keys.encode(prefix) } }));
+    const { pairs, failure } = await this.#client.transact(operations, { signal, kind: 'read' });
+    if (failure !== undefined) throw unavailableError('Consul', failure.What, { outcome: 'failed' });
+    return Array.from(new Map(pairs.map((pair) => [pair.Key, this.#entry(pair)])).values()).sort(byKey);
+  }
+
+  #listing(key: string, options: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
+    const wait = after === undefined ? '' : `&index=${after}&wait=${WAIT_MS}ms`;
+    return this.#client.ask({
+      path: `kv/${this.#keys.path(key)}?consistent${options}${wait}`,
+      signal,
+      accept: 404,
+      ...(after !== undefined && { kind: 'wait' }),
+      decode: (answer, response) => ({
+        entries: ((answer ?? []) as readonly Pair[]).map((pair) => this.#entry(pair)).sort(byKey),
+        revision: indexOf(response),
+      }),
+    });
+  }
+
+  #entry({ Key, Value, ModifyIndex }: Pair): Entry {
+    return new StoredEntry(this.#keys.decode(Key), fromBase64(Value ?? ''), BigInt(ModifyIndex));
+  }
+}
+
+function indexOf({ headers }: Response): bigint {
+  const index = BigInt(headers.get('x-consul-index')!);
+  return index > 0n ? index : 1n; // 0 would not wait
+}

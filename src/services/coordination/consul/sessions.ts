@@ -1,0 +1,102 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { systemRandom } from '../../../base/core/system.js';
+import type { EngineSession } from '../engine.js';
+import { unlessRefused } from '../errors.js';
+import type { ConsulClient, ConsulSettings } from './client.js';
+
+/** The node in the catalog that sessions belong to. It has no agent: Consul ends the sessions of an agent as soon as that leaves. */
+const NODE = 'quorate-sessions';
+
+/** The field of that node with a random name for the cluster, of which Consul has none. */
+const CLUSTER = 'quorate-cluster';
+
+interface CatalogNode {
+  readonly Node: { readonly Meta: Readonly<Record<string, string>> | null } | null;
+}
+
+/** Opens the sessions of a store. */
+export class Sessions {
+  /** Whether all sessions so far live for their TTL, whatever happens to the agent. */
+  keepsTtl = true;
+  /** As it was when the last session was opened: no session outlives the data of its cluster. */
+  cluster: string | undefined;
+  readonly #client: ConsulClient;
+  readonly #settings: ConsulSettings;
+
+  constructor(client: ConsulClient, settings: ConsulSettings) {
+    this.#client = client;
+    this.#settings = settings;
+  }
+
+  /** Raises the TTL to the shortest that the servers grant. */
+  async open(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
+    try {
+      return await this.#open(ttlMs, signal);
+    } catch (error) {
+      const shortestMs = isQuorateError(error, 'not-supported') ? shortestTtlMs(error.message) : 0;
+      if (shortestMs <= ttlMs) throw error;
+      return this.#open(shortestMs, signal);
+    }
+  }
+
+  async #open(ttlMs: number, signal: AbortSignal | undefined): Promise<EngineSession> {
+    const client = this.#client;
+    const create = (node?: string): Promise<string> =>
+      client.ask({
+        path: 'session/create',
+        // Without checks: a rumour that the agent has failed would end it. Without delay: owners go by their own clocks.
+        body: { Node: node, TTL: `${Math.ceil(ttlMs)}ms`, LockDelay: '0s', Behavior: 'delete', Checks: [] },
+        signal,
+        decode: (answer) => encodeURIComponent((answer as { readonly ID: string }).ID),
+      });
+    const id = (await unlessRefused('unauthorized', this.#onNode(create, signal))) ?? (await this.#onAgent(create));
+    this.cluster = (await unlessRefused('unauthorized', this.#readCluster(signal))) ?? undefined;
+    const renew = (until: AbortSignal): Promise<boolean> => {
+      const decode = (_: unknown, { status }: Response): boolean => status === 200;
+      return client.ask({ path: `session/renew/${id}`, body: {}, kind: 'upkeep', signal: until, accept: 404, decode });
+    };
+    const end = (): Promise<void> =>
+      client.ask({ path: `session/destroy/${id}`, body: {}, kind: 'upkeep', decode: () => {} });
+    return { id, ttlMs, renew, end };
+  }
+
+  async #onNode(create: (node: string) => Promise<string>, signal: AbortSignal | undefined): Promise<string> {
+    try {
+      return await create(NODE);
+    } catch (error) {
+      if (!isQuorateError(error, 'unavailable') || !/missing node registration/i.test(error.message)) throw error;
+    }
+    const { random = systemRandom } = this.#settings;
+    const Meta = { [CLUSTER]: Math.floor(random() * 2 ** 52).toString(16) };
+    // It fails if another process was faster, which is as good.
+    const operation = { Verb: 'cas', Node: { Node: NODE, Address: `${NODE}.invalid`, Meta, ModifyIndex: 0 } };
+    await this.#client.transact([{ Node: operation }], { signal });
+    return create(NODE);
+  }
+
+  async #onAgent(create: () => Promise<string>): Promise<string> {
+    const id = await create();
+    const danger = 'a lock can have two owners when the agent of its owner stops';
+    const remedy = `give the token node:write and session:write on the node ${NODE}`;
+    if (this.keepsTtl) this.#settings.warn(new QuorateError('unauthorized', `${danger}; ${remedy}`));
+    this.keepsTtl = false;
+    return id;
+  }
+
+  #readCluster(signal: AbortSignal | undefined): Promise<string | undefined> {
+    const decode = (answer: unknown): string | undefined => (answer as CatalogNode | null)?.Node?.Meta?.[CLUSTER];
+    return this.#client.ask({ path: `catalog/node/${NODE}?consistent`, signal, decode });
+  }
+}
+
+const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
+
+/** What a refusal such as `must be between [1m30s=24h0m0s]` begins with; 0 for other words. */
+function shortestTtlMs(words: string): number {
+  const duration = /must be between \[([\w.]+)/.exec(words)?.[1] ?? '';
+  const parts = Array.from(
+    duration.matchAll(/([\d.]+)(ms|h|m|s)/g),
+    ([, count, unit]) => Number(count) * UNIT_MS[unit!]!,
+  );
+  return parts.reduce((sum, ms) => sum + ms, 0);
+}
