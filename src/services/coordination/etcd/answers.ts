@@ -24,6 +24,7 @@ export interface RangeAnswer {
   readonly header: Header;
   readonly kvs?: readonly KeyValue[];
   readonly more?: boolean;
+  readonly count?: Int64;
 }
 
 /** The answer to a transaction. */
@@ -47,7 +48,7 @@ export interface WatchAnswer {
 /** The codes of gRPC that say more than that there is no answer. */
 const CODES = { InvalidArgument: 3, NotFound: 5, PermissionDenied: 7, OutOfRange: 11, Unauthenticated: 16 };
 /** Those after which nothing has happened, though they mean that the server cannot answer. */
-const REFUSALS: readonly number[] = [8, 9, 12];
+const REFUSALS: readonly number[] = [8, 9, 11, 12];
 
 /**
  * Reads an answer of etcd.
@@ -65,15 +66,33 @@ export function readAnswer<Answer, Result>(
   const answer = parseObject(text) as Record<string, unknown> | null;
   const result = Object(answer?.['result'] ?? answer) as { readonly header?: unknown };
   const failure = failureOf(answer);
-  if (failure !== null) throw etcdError(failure.code, failure.message);
-  if (status >= 500) throw unavailableError('etcd', `${url} answers with status ${status}`);
+  if (failure !== null) throw etcdError(failure.code, failure.message, url);
+  if (status >= 400) throw httpError(text, status, url);
   try {
     if (typeof result.header === 'object') return decode(result as Answer);
   } catch (error) {
     if (isQuorateError(error)) throw error;
   }
+  throw wrongServerError(url, `status ${status}`);
+}
+
+function wrongServerError(url: string, answer: string): QuorateError {
   const remedy = 'check the endpoints: the JSON gateway of etcd 3.4 or newer, with https if the server has TLS';
-  throw new QuorateError('wrong-server', `${url} does not answer like etcd (status ${status}); ${remedy}`);
+  return new QuorateError('wrong-server', `${url} does not answer like etcd (${answer}); ${remedy}`);
+}
+
+/** The error for a refusal that is not JSON: of a proxy, or of etcd before the request has reached its gateway. */
+function httpError(text: string, status: number, url: string): QuorateError {
+  const words = text.slice(0, 200).replace(/\s+/g, ' ').trim();
+  const answer = `status ${status}${words && `: ${words}`}`;
+  const refusal = (code: string, remedy: string): QuorateError =>
+    new QuorateError(code, `${url} refuses the request with ${answer}; ${remedy}`);
+  if (words.includes('CommonName'))
+    return refusal('unauthorized', 'use a client certificate without a common name, with username and password');
+  if ([401, 403, 407].includes(status)) return refusal('unauthorized', 'check the credentials that it asks for');
+  if (status === 413) return refusal('too-large', 'store less in one key');
+  if (status === 408 || status === 429) return refusal('unavailable', 'try again later');
+  return status >= 500 ? unavailableError('etcd', `${url} answers with ${answer}`) : wrongServerError(url, answer);
 }
 
 /** Versions have it at the top, with or without `error`, or inside of `error` when an answer is a stream. */
@@ -85,20 +104,22 @@ function failureOf(answer: Record<string, unknown> | null): { readonly code: num
 }
 
 /** The error for a code of gRPC. */
-function etcdError(code: number, message: string): QuorateError {
+function etcdError(code: number, message: string, url = ''): QuorateError {
   if (code === CODES.NotFound && message.includes('lease')) return new SessionLostError('etcd has ended it');
   if (message.includes('larger than max') || message.includes('too large')) {
     return new QuorateError('too-large', `etcd refuses the request: ${message}; store less in one key`);
   }
   const isAboutUser = code === CODES.InvalidArgument && /user name|user ID|password|auth/.test(message);
-  if (isAboutUser || code === CODES.PermissionDenied || code === CODES.Unauthenticated) {
+  const isOldToken = message.includes('revision in header is old');
+  if (isAboutUser || isOldToken || code === CODES.PermissionDenied || code === CODES.Unauthenticated) {
     const remedy = 'check username and password, and the roles of the user';
     return new QuorateError('unauthorized', `etcd refuses the request: ${message}; ${remedy}`);
   }
   if (message.includes('database space exceeded')) {
     const remedy = 'compact and defragment it, then run etcdctl alarm disarm';
     const cause = new QuorateError('store-full', message);
-    return new QuorateError('unavailable', `etcd is full: ${message}; ${remedy}`, { cause });
+    const outcome = url.endsWith('/txn') ? 'unknown' : 'failed'; // etcd applies the write that fills it, and reports this
+    return new QuorateError('unavailable', `etcd is full: ${message}; ${remedy}`, { cause, outcome });
   }
   if (code === CODES.InvalidArgument) return new QuorateError('not-supported', `etcd refuses the request: ${message}`);
   return unavailableError('etcd', message, { outcome: REFUSALS.includes(code) ? 'failed' : 'unknown' });

@@ -1,12 +1,12 @@
-import { isQuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { linkAbort, onAbort } from '../../../base/waiting/index.js';
 import type { User } from '../checks.js';
 import { EngineCalls } from '../engine-calls.js';
 import { unavailableError } from '../errors.js';
 import { Endpoints } from '../requests/endpoints.js';
-import { networkError, readAnswerText, readLines } from '../requests/fetch.js';
+import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.js';
 import type { HttpSettings } from '../requests/settings.js';
-import { readAnswer } from './answers.js';
+import { readAnswer, type Header } from './answers.js';
 
 /** The settings of a store on etcd. */
 export interface EtcdSettings extends HttpSettings {
@@ -39,10 +39,17 @@ interface Request {
   readonly isRepeatable: boolean;
 }
 
+/** Has a server end the stream when it has lost the others. etcd does not allow browsers this header. */
+const NEEDS_LEADER = { 'grpc-metadata-hasleader': 'true' };
+
 type Read<Result> = (response: Response, url: string, endpoint: string) => Promise<Result>;
 
 /** Requests to the JSON gateway of etcd. */
 export class EtcdClient {
+  /** The id of the cluster that last answered about keys. */
+  cluster: string | undefined;
+  /** The highest revision in these answers. */
+  #highest = 0n;
   readonly #options: EtcdSettings;
   readonly #endpoints: Endpoints;
   readonly #calls: EngineCalls;
@@ -67,10 +74,27 @@ export class EtcdClient {
   }
 
   #call<Answer, Result>(request: EtcdRequest<Answer, Result>, isRepeatable: boolean): Promise<Result> {
-    const { path, body, decode } = request;
+    const { path, body } = request;
+    const seen = this.#highest;
+    const decode = (answer: Answer): Result => {
+      if (path.startsWith('kv/')) this.#learn((answer as { readonly header: Header }).header, seen); // others may be behind
+      return request.decode(answer);
+    };
     return this.#calls.run(request.signal, (signal) =>
       this.#authorized({ path, body, signal, isRepeatable }, readWhole(decode)),
     );
+  }
+
+  /** @param seen - the highest revision from before the request was sent */
+  #learn({ cluster_id: cluster, revision: text = '0' }: Header, seen: bigint): void {
+    const revision = BigInt(text);
+    const wentBack = revision < seen && seen <= this.#highest; // unless another answer has shown it meanwhile
+    if (wentBack) {
+      const lost = `etcd is back at revision ${revision} after ${seen}, so tokens and ids may be given again`;
+      this.#options.report(new QuorateError('went-back', `${lost}; make a new Fence, and check the ids in use`));
+    }
+    if (wentBack || revision > this.#highest) this.#highest = revision;
+    this.cluster = cluster;
   }
 
   /** Opens a stream of answers, which lasts until the signal aborts or its server falls silent, and resolves when the first one is there. */
@@ -104,9 +128,12 @@ export class EtcdClient {
     try {
       return await this.#ask(request, await token, read);
     } catch (error) {
+      // A cluster that was built anew does not refuse an old token: it waits until its log is as long as the old one was.
+      if (isQuorateError(request.signal.reason, 'timeout') && this.#token === token) this.#token = null;
       if (this.#options.user === null || !isQuorateError(error, 'unauthorized')) throw error;
     }
-    return this.#ask(request, await (this.#token === token ? this.#renewToken() : this.#token!), read);
+    if (this.#token === token) this.#token = null;
+    return this.#ask(request, await (this.#token ?? this.#renewToken()), read);
   }
 
   #renewToken(): Promise<string> {
@@ -132,7 +159,11 @@ export class EtcdClient {
   #ask<Result>({ path, body, signal, isRepeatable }: Request, token: string, read: Read<Result>): Promise<Result> {
     return this.#endpoints.ask(isRepeatable, signal, async (endpoint) => {
       const url = `${endpoint}/v3/${path}`;
-      const headers = { 'content-type': 'application/json', ...(token !== '' && { authorization: token }) };
+      const headers = {
+        'content-type': 'application/json',
+        ...(token !== '' && { authorization: token }),
+        ...(path === 'watch' && !isInBrowser() && NEEDS_LEADER),
+      };
       const init = { method: 'POST', headers, body: JSON.stringify(body), signal };
       try {
         return await read(await this.#options.fetch(url, init), url, endpoint);

@@ -8,14 +8,11 @@ import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from 
 import type { StoreChange } from '../watches.js';
 import type { Header, RangeAnswer, TxnAnswer } from './answers.js';
 import { EtcdClient, type EtcdSettings } from './client.js';
-import { Keys } from './keys.js';
+import { Keys, NEWEST } from './keys.js';
 import { followRange, type RangeWatch } from './watch.js';
 
 /** How many entries etcd lists in one answer: more take it so long that others wait. */
 const PAGE = 10_000;
-
-/** Of several entries the one that was written last. */
-const NEWEST = { sort_target: 'MOD', sort_order: 'DESCEND', limit: 1 };
 
 const revisionOf = ({ revision = '0' }: Header): bigint => BigInt(revision);
 
@@ -27,8 +24,6 @@ export class EtcdEngine implements StoreEngine {
     watch: 'push',
     maxValueBytes: 1024 * 1024, // a request may have half as much again
   };
-  /** Each listing says it, also the one that the connection begins with. */
-  cluster: string | undefined;
   readonly clock: Clock;
   readonly #client: EtcdClient;
   readonly #keys: Keys;
@@ -39,6 +34,10 @@ export class EtcdEngine implements StoreEngine {
     this.#client = new EtcdClient(settings);
     this.#keys = new Keys(settings.prefix);
     this.clock = settings.clock;
+  }
+
+  get cluster(): string | undefined {
+    return this.#client.cluster;
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
@@ -136,12 +135,17 @@ export class EtcdEngine implements StoreEngine {
       hasMore = await this.#range(page, signal, ({ header, kvs = [], more = false }) => {
         for (const kv of kvs) entries.push(this.#keys.entry(kv));
         if (revision === 0n) revision = revisionOf(header);
-        this.cluster ??= header.cluster_id;
         if (kvs.length > 0) key = this.#keys.after(entries.at(-1)!.key);
         return more && kvs.length > 0 && entries.length < limit;
       });
     }
     return { entries, revision };
+  }
+
+  count(prefix: string, signal?: AbortSignal): Promise<number> {
+    return this.#range({ ...this.#keys.startingWith(prefix), count_only: true }, signal, ({ count = '0' }) =>
+      Number(count),
+    );
   }
 
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {

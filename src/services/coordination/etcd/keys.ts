@@ -8,6 +8,9 @@ interface KeyRange {
   readonly range_end: string;
 }
 
+/** Of the entries in a range, the one that was written last. */
+export const NEWEST = { sort_target: 'MOD', sort_order: 'DESCEND', limit: 1 };
+
 /** The keys of a store among those of etcd: all begin with a text of their own. */
 export class Keys {
   readonly #begin: string;

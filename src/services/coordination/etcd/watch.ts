@@ -7,6 +7,7 @@ import { revisionOf, type StoreChange } from '../watches.js';
 import { refusedWatchError, type WatchAnswer } from './answers.js';
 import type { EtcdClient, EtcdStream } from './client.js';
 import type { Keys } from './keys.js';
+import { confirm, findWitness, witnessOf, type Witness } from './witness.js';
 
 /** What {@link followRange} follows. */
 export interface RangeWatch {
@@ -37,28 +38,40 @@ const PAUSES = { backoffMs: 50, maxBackoffMs: 1000 };
 export async function followRange(watch: RangeWatch): Promise<() => void> {
   const over = new AbortController();
   const unlink = linkAbort(over, [watch.signal]);
-  const stream = await open(watch, 0n, over.signal).finally(unlink);
-  void follow(watch, stream, over.signal);
+  try {
+    const [stream, witness] = await Promise.all([open(watch, 0n, over.signal), findWitness(watch, over.signal)]);
+    void follow(watch, stream, witness, over.signal);
+  } catch (error) {
+    over.abort();
+    throw error;
+  } finally {
+    unlink();
+  }
   return () => over.abort();
 }
 
-async function follow(watch: RangeWatch, first: Stream, over: AbortSignal): Promise<void> {
+async function follow(watch: RangeWatch, first: Stream, witness: Witness, over: AbortSignal): Promise<void> {
   const { clock, random } = watch;
   let { revision } = first.first;
   const reopen = (): Promise<Stream> => {
     const failed = whenLasting(clock, watch.report);
-    const attempt = (): Promise<Stream> => openAgain(watch, revision, over);
+    const attempt = async (): Promise<Stream> => {
+      witness = await confirm(watch, witness, over); // only a server that is in touch with the others can answer this
+      return open(watch, revision, over);
+    };
     const mayRetry = (error: unknown): boolean => isTemporary(error) && (failed(error), true);
     return retryTemporary({ ...PAUSES, clock, random, signal: over }, attempt, mayRetry);
   };
   try {
     for (let stream = first; ; stream = await reopen()) {
-      if (stream.first.revision < revision) return watch.gap(); // etcd has lost data, and would wait for that revision
       const cancel = onDeadline(clock, STREAM_MS, stream.end);
       try {
+        // etcd was replaced, or has lost data and would wait for that revision.
+        if (stream.first.cluster !== first.first.cluster || stream.first.revision < revision) return watch.gap();
         for await (const { changes, revision: upTo, isOver } of stream.others) {
           if (isOver) return watch.gap();
           for (const change of changes) if (revisionOf(change) > revision) watch.push(change);
+          if (changes.length > 0) witness = witnessOf(watch, changes.at(-1)!);
           revision = upTo;
         }
       } catch {
@@ -74,13 +87,6 @@ async function follow(watch: RangeWatch, first: Stream, over: AbortSignal): Prom
   }
 }
 
-/** Asks for something first, which only a server can answer that is in touch with the others. */
-async function openAgain(watch: RangeWatch, revision: bigint, over: AbortSignal): Promise<Stream> {
-  const range = { ...watch.keys.startingWith(watch.prefix), limit: 1, keys_only: true };
-  await watch.client.read({ path: 'kv/range', body: range, signal: over, decode: () => {} });
-  return open(watch, revision, over);
-}
-
 /** What a stream tells at a time. */
 interface News {
   readonly changes: readonly StoreChange[];
@@ -88,6 +94,7 @@ interface News {
   readonly revision: bigint;
   /** Whether etcd has ended the watch: what it should tell next was compacted. */
   readonly isOver: boolean;
+  readonly cluster: string | undefined;
 }
 
 interface Stream extends EtcdStream<News> {
@@ -109,7 +116,8 @@ async function open({ client, keys, prefix }: RangeWatch, revision: bigint, over
       return { type: 'delete', key: keys.decode(kv.key), revision: BigInt(kv.mod_revision) };
     });
     const last = changes.at(-1);
-    return { changes, revision: last === undefined ? BigInt(header.revision ?? 0) : revisionOf(last), isOver };
+    const upTo = last === undefined ? BigInt(header.revision ?? 0) : revisionOf(last);
+    return { changes, revision: upTo, isOver, cluster: header.cluster_id };
   };
   const unlink = linkAbort(connection, [over]);
   const end = (): void => {

@@ -10,6 +10,11 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 /** That of the platform, as it is at each call: programs replace it, for instance in tests. */
 const platformFetch: Fetch = (url, init) => fetch(url, init);
 
+/** Whether requests may have only the headers that their server allows (CORS). */
+export function isInBrowser(): boolean {
+  return 'origin' in globalThis;
+}
+
 /** What a failure of `fetch`, or of reading its answer, is for a store. */
 export function networkError(engine: string, url: string, cause: unknown, signal?: AbortSignal | null): unknown {
   if (signal?.aborted === true) return signal.reason;

@@ -1,0 +1,59 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { reasonOf } from '../../../base/core/reason.js';
+import { toBase64 } from '../binary-text.js';
+import type { StoreChange } from '../watches.js';
+import type { RangeAnswer } from './answers.js';
+import type { EtcdClient } from './client.js';
+import { NEWEST, type Keys } from './keys.js';
+
+interface Watched {
+  readonly client: EtcdClient;
+  readonly keys: Keys;
+  readonly prefix: string;
+}
+
+/**
+ * A question about the past, and its answer. It shows whether etcd still has the history that a watch has followed: a cluster that is built
+ * anew or restored with the same settings has the same id, and soon the same revisions.
+ */
+export interface Witness {
+  readonly range: object;
+  readonly isSame: (answer: RangeAnswer) => boolean;
+}
+
+/** The newest of the watched entries, and their number. */
+export function findWitness({ client, keys, prefix }: Watched, signal: AbortSignal): Promise<Witness> {
+  const range = { ...keys.startingWith(prefix), ...NEWEST };
+  const summaryOf = ({ kvs: [newest] = [], count }: RangeAnswer): string =>
+    [count, newest?.mod_revision, newest?.key, newest?.value].join();
+  const decode = (first: RangeAnswer): Witness => ({
+    range: { ...range, revision: first.header.revision },
+    isSame: (answer) => summaryOf(answer) === summaryOf(first),
+  });
+  return client.read({ path: 'kv/range', body: range, signal, decode });
+}
+
+/** The entry that a change has written, or the one that was there until it. */
+export function witnessOf({ keys }: Watched, change: StoreChange): Witness {
+  if (change.type === 'delete') {
+    const range = { key: keys.encode(change.key), revision: `${change.revision - 1n}` };
+    return { range, isSame: ({ kvs = [] }) => kvs.length > 0 };
+  }
+  const { key, revision, bytes } = change.entry;
+  return {
+    range: { key: keys.encode(key), revision: `${revision}` },
+    isSame: ({ kvs: [kv] = [] }) => kv?.mod_revision === `${revision}` && (kv.value ?? '') === toBase64(bytes),
+  };
+}
+
+/** Asks again. Resolves with the witness, or with a new one if it was compacted. @throws QuorateError with code `went-back` */
+export async function confirm(watched: Watched, witness: Witness, signal: AbortSignal): Promise<Witness> {
+  try {
+    if (await watched.client.read({ path: 'kv/range', body: witness.range, signal, decode: witness.isSame }))
+      return witness;
+  } catch (error) {
+    if (reasonOf(error).includes('compacted')) return findWitness(watched, signal);
+    if (!reasonOf(error).includes('future revision')) throw error;
+  }
+  throw new QuorateError('went-back', 'etcd has another history than the watch has followed; list the keys again');
+}
