@@ -4,4 +4,4 @@
  * @module coordination/postgres
  */
 export { connectPostgres, type PostgresOptions } from '../../services/coordination/postgres/connect.js';
-export type { PostgresQuery, PostgresRow, PostgresValue } from '../../services/coordination/postgres/engine.js';
+export type { PostgresQuery, PostgresRow, PostgresValue } from '../../services/coordination/postgres/statements.js';

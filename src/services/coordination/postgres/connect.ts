@@ -1,17 +1,22 @@
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
 import { loadOptional } from '../../../base/core/optional-package.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { warn } from '../../../base/core/report.js';
+import type { Database } from '../../../io/sql/database.js';
 import { checkUrl } from '../checks.js';
 import { checkServerOptions, SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.js';
 import type { CoordinationStore } from '../store.js';
-import { PostgresConnections } from './connections.js';
-import { PostgresEngine, type PostgresQuery } from './engine.js';
-import { creation, FORMAT } from './schema.js';
+import { createPool, type PoolOptions } from './connections.js';
+import { PostgresEngine } from './engine.js';
+import { ownPool, queryOf } from './own-pool.js';
+import type { Pool, PostgresQuery } from './statements.js';
 
-/** Options of {@link connectPostgres}: either `url` or `query`. */
+/** Options of {@link connectPostgres}: one of `url`, `database` and `query`. */
 export interface PostgresOptions extends ServerStoreOptions {
-  /** Where the database is, such as `postgres://user:password@host:5432/database`. */
+  /** Where the database is, such as `postgres://user:password@host:5432/database`. Of several hosts, with commas between them, the primary is used. */
   readonly url?: string;
+  /** What `postgresDatabase` makes of a pool of your own. Changes are then noticed only by asking: see `pollMs`. */
+  readonly database?: Database;
   /** Asks a pool of your own. Changes are then noticed only by asking: see `pollMs`. */
   readonly query?: PostgresQuery;
   /**
@@ -28,58 +33,49 @@ export interface PostgresOptions extends ServerStoreOptions {
    * @defaultValue 1000
    */
   readonly pollMs?: number;
-  /** How many connections a url may take, one of them to be told of changes; at least 2. @defaultValue 4 */
+  /** How many connections a url may take, at least 2. One is told of changes; of three or more, one renews sessions. @defaultValue 4 */
   readonly maxConnections?: number;
 }
 
 /**
  * Opens a store in a database of PostgreSQL 13 or newer.
  *
- * Writes of all clients wait for each other, each until it is on the server's disk. Sessions end by the server's clock. Where a standby may take
+ * Writes of all clients wait for each other, each until it is on the server's disk, whatever `synchronous_commit` is. Sessions end by the server's clock. Where a standby may take
  * over, replicate synchronously: revisions that it does not have yet would be given twice.
  *
  * @throws InvalidOptionError
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server`, `unknown-format` or `missing-package`
  */
 export async function connectPostgres(options: PostgresOptions): Promise<CoordinationStore> {
-  const { url, query, schema = 'quorate', maxConnections = 4 } = checkOptions('options', options);
-  checkOptionKeys('connectPostgres', options, `url query schema pollMs maxConnections ${SERVER_KEYS}`);
+  const { schema = 'quorate', maxConnections = 4 } = checkOptions('options', options);
+  checkOptionKeys('connectPostgres', options, `url database query schema pollMs maxConnections ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   const pollMs = checkNumber('pollMs', options.pollMs ?? 1000, { min: 1 });
-  const common = { ...settings, schema: checkSchema(schema), pollMs };
+  checkSchema(schema);
   checkNumber('maxConnections', maxConnections, { min: 2 });
-  let engine: PostgresEngine;
-  if (typeof query === 'function' && url === undefined) {
-    engine = new PostgresEngine({ ...common, query, listen: () => {}, close: async () => {} });
-  } else {
-    const { postgres } = await loadOptional('postgres', 'connectPostgres with url in place of query', async () => ({
-      postgres: (await import('postgres')).default,
-    }));
-    const connections = new PostgresConnections(postgres, {
-      ...settings,
-      url: checkUrl(url, ['postgres', 'postgresql']),
-      maxConnections,
-      channel: schema,
-      hint: (message) => engine.hint(message),
-    });
-    engine = new PostgresEngine({
-      ...common,
-      query: (text, values, signal) => connections.query(text, values, signal),
-      listen: () => connections.listen(),
-      close: () => connections.close(),
-    });
-  }
-  return startStore(engine, options, () => prepare(engine, schema));
+  const hint = (message: string): void => engine.hint(message);
+  const engine: PostgresEngine = new PostgresEngine({
+    ...settings,
+    schema,
+    pollMs,
+    pool: await poolOf(options, { ...settings, maxConnections, channel: schema, hint }),
+    warn: (message) => warn(options, 'unsafe-setting', message),
+  });
+  return startStore(engine, options, () => engine.prepare());
 }
 
-/** Creates what is missing in the database. @throws QuorateError */
-async function prepare(engine: PostgresEngine, schema: string): Promise<void> {
-  const [found] = await engine.run(`SELECT to_regclass('"${schema}".store') IS NOT NULL AS is_there`, []);
-  if (found!['is_there'] !== true) await engine.run(creation(schema), []);
-  const [store] = await engine.run(`SELECT format FROM "${schema}".store`, []);
-  if (store!['format'] === FORMAT) return;
-  const message = `the tables in the schema ${schema} have format ${String(store!['format'])}, and this version knows ${FORMAT}`;
-  throw new QuorateError('unknown-format', `${message}; install a newer version, or use another schema`);
+async function poolOf({ url, database, query }: PostgresOptions, settings: Omit<PoolOptions, 'url'>): Promise<Pool> {
+  if (database !== undefined && (url ?? query) !== undefined)
+    throw new InvalidOptionError('database', typeof database, 'left out when url or query is given');
+  const own = database === undefined ? query : queryOf(database);
+  if (typeof own === 'function' && url === undefined) {
+    if (settings.tls === null) return ownPool(own);
+    throw new InvalidOptionError('tls', 'given', 'left out with a pool of your own: set up TLS in that pool');
+  }
+  const { postgres } = await loadOptional('postgres', 'connectPostgres with url in place of query', async () => ({
+    postgres: (await import('postgres')).default,
+  }));
+  return createPool(postgres, { ...settings, url: checkUrl(url, ['postgres', 'postgresql']) });
 }
 
 function checkSchema(schema: string): string {

@@ -1,8 +1,8 @@
-import { isQuorateError } from '../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { backOffMs, onAbort } from '../../../base/waiting/index.js';
 import type { ServerSettings } from '../server.js';
-import type { PostgresRow, PostgresValue } from './engine.js';
-import { codeOf, storeError } from './errors.js';
+import { isReadOnly, storeError } from './errors.js';
+import type { Pool, PostgresRow, PostgresValue } from './statements.js';
 import type postgres from 'postgres';
 
 /** The package `postgres`. */
@@ -15,8 +15,11 @@ const RECONNECTS = { backoffMs: 50, maxBackoffMs: 1000 };
 const TEXT = 25;
 const BYTEA = 17;
 
-/** How {@link PostgresConnections} connect. */
-export interface PostgresConnectionsOptions extends ServerSettings {
+/** What comes before the hosts of a url, the hosts, and the rest. */
+const URL_PARTS = /^([a-z]+:\/\/(?:[^/?]*@)?)([^/?]*)(.*)$/s;
+
+/** How {@link createPool} connects. */
+export interface PoolOptions extends ServerSettings {
   readonly url: string;
   readonly maxConnections: number;
   /** The channel of the hints. */
@@ -24,44 +27,74 @@ export interface PostgresConnectionsOptions extends ServerSettings {
   readonly hint: (message: string) => void;
 }
 
-/** Connections to PostgreSQL by the package `postgres`: some for statements, and one that listens once it is needed. */
-export class PostgresConnections {
+/** Connections by the package `postgres`, each opened when it is needed: one listens, one renews if there are three, the others do the rest. */
+export function createPool(postgres: Postgres, options: PoolOptions): Pool {
+  const { maxConnections } = options;
+  const usual = new Connections(postgres, options, Math.max(maxConnections - 2, 1));
+  const urgent = maxConnections > 2 ? new Connections(postgres, options, 1) : usual;
+  return {
+    query: (text, values, signal) => usual.query(text, values, signal),
+    urgentQuery: (text, values, signal) => urgent.query(text, values, signal),
+    listen: () => usual.listen(),
+    close: async () => void (await Promise.all([usual.close(), urgent.close()])),
+  };
+}
+
+/** Some connections, which are replaced together when their server is silent or no longer the primary. */
+class Connections {
   readonly #postgres: Postgres;
-  readonly #options: PostgresConnectionsOptions;
+  readonly #options: PoolOptions;
+  readonly #max: number;
   #sql: ReturnType<Postgres>;
+  #replacements = 0;
+  /** How often the server has said that it answers a commit which no standby has confirmed. */
+  #unconfirmed = 0;
   #isListening = false;
   #isOpen = true;
 
-  constructor(postgres: Postgres, options: PostgresConnectionsOptions) {
+  constructor(postgres: Postgres, options: PoolOptions, max: number) {
     this.#postgres = postgres;
     this.#options = options;
+    this.#max = max;
     this.#sql = this.#connect();
   }
 
   #connect(): ReturnType<Postgres> {
-    const { url, maxConnections, callTimeoutMs } = this.#options;
-    return this.#postgres(url, {
-      max: maxConnections - 1,
-      connect_timeout: callTimeoutMs / 1000,
-      backoff: (retries) => backOffMs(RECONNECTS, retries + 1, this.#options.random) / 1000,
+    const { url, tls, callTimeoutMs, random } = this.#options;
+    const [, before, list, after] = URL_PARTS.exec(url)!;
+    const hosts = list!.split(',');
+    hosts.push(...hosts.splice(0, this.#replacements % hosts.length)); // a silent host must not be the first each time
+    return this.#postgres(`${before}${hosts.join()}${after}`, {
+      max: this.#max,
+      connect_timeout: callTimeoutMs / hosts.length / 1000,
+      backoff: (retries) => backOffMs(RECONNECTS, retries + 1, random) / 1000,
       prepare: false, // transaction poolers may not know prepared statements
       fetch_types: false,
-      onnotice: () => {},
+      onnotice: (notice) => void (notice['routine'] === 'SyncRepWaitForLSN' && this.#unconfirmed++),
+      ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
+      ...(tls !== null && { ssl: { ...tls, rejectUnauthorized: true } }),
     });
   }
 
   async query(text: string, values: readonly PostgresValue[], signal: AbortSignal): Promise<readonly PostgresRow[]> {
-    const sql = this.#sql;
+    signal.throwIfAborted();
+    const [sql, unconfirmed] = [this.#sql, this.#unconfirmed];
     const typed = values.map((value) => {
       return value === null ? null : sql.typed(value as string, typeof value === 'string' ? TEXT : BYTEA);
     });
+    const query = sql.unsafe(text, typed);
     const unwatch = onAbort(signal, () => {
+      const isQueued = (query as { readonly state?: unknown }).state === null; // it has no connection yet
+      if (isQueued) void query.cancel();
       if (isQuorateError(signal.reason, 'timeout')) this.#replace(sql); // it may be cut off without notice
     });
     try {
-      return await sql.unsafe(text, typed);
+      const rows = await query;
+      if (this.#unconfirmed === unconfirmed) return rows;
+      const message = 'PostgreSQL: the wait for the synchronous standby was cancelled; read before you write again';
+      throw new QuorateError('unavailable', message, { outcome: 'unknown' });
     } catch (error) {
-      if (codeOf(error) === '25006') this.#replace(sql); // the url may lead to a new primary by now
+      if (isReadOnly(error)) this.#replace(sql); // the url may lead to a new primary by now
       throw error;
     } finally {
       unwatch();
@@ -70,7 +103,8 @@ export class PostgresConnections {
 
   /** Opens a new connection, unless another call has done so. Calls on the old one may still end. */
   #replace(old: ReturnType<Postgres>): void {
-    if (this.#sql !== old) return;
+    if (this.#sql !== old || !this.#isOpen) return;
+    this.#replacements++;
     this.#sql = this.#connect();
     void old.end({ timeout: this.#options.callTimeoutMs / 1000 }).catch(this.#options.report);
     if (!this.#isListening) return;
@@ -85,8 +119,9 @@ export class PostgresConnections {
     const { channel, hint, report } = this.#options;
     const sql = this.#sql;
     sql.listen(channel, hint).catch((error: unknown) => {
+      if (!this.#isOpen || this.#sql !== sql) return;
       this.#isListening = false;
-      if (this.#isOpen && this.#sql === sql) report(storeError(error)); // watches go on by polling
+      report(storeError(error)); // watches go on by polling
     });
   }
 

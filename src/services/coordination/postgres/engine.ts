@@ -1,97 +1,66 @@
 import type { Clock } from '../../../base/core/clock.js';
-import { retryTemporary } from '../../../base/waiting/index.js';
-import { EngineCalls } from '../engine-calls.js';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.js';
 import { encoder, StoredEntry, type Entry } from '../entry.js';
 import { requireWritten } from '../errors.js';
 import { Lookout } from '../lookout.js';
-import type { ServerSettings } from '../server.js';
 import { USUAL_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.js';
-import { isCollision, storeError } from './errors.js';
-
-/** A value of a statement: a text for all types but bytes. */
-export type PostgresValue = string | Uint8Array | null;
-
-/** A row of a result, by the names of its columns. */
-export type PostgresRow = Readonly<Record<string, unknown>>;
-
-/**
- * Runs one statement in a transaction of its own, and resolves with its rows. With the package `pg`:
- * `async (text, values) => (await pool.query(text, values)).rows`. Rejects with the error of the server, which has its `code`.
- *
- * @param signal - aborts when the caller has given up
- */
-export type PostgresQuery = (
-  text: string,
-  values: PostgresValue[],
-  signal: AbortSignal,
-) => PromiseLike<readonly PostgresRow[]>;
-
-/** The pauses after the server gave up a statement because of others. */
-const COLLISIONS = { backoffMs: 2, maxBackoffMs: 50 };
-
-/** What a {@link PostgresEngine} is made with. */
-export interface PostgresEngineOptions extends ServerSettings {
-  readonly query: PostgresQuery;
-  readonly schema: string;
-  readonly pollMs: number;
-  /** Begins to give hints to {@link PostgresEngine.hint}. */
-  listen(): void;
-  close(): Promise<void>;
-}
+import type { PostgresRow, PostgresSettings, PostgresValue, StatementKind } from './statements.js';
+import { Tables } from './tables.js';
 
 /** A store in tables of PostgreSQL: see `schema.ts`. */
 export class PostgresEngine implements StoreEngine {
   readonly name = 'PostgreSQL';
   readonly caps: StoreCapabilities = { ...USUAL_CAPS };
   readonly clock: Clock;
-  readonly #options: PostgresEngineOptions;
-  readonly #calls: EngineCalls;
+  readonly #settings: PostgresSettings;
+  readonly #tables: Tables;
   readonly #lookout: Lookout;
 
-  constructor(options: PostgresEngineOptions) {
-    const { clock, callTimeoutMs, pollMs } = options;
+  constructor(settings: PostgresSettings) {
+    const { clock, pollMs } = settings;
     this.clock = clock;
-    this.#options = options;
-    this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
+    this.#settings = settings;
+    this.#tables = new Tables(settings);
     this.#lookout = new Lookout({ clock, pollMs, look: () => this.#look() });
   }
 
-  /** Runs a statement. @throws QuorateError as of `CoordinationStore` */
-  run(text: string, values: PostgresValue[], signal?: AbortSignal): Promise<readonly PostgresRow[]> {
-    const { clock, random, query } = this.#options;
-    return this.#calls.run(signal, async (until) => {
-      const attempt = async (): Promise<readonly PostgresRow[]> => query(text, values, until);
-      try {
-        return await retryTemporary({ ...COLLISIONS, clock, random, signal: until }, attempt, isCollision);
-      } catch (error) {
-        throw storeError(error);
-      }
-    });
+  get cluster(): string | undefined {
+    return this.#tables.cluster;
+  }
+
+  /** Creates what is missing in the database. @throws QuorateError */
+  prepare(): Promise<void> {
+    return this.#tables.prepare();
   }
 
   /** Calls a function of the schema. */
   #call(
+    kind: StatementKind,
     name: string,
     values: readonly (PostgresValue | bigint)[],
     signal?: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
     const places = values.map((value, i) => `$${i + 1}${typeof value === 'bigint' ? '::text::bigint' : ''}`);
     const texts = values.map((value) => (typeof value === 'bigint' ? `${value}` : value));
-    return this.run(`SELECT * FROM "${this.#options.schema}".${name}(${places.join(', ')})`, texts, signal);
+    return this.#tables.select(
+      kind,
+      `SELECT * FROM "${this.#settings.schema}".${name}(${places.join(', ')})`,
+      texts,
+      signal,
+    );
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
-    const [row] = await this.#call('open_session', [BigInt(Math.ceil(ttlMs))], signal);
+    const [row] = await this.#call('write', 'open_session', [BigInt(Math.ceil(ttlMs))], signal);
     const id = row!['id'] as string;
     return {
       id,
       ttlMs,
       renew: async (until) => {
-        const [renewed] = await this.#call('renew_session', [id, BigInt(Math.ceil(ttlMs))], until);
+        const [renewed] = await this.#call('renewal', 'renew_session', [id, BigInt(Math.ceil(ttlMs))], until);
         return renewed!['is_alive'] as boolean;
       },
-      end: async () => void (await this.#call('lock', [id])),
+      end: async () => void (await this.#call('write', 'lock', [id])),
     };
   }
 
@@ -105,21 +74,28 @@ export class PostgresEngine implements StoreEngine {
   }
 
   async #list(range: KeyRange, limit: number | undefined, signal: AbortSignal | undefined): Promise<Listing> {
-    const rows = await this.#call('list', [...range, limit === undefined ? null : BigInt(limit)], signal);
+    const rows = await this.#call('read', 'list', [...range, limit === undefined ? null : BigInt(limit)], signal);
     const entries = rows.filter((row) => row['key'] !== null).map(entryOf); // a row without a key says that there is none
-    return { entries, revision: revisionOf(rows[0]!['store_revision']) };
+    return { entries, revision: this.#tables.noteRevision(rows[0]!['store_revision']) };
+  }
+
+  async count(prefix: string, signal?: AbortSignal): Promise<number> {
+    const keys = `SELECT count(*) AS keys FROM "${this.#settings.schema}".entries WHERE key >= $1 AND key < $2`;
+    // As a write: it waits for the table while it is planned.
+    const [row] = await this.#tables.select('write', `SELECT * FROM (${keys}) AS counted`, rangeOf(prefix), signal);
+    return Number(row!['keys']);
   }
 
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
-    const [row] = await this.#call('previous', [...rangeOf(prefix), revision], signal);
-    return row === undefined ? null : entryOf(row);
+    const [row] = await this.#call('read', 'previous', [...rangeOf(prefix), revision], signal);
+    return row!['key'] === null ? null : entryOf(row!);
   }
 
   async put(key: string, value: string | Uint8Array, conditions: PutConditions, signal?: AbortSignal): Promise<bigint> {
     const { session = null } = conditions;
-    const [row] = await this.#call('put', [key, bytesOf(value), session, ...valuesOf(conditions)], signal);
+    const [row] = await this.#call('write', 'put', [key, bytesOf(value), session, ...valuesOf(conditions)], signal);
     requireWritten(row!['refusal'], key, conditions);
-    return revisionOf(row!['revision']);
+    return this.#tables.noteRevision(row!['revision']);
   }
 
   async enqueue(
@@ -130,24 +106,32 @@ export class PostgresEngine implements StoreEngine {
     signal?: AbortSignal,
   ): Promise<Enqueued> {
     const key = prefix + name;
-    const schema = `"${this.#options.schema}"`;
+    const schema = `"${this.#settings.schema}"`;
     const text = `SELECT place.refusal, place.revision AS place, before.*
       FROM ${schema}.put($1, $2, $3, 0, NULL, NULL) AS place
       LEFT JOIN LATERAL ${schema}.previous($4, $5, place.revision) AS before ON true`;
-    const [row] = await this.run(text, [key, bytesOf(value), session ?? null, ...rangeOf(prefix)], signal);
+    const [row] = await this.#tables.select(
+      'write',
+      text,
+      [key, bytesOf(value), session ?? null, ...rangeOf(prefix)],
+      signal,
+    );
     requireWritten(row!['refusal'], key, { ifRevision: 0n });
-    return { revision: revisionOf(row!['place']), previous: row!['key'] === null ? null : entryOf(row!) };
+    return {
+      revision: this.#tables.noteRevision(row!['place']),
+      previous: row!['key'] === null ? null : entryOf(row!),
+    };
   }
 
   async delete(key: string, conditions: WriteConditions, signal?: AbortSignal): Promise<boolean> {
-    const [row] = await this.#call('delete', [key, ...valuesOf(conditions)], signal);
+    const [row] = await this.#call('write', 'delete', [key, ...valuesOf(conditions)], signal);
     if (row!['refusal'] === 'missing') return false;
     requireWritten(row!['refusal'], key, conditions);
     return true;
   }
 
   changed(prefix: string, { revision }: Listing, signal: AbortSignal): Promise<void> {
-    this.#options.listen();
+    this.#settings.pool.listen();
     return this.#lookout.changed(prefix, revision, signal);
   }
 
@@ -157,13 +141,12 @@ export class PostgresEngine implements StoreEngine {
   }
 
   async #look(): Promise<bigint> {
-    const [row] = await this.#call('look', []);
-    return revisionOf(row!['revision']);
+    const [row] = await this.#call('read', 'look', []);
+    return this.#tables.noteRevision(row!['revision']);
   }
 
-  async close(): Promise<void> {
-    this.#calls.close();
-    await this.#options.close();
+  close(): Promise<void> {
+    return this.#tables.close();
   }
 }
 
@@ -192,11 +175,6 @@ function valuesOf({ ifRevision, guard }: WriteConditions): readonly (string | bi
   return [ifRevision ?? null, guard?.key ?? null, guard?.token ?? null];
 }
 
-/** Drivers give a `bigint` of the server as a text, as a number or as it is. */
-function revisionOf(value: unknown): bigint {
-  return BigInt(value as string | number | bigint);
-}
-
 function entryOf({ key, value, revision }: PostgresRow): Entry {
-  return new StoredEntry(key as string, value as Uint8Array, revisionOf(revision));
+  return new StoredEntry(key as string, value as Uint8Array, BigInt(revision as string));
 }

@@ -6,12 +6,48 @@ import { causesOf, reasonOf } from '../../../base/core/reason.js';
 interface Kind {
   /** Codes of PostgreSQL (SQLSTATE) or of its driver. */
   readonly codes: RegExp;
+  /** What its message must say, where the code stands for several things. */
+  readonly words?: RegExp;
   readonly code: string;
   readonly outcome: Outcome;
   readonly remedy: string;
 }
 
+const NO_IDENTITY: Kind = {
+  codes: /^55000/,
+  words: /repli/i,
+  code: 'not-supported',
+  outcome: 'failed',
+  remedy: 'as the owner of the table store, run ALTER TABLE on it with REPLICA IDENTITY FULL',
+};
+
+/** Poolers have one code for all that they refuse. */
+const POOLER = /^08P01/;
+
 const KINDS: readonly Kind[] = [
+  NO_IDENTITY,
+  {
+    codes: POOLER,
+    words: /authentication failed|no such user|login rejected|SSL required/i,
+    code: 'unauthorized',
+    outcome: 'failed',
+    remedy: 'check user, password and tls',
+  },
+  {
+    codes: POOLER,
+    words: /no such database/,
+    code: 'wrong-server',
+    outcome: 'failed',
+    remedy: 'check the database in the url',
+  },
+  {
+    codes: POOLER,
+    words: /no more connections|query_wait_timeout/,
+    code: 'unavailable',
+    outcome: 'failed',
+    remedy: 'try again later',
+  },
+  { codes: /^SSL_NOT_SUPPORTED/, code: 'not-supported', outcome: 'failed', remedy: 'set ssl = on on the server' },
   { codes: /^(28|42501)/, code: 'unauthorized', outcome: 'failed', remedy: 'check user, password and privileges' },
   {
     codes: /^(3D|3F|42|PROTOCOL_ERROR)/,
@@ -29,10 +65,10 @@ const KINDS: readonly Kind[] = [
     codes: /^25006/,
     code: 'unavailable',
     outcome: 'failed',
-    remedy: 'connect to the primary, for instance with ?target_session_attrs=read-write',
+    remedy: 'connect to the primary, or name all hosts in the url',
   },
   {
-    codes: /^(53|57P03|55P03|57014)/,
+    codes: /^(5[345]|57P03|57014)/,
     code: 'unavailable',
     outcome: 'failed',
     remedy: 'try again later',
@@ -43,20 +79,36 @@ const NOT_SENT: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'failed', 
 const UNKNOWN: Omit<Kind, 'codes'> = { code: 'unavailable', outcome: 'unknown', remedy: 'read before you write again' };
 
 /** The code of an error of PostgreSQL or of Node.js, also inside the error of an ORM; `''` when it has none. */
-export function codeOf(error: unknown): string {
+function codeOf(error: unknown): string {
   const codes = [error, ...causesOf(error)].map((cause) => (Object(cause) as { readonly code?: unknown }).code);
   return codes.find((code) => typeof code === 'string') ?? '';
 }
 
 /** Whether the server gave up a statement because of others at the same time: it can be sent again. */
 export function isCollision(error: unknown): boolean {
-  return /^(40001|40P01|23505|42P06|42P07)$/.test(codeOf(error));
+  return /^(40001|40P01|23505|42P06|42P07|42710)$/.test(codeOf(error));
+}
+
+/** Whether a standby has answered, or a primary that takes no writes. */
+export function isReadOnly(error: unknown): boolean {
+  return codeOf(error) === '25006';
+}
+
+/** Whether the tables are missing, or lack their upgrade. */
+export function isUnprepared(error: unknown): boolean {
+  return /^(3F000|42P01|42883)$/.test(codeOf(error)) || isOfKind(error, NO_IDENTITY);
+}
+
+function isOfKind(error: unknown, { codes, words }: Kind): boolean {
+  return (
+    codes.test(codeOf(error)) && (words === undefined || causesOf(error).some(({ message }) => words.test(message)))
+  );
 }
 
 /** An error as stores have it. */
 export function storeError(cause: unknown): QuorateError {
   if (isQuorateError(cause)) return cause;
-  const kind = KINDS.find(({ codes }) => codes.test(codeOf(cause)));
+  const kind = KINDS.find((each) => isOfKind(cause, each));
   const { code, outcome, remedy } = kind ?? (wasNotSent(cause) ? NOT_SENT : UNKNOWN);
   return new QuorateError(code, `PostgreSQL: ${reasonOf(cause)}; ${remedy}`, { cause, outcome });
 }

@@ -8,16 +8,44 @@ export const FORMAT = 1;
  * Each write locks the row of `store` until it commits, so that revisions become visible in their order: with a sequence a higher one
  * could be there first, and a lock would have two owners. Each statement of a function sees what was committed before it began.
  */
-export function creation(schema: string): string {
+export function creation(schema: string, lockTimeoutMs: number): string {
   return `DO $creation$ BEGIN
   IF to_regclass('"${schema}".store') IS NOT NULL THEN RETURN; END IF;
+  SET LOCAL lock_timeout = ${lockTimeoutMs};
   IF to_regnamespace('"${schema}"') IS NULL THEN CREATE SCHEMA "${schema}"; END IF;
   ${tables(schema)}
+  ${identities(schema)}
   ${changing(schema)}
   ${sessions(schema)}
   ${writing(schema)}
   ${reading(schema)}
 END $creation$`;
+}
+
+/**
+ * One statement that gives tables without identities theirs, for the role that owns them. It holds up others for a moment at most, and does
+ * nothing when it cannot, as on a busy table: a write that needs it tries again, and says so. The format stays: programs that know no identities work on.
+ */
+export function upgrade(schema: string): string {
+  return `DO $upgrade$ BEGIN
+  SET LOCAL lock_timeout = '100ms';
+  SET LOCAL synchronous_commit = local; -- the table would stay locked while a standby is away
+  LOCK TABLE "${schema}".store;
+  ${identities(schema)}
+EXCEPTION WHEN OTHERS THEN NULL;
+END $upgrade$`;
+}
+
+/**
+ * A table in a publication cannot be updated without a replica identity. The comment tells this store from one that is made in its place; it
+ * stays through dumps and upgrades of the server, which the server's own id does not.
+ */
+function identities(schema: string): string {
+  return `
+  ALTER TABLE "${schema}".store REPLICA IDENTITY FULL;
+  IF NOT EXISTS (SELECT FROM pg_description WHERE objoid = '"${schema}".store'::regclass AND objsubid = 0) THEN
+    EXECUTE format('COMMENT ON TABLE "${schema}".store IS %L', 'quorate store ' || gen_random_uuid());
+  END IF;`;
 }
 
 function tables(schema: string): string {

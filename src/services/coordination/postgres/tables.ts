@@ -1,0 +1,140 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { isUnprepared } from './errors.js';
+import { creation, FORMAT, upgrade } from './schema.js';
+import {
+  ifAllowed,
+  Statements,
+  type PostgresRow,
+  type PostgresSettings,
+  type PostgresValue,
+  type Send,
+  type StatementKind,
+} from './statements.js';
+
+/** How far the revision is set beyond the highest one seen when writes were lost: other processes may have seen higher ones. */
+const LEAP = 1_000_000n;
+
+/** Those who stream without a database are standbys; the others are subscribers. */
+const RISKS = `SELECT current_setting('fsync') = 'off' AS skips_disk,
+  current_setting('synchronous_standby_names') = '' AND EXISTS (
+    SELECT FROM pg_stat_replication JOIN pg_stat_activity USING (pid) WHERE datid IS NULL
+  ) AS skips_standby`;
+
+/** The tables of a store, and what is known of their server. A statement runs only on that server: another one is examined first. */
+export class Tables {
+  /** The id that the tables got when they were created or upgraded. */
+  cluster: string | undefined;
+  readonly #settings: PostgresSettings;
+  readonly #statements: Statements;
+  /** Changes when the server restarts, when another one takes over, and when the tables are made again. */
+  readonly #incarnationSql: string;
+  #incarnation: string | undefined;
+  #highest = 0n;
+  #preparing: Promise<void> | null = null;
+
+  constructor(settings: PostgresSettings) {
+    this.#settings = settings;
+    this.#statements = new Statements(settings);
+    this.#incarnationSql = `concat(extract(epoch FROM pg_postmaster_start_time()), ' ', to_regclass('"${settings.schema}".store')::oid)`;
+  }
+
+  /**
+   * Runs a `SELECT` without `WHERE`, so that it commits durably and waits for locks no longer than its caller. In place of no rows there is
+   * one with `null` in each column.
+   *
+   * @throws QuorateError as of `CoordinationStore`
+   */
+  select(
+    kind: StatementKind,
+    select: string,
+    values: readonly PostgresValue[],
+    signal?: AbortSignal,
+  ): Promise<readonly PostgresRow[]> {
+    // `OFFSET 0` keeps the planner from merging the parts: the first must have run before the second begins.
+    const text = `SELECT server.incarnation, result.* FROM (
+        SELECT ${this.#incarnationSql} AS incarnation, set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true),
+          CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
+        OFFSET 0
+      ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${values.length + 1} OFFSET 0) AS result ON true`;
+    const attempt = async (send: Send): Promise<readonly PostgresRow[] | null> => {
+      const known = this.#incarnation;
+      const rows = await send(text, [...values, known ?? null]);
+      return rows[0]!['incarnation'] === known ? rows : null;
+    };
+    return this.#statements.run(kind, signal, async (send) => {
+      const first = await attempt(send).catch((error: unknown) => (isUnprepared(error) ? null : Promise.reject(error)));
+      const rows = first ?? (await this.prepare().then(() => attempt(send)));
+      if (rows !== null) return rows;
+      throw new QuorateError(
+        'unavailable',
+        'PostgreSQL: different servers answer in turn; connect to the primary alone',
+      );
+    });
+  }
+
+  /** Takes note of a revision in an answer. Drivers give a `bigint` of the server as a text, as a number or as it is. */
+  noteRevision(value: unknown): bigint {
+    const revision = BigInt(value as string | number | bigint);
+    if (revision > this.#highest) this.#highest = revision;
+    return revision;
+  }
+
+  /** Creates or upgrades the tables, and examines their server; once for all who ask meanwhile. @throws QuorateError */
+  prepare(): Promise<void> {
+    return (this.#preparing ??= this.#statements
+      .run('read', undefined, (send) => this.#prepare(send))
+      .finally(() => (this.#preparing = null)));
+  }
+
+  async #prepare(send: Send): Promise<void> {
+    const { schema } = this.#settings;
+    const seen = this.#highest;
+    const [found] = await send(`SELECT to_regclass('"${schema}".store') IS NOT NULL AS is_there`);
+    if (found!['is_there'] !== true) await send(creation(schema, this.#statements.lockTimeoutMs));
+    let store = await this.#readStore(send);
+    if (store['may_upgrade'] === true) store = await send(upgrade(schema)).then(() => this.#readStore(send));
+    if (seen > 0n && BigInt(store['revision'] as string) < seen) await this.#leap(send, seen);
+    await this.#warnOfRisks(send);
+    await this.#statements.findStuck(send);
+    this.cluster = /^quorate store (\S+)$/.exec(String(store['comment']))?.[1];
+    this.#incarnation = store['incarnation'] as string;
+  }
+
+  async #readStore(send: Send): Promise<PostgresRow> {
+    const { schema } = this.#settings;
+    const [store] = await send(`SELECT format, revision, ${this.#incarnationSql} AS incarnation,
+        obj_description(pg_class.oid, 'pg_class') AS comment,
+        relreplident = 'd' AND pg_has_role(relowner, 'USAGE') AS may_upgrade
+      FROM "${schema}".store JOIN pg_class ON pg_class.oid = store.tableoid`);
+    if (store === undefined)
+      throw new QuorateError('unavailable', `PostgreSQL: the table ${schema}.store is empty; restore its row`);
+    if (store['format'] === FORMAT) return store;
+    const message = `the tables in the schema ${schema} have format ${String(store['format'])}, and this version knows ${FORMAT}`;
+    throw new QuorateError('unknown-format', `${message}; install a newer version, or use another schema`);
+  }
+
+  /** Keeps tokens rising on a server that has lost writes. */
+  async #leap(send: Send, seen: bigint): Promise<void> {
+    const { schema, report } = this.#settings;
+    await send(
+      `UPDATE "${schema}".store SET revision = greatest(revision, ${seen + LEAP})
+        WHERE set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true) IS NOT NULL`,
+    );
+    const lost = `PostgreSQL has lost writes up to revision ${seen}, so ids may be given again`;
+    report(new QuorateError('went-back', `${lost}; replicate synchronously, and check the ids in use`));
+  }
+
+  async #warnOfRisks(send: Send): Promise<void> {
+    const { warn } = this.#settings;
+    const risks = await ifAllowed(send(RISKS));
+    const effect = 'locks may get two owners, and tokens and ids may be given twice';
+    if (risks?.['skips_disk'] === true)
+      warn(`PostgreSQL runs without fsync: after a power cut ${effect}; set fsync = on`);
+    if (risks?.['skips_standby'] === true)
+      warn(`PostgreSQL has only asynchronous standbys: if one takes over, ${effect}; set synchronous_standby_names`);
+  }
+
+  close(): Promise<void> {
+    return this.#statements.close();
+  }
+}
