@@ -1,10 +1,12 @@
 import type { Clock } from '../../base/core/clock.js';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { warn } from '../../base/core/report.js';
 import { checkClock, systemRandom } from '../../base/core/system.js';
 import { retryTemporary } from '../../base/waiting/index.js';
-import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
-import { rowsOf, type DriverQuery, type Query } from './query.js';
+import { faultOf, preparedFaultOf } from './errors.js';
+import { LentConnection, unavailable } from './lent-connection.js';
+import { hasCommitted, type DriverQuery, type Query } from './query.js';
 import { Statements } from './statements.js';
 
 /** The databases whose SQL this package knows. MariaDB counts as `mysql`. */
@@ -56,6 +58,13 @@ export interface TransactionBounds {
   readonly undo: (query: Query) => Promise<unknown>;
   /** Whether the connection is closed afterwards; read when the transaction has ended. @defaultValue `false` */
   readonly closes?: boolean;
+  /**
+   * Whether the work fails with `transaction-over` if one of its statements ends the transaction, as COMMIT does.
+   * Otherwise there is a warning, and `begin` runs again for the rest.
+   *
+   * @defaultValue `false`
+   */
+  readonly indivisible?: boolean;
 }
 
 const localBounds = (begin: string): TransactionBounds => ({
@@ -96,6 +105,9 @@ export class Database {
    * Runs `work` in a transaction. If it throws, nothing of it happens. `work` runs again when the database ends it for
    * the sake of another transaction, so it should do nothing but queries. Keeps the process alive between attempts.
    *
+   * Statements run one after another. Once an error has ended the transaction, the rest are refused, and this call fails
+   * or begins again even if `work` has caught the error.
+   *
    * @param bounds - for a transaction that does not end by COMMIT, such as a prepared one
    * @throws what `work` throws
    * @throws QuorateError with code `commit-unknown` and outcome `unknown`: the connection ended before the answer to COMMIT
@@ -105,64 +117,59 @@ export class Database {
     work: (query: Query) => Result | Promise<Result>,
     bounds: TransactionBounds = LOCAL[this.dialect],
   ): Promise<Result> {
+    let statements: Statements | undefined;
     const attempt = (): Promise<Result> =>
-      this.connection(async (query, discard) => {
+      this.#lend(async (connection) => {
         try {
-          return await this.#attempt(query, work, bounds);
+          await bounds.begin(connection.query);
+          statements = new Statements(connection, this.dialect, bounds);
+          return await runToEnd(statements, connection.query, work, bounds);
         } finally {
-          if (bounds.closes === true) discard();
+          if (bounds.closes === true) connection.isBroken = true;
         }
       });
     const mayRetry = (error: unknown, failures: number): boolean =>
-      failures <= this.#maxRetries && faultOf(error) === 'conflict';
+      failures <= this.#maxRetries && faultOf(error) === 'conflict' && statements?.isDivided !== true;
     return retryTemporary({ ...BACK_OFF, clock: this.clock, random: this.#random }, attempt, mayRetry);
   }
 
-  async #attempt<Result>(
-    query: Query,
-    work: (query: Query) => Result | Promise<Result>,
-    { begin, end, undo }: TransactionBounds,
-  ): Promise<Result> {
-    await begin(query);
-    const statements = new Statements(query, this.dialect);
-    try {
-      const result = await work(statements.run);
-      await statements.end();
-      await end(query).catch((error: unknown) => {
-        throw lostAnswer(error);
-      });
-      for (const listener of statements.listeners) listener();
-      return result;
-    } catch (error) {
-      await statements.end().catch(() => {});
-      await undo(query).catch(() => {}); // the database or the end of the connection may have done it
-      throw error;
-    }
-  }
-
   /**
-   * Gives `work` a connection of its own, without a transaction.
+   * Gives `work` a connection of its own, without a transaction. Where MariaDB or MySQL has `autocommit` off, its
+   * statements are committed when it returns, and rolled back when it throws.
    *
    * @param work - runs statements by its first argument; its second one has the connection closed afterwards, instead of used again
    * @throws what `work` throws
-   * @throws QuorateError with code `database-unavailable`
+   * @throws QuorateError with code `database-unavailable`, or `commit-unknown` as {@link transaction}
    */
-  async connection<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
+  connection<Result>(work: (query: Query, discard: () => void) => Promise<Result>): Promise<Result> {
+    return this.#lend((connection) => {
+      let isOver = false;
+      const run = async (own: Query): Promise<Result> => {
+        const query: Query = (text, values) => (isOver ? this.#runLate(text, values) : own(text, values));
+        try {
+          return await work(query, () => void (connection.isBroken = true));
+        } finally {
+          isOver = true;
+        }
+      };
+      return this.dialect === 'mysql' ? committing(connection, run) : run(connection.query);
+    });
+  }
+
+  /** Its own connection may be in a transaction of others by now. */
+  #runLate(...statement: Parameters<Query>): ReturnType<Query> {
+    const message = 'a query came after its connection was given back, and runs on another one';
+    warn({}, 'late-query', `${message}; await each query inside the function that got it`);
+    return this.connection((query) => query(...statement));
+  }
+
+  async #lend<Result>(work: (connection: LentConnection) => Promise<Result>): Promise<Result> {
     const connection = await this.#open();
-    let isBroken = false;
-    const query: Query = async (text, values = []) => {
-      try {
-        return rowsOf(await connection.query(text, [...values]));
-      } catch (error) {
-        if (faultOf(error) !== 'lost') throw error;
-        isBroken = true;
-        throw unavailable(error);
-      }
-    };
+    const lent = new LentConnection(connection);
     try {
-      return await work(query, () => void (isBroken = true));
+      return await work(lent);
     } finally {
-      await connection.release(isBroken);
+      await connection.release(lent.isBroken);
     }
   }
 
@@ -175,19 +182,61 @@ export class Database {
   }
 }
 
+/** Does the work of a transaction that has begun, and ends the transaction. */
+async function runToEnd<Result>(
+  statements: Statements,
+  query: Query,
+  work: (query: Query) => Result | Promise<Result>,
+  { end, undo }: TransactionBounds,
+): Promise<Result> {
+  try {
+    const result = await work(statements.run);
+    await statements.end();
+    await end(query).catch((error: unknown) => {
+      throw lostAnswer(error);
+    });
+    for (const listener of statements.listeners) listener();
+    return result;
+  } catch (error) {
+    const reason = await statements.abandon(error);
+    await undo(query).catch(() => {}); // the database or the end of the connection may have done it
+    throw reason;
+  }
+}
+
+/** With `autocommit` off even a SELECT opens a transaction. So it is ended, unless the server says that none is open. */
+async function committing<Result>(
+  connection: LentConnection,
+  work: (query: Query) => Promise<Result>,
+): Promise<Result> {
+  let [sent, committed, hasWritten] = [0, 0, false];
+  const query: Query = async (text, values) => {
+    const number = ++sent;
+    hasWritten ||= !/^\s*SELECT\b/i.test(text);
+    const rows = await connection.query(text, values);
+    if (hasCommitted(rows)) committed = number;
+    return rows;
+  };
+  const mayBeOpen = (): boolean => committed < sent && !connection.isBroken;
+  let result: Result;
+  try {
+    result = await work(query);
+  } catch (error) {
+    if (mayBeOpen()) await connection.query('ROLLBACK').catch(() => (connection.isBroken = true));
+    throw error;
+  }
+  if (!mayBeOpen()) return result;
+  await connection.query('COMMIT').catch((error: unknown) => {
+    if (preparedFaultOf(error) === 'absent') return; // the work has left a branch of XA to this connection
+    connection.isBroken = true;
+    if (hasWritten) throw lostAnswer(error);
+  });
+  return result;
+}
+
 /** What an error of a statement that commits means: if the connection has ended, it may have committed. */
 export function lostAnswer(error: unknown): unknown {
   if (!isQuorateError(error, 'database-unavailable')) return error;
   const message = 'the connection ended before the answer to COMMIT; look whether the rows are there';
   return new QuorateError('commit-unknown', message, { cause: error, outcome: 'unknown' });
-}
-
-function unavailable(cause: unknown): QuorateError {
-  if (isQuorateError(cause, 'database-unavailable')) return cause; // of another Database, on which this one stands
-  const remedy =
-    isPermanent(cause) || isRefusedLogin(cause)
-      ? 'check host, user, password and database in the settings of the pool'
-      : 'try again';
-  const message = `the database cannot be reached: ${fullReasonOf(cause)}; ${remedy}`;
-  return new QuorateError('database-unavailable', message, { cause });
 }

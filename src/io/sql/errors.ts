@@ -167,6 +167,11 @@ function failsAgain(error: DriverError): boolean {
 const isSqliteStateWrong = ({ message }: DriverError): boolean =>
   /cannot (start a transaction within a transaction|\w+ - no transaction is active)$/.test(String(message));
 
+/** Whether an error has one of these codes: an SQLSTATE of PostgreSQL, or a number of MariaDB and MySQL. */
+export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
+  return layersOf(error).some(({ code, errno }) => codes.includes(code) || codes.includes(errno));
+}
+
 /** Whether the server refused the login. Another one may succeed: passwords are changed while transactions are open. */
 export function isRefusedLogin(error: unknown): boolean {
   return layersOf(error).some(({ code, sqlState }) => /^28...$/.test(String(sqlState ?? code)));

@@ -1,61 +1,169 @@
-import { QuorateError } from '../../base/core/errors.js';
-import type { SqlDialect } from './database.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { causesOf } from '../../base/core/reason.js';
+import { warn } from '../../base/core/report.js';
+import type { SqlDialect, TransactionBounds } from './database.js';
+import { commitsFirst, controlOf, endsTransaction, isAboutRows, isOpen, locksTables, mayEnd } from './ending.js';
+import { fullReasonOf, hasCode } from './errors.js';
+import type { LentConnection } from './lent-connection.js';
 import type { DriverQuery, Query } from './query.js';
 
-/** What waits for the end of each transaction that is under way, by the function that runs its statements. */
-const listeners = new WeakMap<DriverQuery, Set<() => void>>();
+/** The transactions of all databases, by the function that runs their statements. */
+const transactions = new WeakMap<DriverQuery, Statements>();
 
 /** Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not begin. */
 export function afterCommit(query: DriverQuery, listener: () => void): void {
-  listeners.get(query)?.add(listener);
+  transactions.get(query)?.listeners.add(listener);
 }
 
-/** The statements of one transaction. */
+const DIVIDED =
+  'a statement of the work has ended its transaction; leave out BEGIN, COMMIT and ROLLBACK, and in MariaDB and MySQL ' +
+  'run statements that commit, such as CREATE, TRUNCATE and LOCK TABLES, by database.connection()';
+
+/** What PostgreSQL answers to all statements after one has failed. */
+const IN_FAILED_TRANSACTION = '25P02';
+
+/**
+ * The statements of one transaction. They run one after another, so that none is on its way when the server ends the
+ * transaction: it would commit by itself.
+ */
 export class Statements {
   /** To be called when it has committed. */
   readonly listeners = new Set<() => void>();
-  readonly #query: Query;
+  /** Whether the work itself has ended a transaction, so that a part of it may be committed. */
+  isDivided = false;
+  readonly #connection: LentConnection;
   readonly #dialect: SqlDialect;
+  readonly #bounds: TransactionBounds;
+  /** In the order in which they run. */
   readonly #running = new Set<Promise<unknown>>();
-  /** The first error of a statement. */
-  #failure: { readonly error: unknown } | null = null;
+  #last: Promise<unknown> = Promise.resolve();
+  /** Once it is divided, it is `closed` until the next part begins, or `locked` if a begin would release tables. */
+  #state: 'open' | 'closed' | 'locked' = 'open';
+  /** The last error of a statement, and whether it has ended the transaction. */
+  #failure: { readonly error: unknown; readonly isFinal: boolean } | null = null;
   #isOver = false;
 
-  constructor(query: Query, dialect: SqlDialect) {
-    this.#query = query;
+  constructor(connection: LentConnection, dialect: SqlDialect, bounds: TransactionBounds) {
+    this.#connection = connection;
     this.#dialect = dialect;
-    listeners.set(this.run, this.listeners);
+    this.#bounds = bounds;
+    transactions.set(this.run, this);
   }
 
-  readonly run: Query = async (text, values) => {
-    if (this.#isOver) {
-      const message = 'the transaction of this query has ended; await each query inside the function that got it';
-      throw new QuorateError('transaction-over', message);
-    }
-    const running = this.#query(text, values);
-    this.#running.add(running);
+  readonly run: Query = async (text, values = []) => {
+    const given = [...values];
+    return this.send(text, () => this.#connection.query(text, given));
+  };
+
+  /** Runs a statement in its turn. `call` gives it to the driver. */
+  async send<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
+    this.checkOpen();
+    const run = (): Promise<Result> => this.#runNow(text, call);
+    const running = this.#running.size === 0 ? run() : this.#last.then(run, run);
+    this.#running.add((this.#last = running));
     try {
       return await running;
-    } catch (error) {
-      this.#failure ??= { error };
-      throw error;
     } finally {
       this.#running.delete(running);
     }
-  };
+  }
+
+  /** @throws QuorateError with code `transaction-over` */
+  checkOpen(): void {
+    if (!this.#isOver) return this.#checkAlive();
+    const message = 'the transaction of this query has ended; await each query inside the function that got it';
+    throw new QuorateError('transaction-over', message);
+  }
+
+  /** Refuses all further statements, since `error` has ended the transaction. */
+  fail(error: unknown): void {
+    if (this.#failure?.isFinal !== true) this.#failure = { error, isFinal: true };
+  }
+
+  #checkAlive(): void {
+    if (this.#failure?.isFinal !== true) return;
+    const { error: cause } = this.#failure;
+    const message = `an earlier error has ended the transaction: ${fullReasonOf(cause)}; let the work throw that error`;
+    throw new QuorateError('transaction-over', message, { cause });
+  }
+
+  async #runNow<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
+    this.#checkAlive();
+    let result: Result;
+    try {
+      if (this.#state === 'closed' && isAboutRows(text)) {
+        await this.#bounds.begin(this.#connection.query);
+        this.#state = 'open';
+      }
+      result = await call();
+    } catch (error) {
+      await this.#afterFailure(text, error).catch(() => this.fail(error)); // what is not known to be open has ended
+      throw error;
+    }
+    if (this.#state !== 'open' || mayEnd(this.#dialect, text)) {
+      await this.#afterSuccess(text).catch((error: unknown) => this.fail(error));
+      this.#checkAlive();
+    }
+    return result;
+  }
+
+  async #afterSuccess(text: string): Promise<void> {
+    const control = controlOf(text);
+    const isStillOpen = await isOpen(this.#dialect, this.#connection.query);
+    const isAnother = control !== undefined && (control !== 'begin' || this.#dialect === 'mysql');
+    if (!isStillOpen || isAnother) this.#divide(text);
+    if (isStillOpen) this.#state = 'open';
+  }
+
+  async #afterFailure(text: string, error: unknown): Promise<void> {
+    if (isQuorateError(error, 'database-unavailable')) return this.fail(error); // some drivers would connect again
+    if (this.#state !== 'open' || hasCode(error, IN_FAILED_TRANSACTION)) return;
+    const dialect = this.#dialect;
+    this.#failure = { error, isFinal: false };
+    const isEnded = controlOf(text) === 'commit' ? undefined : endsTransaction(dialect, error);
+    if (!(isEnded ?? !(await isOpen(dialect, this.#connection.query)))) return;
+    if (dialect === 'mysql' && commitsFirst(text)) this.#divide(text);
+    else this.fail(error);
+  }
+
+  #divide(text: string): void {
+    this.isDivided = true;
+    if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', DIVIDED);
+    warn({}, 'transaction-divided', `a transaction is not all or nothing: ${DIVIDED}`);
+    if (this.#dialect === 'mysql' && locksTables(text)) this.#state = 'locked';
+    else if (this.#state === 'open') this.#state = 'closed';
+  }
 
   /**
    * Takes no more statements, and waits for those that were not awaited.
    *
-   * @throws the error of a statement that ended the transaction, though its caller went on: PostgreSQL would answer COMMIT as if all were fine
+   * @throws the error of a statement that ended the transaction, though its caller went on: COMMIT would succeed as if all were fine
    */
   async end(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#running);
-    if (this.#failure === null || this.#dialect !== 'postgres') return;
-    const { error } = this.#failure;
-    await this.#query('SELECT 1').catch(() => {
-      throw error;
+    const failure = this.#failure;
+    if (failure === null) return;
+    if (failure.isFinal) throw failure.error;
+    if (this.#dialect !== 'postgres') return;
+    await this.#connection.query('SELECT 1').catch(() => {
+      throw failure.error;
     });
+  }
+
+  /**
+   * As {@link end}, for work that has failed.
+   *
+   * @param error - what the work threw
+   * @returns that error, or the earlier one that has caused it by ending the transaction
+   */
+  async abandon(error: unknown): Promise<unknown> {
+    this.#isOver = true;
+    await Promise.allSettled(this.#running);
+    const failure = this.#failure;
+    if (failure === null) return error;
+    const follows = (cause: unknown): boolean =>
+      isQuorateError(cause) && (cause === failure.error || (cause.code === 'transaction-over' && failure.isFinal));
+    return causesOf(error).some(follows) || hasCode(error, IN_FAILED_TRANSACTION) ? failure.error : error;
   }
 }

@@ -41,7 +41,7 @@ export interface DatabaseHost {
   stop(): Promise<void>;
 }
 
-/** What the tests of {@link onEachDatabase} get: filled in before the first of them. */
+/** What the tests of {@link onEachDatabase} get: `name` and `dialect` at once, the rest before the first of them. */
 export type DatabasesHere = DatabaseHost & { readonly database: Database };
 
 function sqliteHost(isDurable: boolean): DatabaseHost {
@@ -136,7 +136,7 @@ export const serversHere = dialectsHere.filter((dialect) => dialect !== 'sqlite'
 /** Runs the same tests on each database that this machine has; one server for the tests of the file. */
 export function onEachDatabase(title: string, tests: (here: DatabasesHere) => void, dialects = dialectsHere): void {
   describe.each(databasesHere.filter((name) => dialects.includes(dialectOf(name))))(`${title} on %s`, (name) => {
-    const here = {} as DatabasesHere;
+    const here = { name, dialect: dialectOf(name) } as DatabasesHere;
     beforeAll(async () => {
       const host = await hosts[name](false);
       Object.assign(here, host, { database: host.open() });

@@ -21,6 +21,7 @@ export class HeldTransaction<Result> {
     const finished = deferred<Result>();
     let result: Result;
     const transaction = database.transaction(async (query) => void (result = await work(query)), {
+      indivisible: true,
       async begin(query) {
         await query('BEGIN');
         await waits.begin(query, lockTimeoutMs);

@@ -1,7 +1,7 @@
 import { isQuorateError } from '../../../base/core/errors.js';
 import { lostAnswer, type Database } from '../../../io/sql/database.js';
 import { faultOf } from '../../../io/sql/errors.js';
-import { hasCommitted, type Query } from '../../../io/sql/query.js';
+import type { Query } from '../../../io/sql/query.js';
 import { Batch } from '../messages/batch.js';
 
 /** A kind of write. Its functions may run again. */
@@ -90,30 +90,12 @@ async function runTogether(query: Query, writes: readonly Write[]): Promise<Map<
 async function writeBare<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
   try {
     return await database.connection((query) =>
-      (database.dialect === 'mysql' ? committing(query, work) : work(query)).catch((error: unknown) => {
+      work(query).catch((error: unknown) => {
         throw lostAnswer(error);
       }),
     );
   } catch (error) {
     if (faultOf(error) === 'conflict') return database.transaction(work);
-    throw error;
-  }
-}
-
-/** A connection of MariaDB or MySQL may have `autocommit` off. So COMMIT follows, unless the server says that no transaction is open. */
-async function committing<Result>(query: Query, work: (query: Query) => Promise<Result>): Promise<Result> {
-  let isCommitted = false;
-  try {
-    const result = await work(async (text, values) => {
-      isCommitted = false;
-      const rows = await query(text, values);
-      isCommitted = hasCommitted(rows);
-      return rows;
-    });
-    if (!isCommitted) await query('COMMIT');
-    return result;
-  } catch (error) {
-    await query('ROLLBACK').catch(() => {}); // the connection may be gone
     throw error;
   }
 }

@@ -25,6 +25,7 @@ export const postgresXa: XaEngine = {
   bounds(id, lockTimeoutMs): TransactionBounds {
     const name = nameOf(id);
     return {
+      indivisible: true,
       async begin(query) {
         await query('BEGIN');
         // A prepared transaction keeps this lock, too.

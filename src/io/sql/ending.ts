@@ -1,0 +1,76 @@
+import type { SqlDialect } from './database.js';
+import { hasCode } from './errors.js';
+import type { Query } from './query.js';
+
+/** Spaces, brackets and comments before the first word of a statement. MySQL runs a comment that begins with `!`. */
+const LEAD = String.raw`(?:[\s(;]|(?:--|#)[^\n]*\n|/\*(?!!)(?:[^*]|\*(?!/))*\*/)*`;
+
+const starting = (words: string): RegExp => new RegExp(String.raw`^${LEAD}(?:${words})\b`, 'i');
+
+const DATA = starting('SELECT|INSERT|UPDATE|DELETE|REPLACE|MERGE|WITH|VALUES|SAVEPOINT');
+const HARMLESS_IN_MYSQL = starting(String.raw`SHOW|DO|RELEASE|SET(?![^]*(?:autocommit|password|statement))`);
+const COMMITS_IN_MYSQL = starting('CREATE|ALTER|DROP|RENAME|TRUNCATE|GRANT|REVOKE|LOCK|ANALYZE|OPTIMIZE|FLUSH');
+const LOCKS_TABLES = starting('LOCK|FLUSH');
+const CONTROL = {
+  begin: starting(String.raw`BEGIN(?!\s+NOT\b)|START\s+TRANSACTION`),
+  commit: starting('COMMIT|END'),
+  rollback: starting(String.raw`ABORT|ROLLBACK(?!(?:\s+\w+)?\s+TO\b)`),
+} as const;
+
+/** Whether a statement reads or writes rows. */
+export const isAboutRows = (text: string): boolean => DATA.test(text);
+
+/** Whether MariaDB and MySQL commit before they run a statement, so also if it fails. */
+export const commitsFirst = (text: string): boolean => COMMITS_IN_MYSQL.test(text);
+
+/** Whether a statement of MariaDB or MySQL may take locks that the next transaction would release. */
+export const locksTables = (text: string): boolean => LOCKS_TABLES.test(text);
+
+/** What a statement does, if it begins or ends a transaction. */
+export function controlOf(text: string): keyof typeof CONTROL | undefined {
+  return (['begin', 'commit', 'rollback'] as const).find((kind) => CONTROL[kind].test(text));
+}
+
+/** Whether a statement that succeeds may end its transaction. Only {@link isOpen} knows whether it did. */
+export function mayEnd(dialect: SqlDialect, text: string): boolean {
+  const isSeveral = /;\s*\S/.test(text);
+  if (!isSeveral && isAboutRows(text)) return false;
+  if (dialect === 'mysql') return isSeveral || !HARMLESS_IN_MYSQL.test(text);
+  return /\b(COMMIT|END|ROLLBACK|ABORT|PREPARE)\b/i.test(text);
+}
+
+/** Whether an error has ended its transaction; `undefined` if the server must be asked. */
+export function endsTransaction(dialect: SqlDialect, error: unknown): boolean | undefined {
+  if (dialect === 'postgres') return false; // it refuses all statements itself, until one returns to a savepoint
+  if (dialect === 'sqlite') return undefined;
+  if (hasCode(error, 1213, 1614)) return true; // deadlocks, after which a branch of XA still counts as open
+  return hasCode(error, 1062) ? false : undefined; // a duplicate key
+}
+
+/** Each dialect has a statement that fails only inside a transaction, or only outside. */
+const PROBES: Readonly<Record<SqlDialect, (query: Query) => Promise<boolean>>> = {
+  async postgres(query) {
+    if (await failsWith(query('SAVEPOINT quorate_probe'), (error) => hasCode(error, '25P01'))) return false;
+    await query('RELEASE SAVEPOINT quorate_probe');
+    return true;
+  },
+  mysql: (query) => failsWith(query('SET TRANSACTION READ WRITE'), (error) => hasCode(error, 1568)),
+  async sqlite(query) {
+    if (await failsWith(query('BEGIN'), (error) => /within a transaction/.test(String(error)))) return true;
+    await query('ROLLBACK');
+    return false;
+  },
+};
+
+/** Asks the server whether a transaction is open on a connection. */
+export const isOpen = (dialect: SqlDialect, query: Query): Promise<boolean> => PROBES[dialect](query);
+
+async function failsWith(statement: Promise<unknown>, isExpected: (error: unknown) => boolean): Promise<boolean> {
+  try {
+    await statement;
+    return false;
+  } catch (error) {
+    if (isExpected(error)) return true;
+    throw error;
+  }
+}

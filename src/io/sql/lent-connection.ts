@@ -1,0 +1,44 @@
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { SqlConnection } from './database.js';
+import { faultOf, fullReasonOf, isPermanent, isRefusedLogin } from './errors.js';
+import { rowsOf, type Query } from './query.js';
+
+/** A connection while one caller has it. */
+export class LentConnection {
+  readonly #connection: SqlConnection;
+  /** Whether it is closed afterwards, instead of used again. */
+  isBroken = false;
+
+  constructor(connection: SqlConnection) {
+    this.#connection = connection;
+  }
+
+  readonly query: Query = async (text, values = []) =>
+    rowsOf(await this.call(() => this.#connection.query(text, [...values])));
+
+  /**
+   * Calls the driver.
+   *
+   * @throws QuorateError with code `database-unavailable` if the connection has ended
+   */
+  async call<Result>(send: () => Result | PromiseLike<Result>): Promise<Result> {
+    try {
+      return await send();
+    } catch (error) {
+      if (faultOf(error) !== 'lost') throw error;
+      this.isBroken = true;
+      throw unavailable(error);
+    }
+  }
+}
+
+/** Says that a connection could not be made, or has ended. */
+export function unavailable(cause: unknown): QuorateError {
+  if (isQuorateError(cause, 'database-unavailable')) return cause; // of another Database, on which this one stands
+  const remedy =
+    isPermanent(cause) || isRefusedLogin(cause)
+      ? 'check host, user, password and database in the settings of the pool'
+      : 'try again';
+  const message = `the database cannot be reached: ${fullReasonOf(cause)}; ${remedy}`;
+  return new QuorateError('database-unavailable', message, { cause });
+}
