@@ -56,6 +56,7 @@ async function* replayed({ store, engine, prefix, signal, report }: Watch): Even
 /** For an engine that does not tell what changed: compares listings. Several changes of a key may arrive as one. */
 async function* polled({ store, engine, prefix, signal, report }: Watch): Events {
   let known = await retryWatch(store, signal, report, () => engine.list(prefix, signal));
+  let { cluster } = engine;
   yield { type: 'resync', ...known };
   for (;;) {
     let attempts = 0;
@@ -65,7 +66,9 @@ async function* polled({ store, engine, prefix, signal, report }: Watch): Events
       signal.throwIfAborted();
       return engine.list(prefix, signal);
     });
-    yield* changesBetween(known, listing);
+    const isReplaced = cluster !== undefined && cluster !== engine.cluster; // equal revisions say nothing then
+    cluster = engine.cluster;
+    yield* isReplaced ? [{ type: 'resync', ...listing } as const] : changesBetween(known, listing);
     known = listing;
   }
 }
