@@ -27,6 +27,7 @@ export interface BucketState {
   readonly created: string;
   /** The sequence of the last message of all. */
   readonly last: number;
+  readonly bytes: number;
   /** The keys that were asked for. */
   readonly keys: readonly string[];
 }
@@ -113,7 +114,7 @@ export class Bucket {
 
   #stateOf({ config, created, state }: StreamInfo): BucketState {
     const keys = Object.keys(state.subjects ?? {}).map((subject) => subject.slice(this.#prefix.length));
-    return { config, created, keys, last: state.last_seq };
+    return { config, created, keys, last: state.last_seq, bytes: state.bytes };
   }
 
   /** The last message of a key. */

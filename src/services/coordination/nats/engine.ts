@@ -168,7 +168,7 @@ export class NatsEngine implements StoreEngine {
   }
 
   async changed(prefix: string, { entries, revision }: Listing, signal: AbortSignal, isWhole = false): Promise<void> {
-    this.#options.link.hear((message) => this.#lookout.hint(message));
+    this.#listen();
     const over = new AbortController();
     const unlink = linkAbort(over, [signal]);
     const waiter = { sessions: sessionsOf(entries as readonly OwnedEntry[]), wake: () => over.abort() };
@@ -193,7 +193,12 @@ export class NatsEngine implements StoreEngine {
     return BigInt(last);
   }
 
+  #listen(): void {
+    this.#options.link.hear((message) => this.#lookout.hint(message));
+  }
+
   async untilGone(key: string, signal: AbortSignal): Promise<void> {
+    this.#listen(); // before the read, or a release right after it is found only by the next poll
     for (let entry = await this.get(key, signal); entry !== null; entry = await this.get(key, signal)) {
       await this.changed(key, { entries: [entry], revision: entry.revision }, signal, true);
     }

@@ -1,13 +1,14 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
 import { isQuorateError } from '../../../base/core/errors.js';
 import type { Report } from '../../../base/core/report.js';
-import { StoredEntry } from '../entry.js';
+import { byteLength, StoredEntry } from '../entry.js';
 import type { Listing } from '../store.js';
 import { Bucket, type BucketState, type Message } from './bucket.js';
 import type { NatsLink } from './connection.js';
 import { Heads, type Head } from './head.js';
 import { decodeKey, encodeKey, filterOf } from './keys.js';
 import { Origin } from './origin.js';
+import { Room } from './room.js';
 import { lastBefore } from './search.js';
 import { Sessions } from './sessions.js';
 
@@ -66,6 +67,7 @@ export class Entries {
   readonly #bucket: Bucket;
   readonly #origin: Origin;
   readonly #heads: Heads;
+  readonly #room = new Room();
 
   constructor(options: EntriesOptions) {
     const { link, bucket: name, report } = options;
@@ -87,13 +89,13 @@ export class Entries {
   }
 
   /** Creates the bucket unless it is there, and checks its settings. */
-  open(signal: AbortSignal): Promise<BucketState> {
-    return this.#origin.read(signal, () => this.#bucket.open(signal));
+  async open(signal: AbortSignal): Promise<BucketState> {
+    return this.#room.see(await this.#origin.read(signal, () => this.#bucket.open(signal)));
   }
 
   /** As of a bucket. */
-  state(signal: AbortSignal, filter: string | null = null): Promise<BucketState> {
-    return this.#origin.read(signal, () => this.#bucket.state(signal, filter));
+  async state(signal: AbortSignal, filter: string | null = null): Promise<BucketState> {
+    return this.#room.see(await this.#origin.read(signal, () => this.#bucket.state(signal, filter)));
   }
 
   async find(signal: AbortSignal, key: string): Promise<Found> {
@@ -188,7 +190,8 @@ export class Entries {
   ): Promise<number | null> {
     const headers = this.#options.headers();
     if (session !== undefined) headers.set(SESSION, session);
-    return this.#write(signal, key, value, expected, headers);
+    const write = (): Promise<number | null> => this.#write(signal, key, value, expected, headers);
+    return this.#room.use(3 * byteLength(key) + byteLength(value), () => this.state(signal), write); // an encoded byte takes three
   }
 
   /** Deletes an entry unless it was written again. */
