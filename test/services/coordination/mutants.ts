@@ -410,4 +410,18 @@ export const coordinationMutants: readonly Mutant[] = [
     find: 'leader?.token !== last?.token',
     replace: 'leader?.owner !== last?.owner',
   },
+  {
+    name: 'a waiter on NATS believes a server that has not seen its place',
+    suite: 'test/services/coordination/nats/search.test.ts',
+    file: 'services/coordination/nats/search.ts',
+    find: 'if (message === null) return undefined;\n    if (message.sequence >= before)',
+    replace: 'if (message === null || message.sequence >= before)',
+  },
+  {
+    name: 'the keys of a store in a Redis Cluster move although they have a hash tag',
+    suite: 'test/services/coordination/redis/address.test.ts',
+    file: 'services/coordination/redis/address.ts',
+    find: '.test(keyPrefix)) return keyPrefix;',
+    replace: '.test(keyPrefix)) return `{${keyPrefix}}`;',
+  },
 ];

@@ -1,0 +1,62 @@
+import { inspect } from 'node:util';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { connectRedis } from '../../../../src/entries/coordination/redis.js';
+import { runCommand } from '../../../../src/tools/cli/run.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { startRedis } from '../../../engines/redis.js';
+import { writeTlsFiles } from '../../../engines/tls-files.js';
+import { freePorts } from '../../../process/free-ports.js';
+
+async function start(...config: readonly string[]) {
+  const server = await startRedis(...config);
+  onTestFinished(() => server.stop());
+  return server;
+}
+
+describe.runIf(isInstalled('redis'))('access to Redis', () => {
+  it('takes certificates and a user, in code and on the command line', async () => {
+    await using files = await writeTlsFiles();
+    const { tls, paths, parameters } = files;
+    const [port] = await freePorts(1);
+    const certificates = [`tls-cert-file ${paths.cert}`, `tls-key-file ${paths.key}`, `tls-ca-cert-file ${paths.ca}`];
+    await start(`tls-port ${port}`, ...certificates, 'user app on >se/cret ~* +@all');
+    const options = { url: `redis://127.0.0.1:${port}`, username: 'app', password: 'se/cret' };
+    await using store = await connectRedis({ ...options, tls });
+    await store.put('a', '1');
+    await expect(connectRedis({ ...options, tls: true })).rejects.toThrow(/certificate/);
+    let out = '';
+    const streams = { out: (text: string) => void (out += text), error: (text: string) => void (out += text) };
+    await runCommand(['kv', 'get', 'a', '--store', `redis://app:se%2Fcret@127.0.0.1:${port}?${parameters}`], streams);
+    expect(out.trim()).toBe('1');
+  });
+
+  it('does not show a password that was refused', async () => {
+    const { port } = await start();
+    const error = await connectRedis({ url: `redis://app:hidden@127.0.0.1:${port}` }).catch((e: unknown) => e);
+    expect(error).toMatchObject({ code: 'unauthorized' });
+    expect(inspect(error, { depth: 9 })).not.toContain('hidden');
+  });
+
+  it.each([
+    ['that of the primary', 'secret', {}],
+    ['one of their own', 'other', { sentinelPassword: 'other' }],
+  ])('gives sentinels that ask for a password %s', async (_, password, more) => {
+    const primary = await start('user app on >secret ~* +@all');
+    const sentinel = await start(`sentinel monitor main 127.0.0.1 ${primary.port} 1`, 'user app on >secret &* +@all');
+    await sentinel.call('ACL', 'SETUSER', 'default', `>${password}`);
+    await using store = await connectRedis({
+      url: `redis+sentinel://app:secret@127.0.0.1:${sentinel.port}/main`,
+      ...more,
+    });
+    expect(await store.get('a')).toBeNull();
+  });
+
+  it('warns of a server that would evict its keys', async () => {
+    const { port } = await start('maxmemory 100mb', 'maxmemory-policy allkeys-lru');
+    const lines: unknown[] = [];
+    await (
+      await connectRedis({ url: `redis://127.0.0.1:${port}`, log: (...line: unknown[]) => void lines.push(line) })
+    ).close();
+    expect(inspect(lines)).toContain('allkeys-lru');
+  });
+});
