@@ -86,6 +86,11 @@ export class BranchFence {
     return this.#table.schema;
   }
 
+  /** The name of its table. @internal */
+  get table(): string {
+    return this.#table.name;
+  }
+
   /** Creates the table unless it is there. */
   createTable(): Promise<void> {
     return this.#table.create();

@@ -114,7 +114,7 @@ async function staysAway(fence: BranchFence, names: BranchNames): Promise<boolea
  * @param keeps - after which answers the row stays
  * @returns `null` while another transaction holds the row
  */
-async function enterAtOnce(
+export async function enterAtOnce(
   fence: BranchFence,
   operation: FencedOperation,
   keeps: readonly FenceVerdict[],

@@ -2,9 +2,12 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import type { Query } from '../../../io/sql/query.js';
-import { BranchFence, type FencedOperation } from '../fence.js';
+import { BranchFence } from '../fence.js';
+import { enterAtOnce } from '../finish.js';
+import { CommitOrder, earlierThan, operationOf, type Committed } from './commit-order.js';
 import { FAILURE_KEYS, postponing, type FailureOptions } from './failures.js';
-import { MessageTable, toText, type MessageCount } from './message-table.js';
+import { HalfTable } from './half-table.js';
+import { toText, type MessageCount, type StoredMessage } from './message-table.js';
 import { randomId, type FailingMessage } from './message.js';
 import { Outbox, type OutboxMessage } from './outbox.js';
 import { Relay, RELAY_KEYS, type RelayOptions } from './relay.js';
@@ -24,6 +27,8 @@ export interface HalfMessagesOptions extends ReportOptions {
   readonly checkAfterMs?: number;
 }
 
+type Names = Pick<StoredMessage, 'id' | 'key'>;
+
 /** Options of {@link HalfMessages.check}. */
 export type CheckOptions = RelayOptions & FailureOptions;
 
@@ -35,7 +40,8 @@ export type CheckOptions = RelayOptions & FailureOptions;
 export class HalfMessages {
   readonly #outbox: Outbox;
   readonly #fence: BranchFence;
-  readonly #table: MessageTable;
+  readonly #table: HalfTable;
+  readonly #order: CommitOrder;
   readonly #checkAfterMs: number;
   readonly #reporting: ReportOptions;
   readonly #report: Report<[id: string]>;
@@ -51,7 +57,8 @@ export class HalfMessages {
     this.#checkAfterMs = checkNumber('checkAfterMs', checkAfterMs, { min: 0, max: 1e9 });
     this.#outbox = outbox;
     this.#fence = fence;
-    this.#table = new MessageTable(outbox.database, `quorate_half_${producer}`, 'due');
+    this.#table = new HalfTable(outbox.database, `quorate_half_${producer}`, 'due');
+    this.#order = new CommitOrder(fence);
     this.#reporting = { onError, log };
     const event = `a half message of ${producer} waits for its check`;
     this.#report = reporter<[string]>({ onError, log, clock: outbox.database.clock }, event, (id) => ({ id }));
@@ -68,7 +75,8 @@ export class HalfMessages {
   }
 
   /**
-   * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing twice.
+   * Runs a local transaction with a message that is sent if it commits. Calling it again with the same id does nothing twice, also while
+   * the first call runs. Messages with the same key are sent in the order of their transactions.
    *
    * @returns what `work` returns
    * @throws what `work` throws, and as {@link BranchFence.run}; the message is sent if the transaction did commit
@@ -78,20 +86,19 @@ export class HalfMessages {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
     const { clock } = this.#outbox.database;
     const half = { id, key, text: toText(body), due: clock.wall() + this.#checkAfterMs };
-    const isNew = await this.#table.add(half);
+    const isNew = await this.#table.share(half);
     const leaveToCheck = (error: unknown): void => this.#report(error, id);
     let hasFailed = false;
     const attempt = async (query: Query): Promise<Result> => {
-      try {
-        return await work(query);
-      } catch (error) {
-        hasFailed = true;
-        throw error;
-      }
+      hasFailed = true;
+      const result = await work(query);
+      await this.#order.stamp(query, id);
+      hasFailed = false;
+      return result;
     };
     const answer = await this.#fence.run(operationOf(id), attempt).catch(async (error: unknown) => {
       // An error of COMMIT does not say that nothing happened.
-      await (hasFailed ? this.discard(id) : this.#settle(id)).catch(leaveToCheck);
+      await (hasFailed ? this.#table.unshare(id) : this.#settle(half)).catch(leaveToCheck);
       throw error;
     });
     if (answer.verdict === 'late') {
@@ -99,11 +106,21 @@ export class HalfMessages {
       throw new QuorateError('checked-too-early', `a check had ended the transaction of message ${id}: ${remedy}`);
     }
     const wasSubmitted = answer.verdict === 'repeated' && isNew;
-    await (wasSubmitted ? this.discard(id) : this.submit(id)).catch(leaveToCheck);
+    await (wasSubmitted ? this.discard(id) : this.#release(half)).catch(leaveToCheck);
     return answer.result as Result;
   }
 
-  /** Releases a message by hand, whatever became of its transaction. @returns false if it was released or discarded before */
+  /** Releases a message whose transaction has committed, after those of its key that committed before it. */
+  async #release({ id, key }: Names): Promise<void> {
+    const committed: Committed[] = [];
+    for await (const ids of this.#table.idsOf(key)) {
+      const isAlone = committed.length === 0 && ids.every((one) => one === id);
+      if (!isAlone) committed.push(...(await this.#order.committed(ids)));
+    }
+    for (const one of [...earlierThan(id, committed), id]) await this.submit(one);
+  }
+
+  /** Releases a message by hand, whatever became of its transaction and of earlier messages. @returns false if it was released or discarded before */
   submit(id: string): Promise<boolean> {
     return this.#outbox.database.transaction(async (query) => {
       const half = await this.#table.takeOut(query, id);
@@ -127,7 +144,7 @@ export class HalfMessages {
     checkOptionKeys('check', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`);
     const settings = (options.onError ?? options.log) ? options : { ...options, ...this.#reporting };
     const work = {
-      send: ({ id }: { readonly id: string }) => this.#settle(id),
+      send: (message: StoredMessage) => this.#check(message),
       finish: async () => {},
       fail: postponing(this.#table, settings),
     };
@@ -135,8 +152,18 @@ export class HalfMessages {
   }
 
   /** Releases or removes a message, as its transaction ended; one that has not committed never will. */
-  async #settle(id: string): Promise<void> {
-    await ((await this.#fence.settle(operationOf(id))) ? this.submit(id) : this.discard(id));
+  async #settle(half: Names): Promise<void> {
+    await ((await this.#fence.settle(operationOf(half.id))) ? this.#release(half) : this.discard(half.id));
+  }
+
+  /** Does not wait for a transaction that is open: each such check would keep a connection for as long as its sender hangs. */
+  async #check(half: Names): Promise<void> {
+    const mayBeOpen = this.#fence.database.dialect !== 'sqlite';
+    if (mayBeOpen && (await enterAtOnce(this.#fence, operationOf(half.id), [])) === null) {
+      const remedy = 'it is checked again later; if such transactions take long, raise checkAfterMs';
+      throw new QuorateError('branch-busy', `the transaction of message ${half.id} is still open; ${remedy}`);
+    }
+    await this.#settle(half);
   }
 
   /** How many messages are neither released nor removed. If the oldest is older than `checkAfterMs` for long, no process runs `check`. */
@@ -148,8 +175,4 @@ export class HalfMessages {
   failing(options: { readonly limit?: number } = {}): Promise<readonly FailingMessage[]> {
     return this.#table.failing(options);
   }
-}
-
-function operationOf(id: string): FencedOperation {
-  return { transaction: id, branch: 'half message', operation: 'commit' };
 }

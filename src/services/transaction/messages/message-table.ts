@@ -36,7 +36,7 @@ const MAX_TEXT_LENGTH = 1_000_000;
 /** When messages are due that are not sent again, though they failed: the last moment that a `Date` can have. */
 export const NEVER = 8.64e15;
 
-const COLUMNS = 'id, message_id, message_key, body, attempts, reason, due';
+export const COLUMNS = 'id, message_id, message_key, body, attempts, reason, due';
 
 const TRACE_COLUMN = 'traceparent text';
 
@@ -127,7 +127,7 @@ export class MessageTable {
     const now = Math.floor(this.database.clock.wall());
     try {
       const trace = this.#traces ? [traceparent] : [];
-      const rows = await this.#run(query, this.#insert, ...names, text, now, Math.ceil(due), ...trace);
+      const rows = await this.run(query, this.#insert, ...names, text, now, Math.ceil(due), ...trace);
       if (rows.length === 0 && this.database.dialect !== 'mysql') return false;
     } catch (error) {
       if (faultOf(error) !== 'duplicate') throw error;
@@ -172,7 +172,7 @@ export class MessageTable {
   async count(): Promise<MessageCount> {
     const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
     const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name}`;
-    const [row] = await this.database.connection((query) => this.#run(query, text));
+    const [row] = await this.database.connection((query) => this.run(query, text));
     const waiting = Number(row!['waiting']);
     const oldestMs = waiting === 0 ? 0 : this.database.clock.wall() - Number(row!['oldest']);
     return { waiting, failing: Number(row!['failing']), oldestMs };
@@ -192,16 +192,6 @@ export class MessageTable {
   /** Deletes messages that were sent or are never due, `olderThanMs` after they were added. @returns how many */
   clean(olderThanMs: number, limit: number): Promise<number> {
     return this.#table.clean(olderThanMs, limit, `(due = 0 OR due = ${NEVER})`);
-  }
-
-  /** Takes a message out in a transaction. @returns `null` if it is not there */
-  async takeOut(query: DriverQuery, id: string): Promise<StoredMessage | null> {
-    const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
-    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_id = $1${lock}`;
-    const [row] = await this.#run(query, text, checkName('id', id));
-    if (row === undefined) return null;
-    await this.#run(query, `DELETE FROM ${this.name} WHERE id = $1`, row['id']);
-    return toMessage(row);
   }
 
   async remove(messages: readonly StoredMessage[]): Promise<void> {
@@ -232,8 +222,8 @@ export class MessageTable {
     const which = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
     const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
     const isThere = await this.database.transaction(async (query) => {
-      const rows = await this.#run(query, `SELECT id FROM ${this.name} ${which}${lock}`, checkName('id', id));
-      if (rows.length > 0) await this.#run(query, `${change} ${which}`, id);
+      const rows = await this.run(query, `SELECT id FROM ${this.name} ${which}${lock}`, checkName('id', id));
+      if (rows.length > 0) await this.run(query, `${change} ${which}`, id);
       return rows.length > 0;
     });
     this.#tell();
@@ -241,7 +231,7 @@ export class MessageTable {
   }
 
   async #write(text: string, ...values: readonly unknown[]): Promise<void> {
-    await this.#alone((query) => this.#run(query, text, ...values));
+    await this.#alone((query) => this.run(query, text, ...values));
   }
 
   /** Runs one statement that writes. For SQLite in a transaction, which waits while other processes write. */
@@ -251,10 +241,10 @@ export class MessageTable {
   }
 
   async #select(text: string, ...values: readonly unknown[]): Promise<readonly StoredMessage[]> {
-    return (await this.database.connection((query) => this.#run(query, text, ...values))).map(toMessage);
+    return (await this.database.connection((query) => this.run(query, text, ...values))).map(toMessage);
   }
 
-  #run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
+  protected run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
     return statement(this.database.dialect, text)(query, ...values);
   }
 }
@@ -268,7 +258,7 @@ function placesOf(messages: readonly StoredMessage[]): string {
   return messages.map(({ place }) => place).join(', ');
 }
 
-function toMessage(row: Row): StoredMessage {
+export function toMessage(row: Row): StoredMessage {
   const { id, message_id, message_key, body, attempts, reason, due, traceparent } = row;
   return {
     place: Number(id),

@@ -9,6 +9,7 @@ import {
 } from '../../../../src/entries/transaction.js';
 import { onEachDatabase } from '../databases.js';
 import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
+import { Moment } from '../moment.js';
 
 onEachDatabase('half messages', (here) => {
   let clock: VirtualClock;
@@ -80,6 +81,64 @@ onEachDatabase('half messages', (here) => {
     await expect(failing).rejects.toThrow('sold out');
     expect(await outcome()).toEqual({ orders: 0, sent: [] });
     expect(await order(producer())).toBe('done');
+  });
+
+  /** A producer whose transactions wait before they begin. */
+  const slowProducer = () => {
+    const [waits, begin] = [new Moment(), new Moment()];
+    const wait: Interceptor = async (_, run) => (waits.come(), await begin.comes, run());
+    return { half: producer(wait, withClock(here.open(), clock)), waits, begin };
+  };
+  const soldOut = (): never => {
+    throw new Error('sold out');
+  };
+
+  it('keeps the message for a call that is under way when another with the same id fails', async () => {
+    const { half, waits, begin } = slowProducer();
+    const slow = order(half);
+    await waits.comes;
+    await expect(producer().send({ id: `order-${number}`, key: 'a', body: 1 }, soldOut)).rejects.toThrow('sold out');
+    begin.come();
+    await slow;
+    expect(await outcome()).toEqual({ orders: 1, sent: [`order-${number}`] });
+  });
+
+  it('removes the message when all calls with its id have failed', async () => {
+    const { half, waits, begin } = slowProducer();
+    const message = { id: `order-${number}`, key: 'a', body: 1 };
+    const slow = half.send(message, soldOut);
+    await waits.comes;
+    await expect(producer().send(message, soldOut)).rejects.toThrow('sold out');
+    begin.come();
+    await expect(slow).rejects.toThrow('sold out');
+    expect((await half.status()).waiting).toBe(0);
+  });
+
+  it('sends the messages of a key in the order of their transactions, however they were stored and released', async () => {
+    const [first, second] = [`first-${number}`, `second-${number}`];
+    const { half, waits, begin } = slowProducer();
+    const slow = half.send({ id: second, key: 'a', body: 2 }, () => {});
+    await waits.comes;
+    let isAway = false;
+    const failing = intercept(local, (_, run) => (isAway ? Promise.reject(cut()) : run()), clock);
+    const options = { producer: `p${number}`, fence: new BranchFence(local), onError() {} };
+    const cutOff = new HalfMessages({ ...options, outbox: new Outbox(failing, { table: `half_outbox_${number}` }) });
+    await cutOff.send({ id: first, key: 'a', body: 1 }, () => (isAway = true));
+    begin.come();
+    await slow;
+    expect((await outcome()).sent).toEqual([first, second]);
+  });
+
+  it('reports a transaction that stays open, and does not wait for it', async () => {
+    if (here.dialect === 'sqlite') return; // one transaction after another
+    const errors: unknown[] = [];
+    await producer().send({ id: `order-${number}`, key: 'a', body: 1 }, async () => {
+      clock.advance(6000);
+      await using check = producer().check({ onError: (error) => errors.push(error) });
+      await check.idle();
+    });
+    expect(errors).toMatchObject([{ code: 'branch-busy' }]);
+    expect((await outcome()).sent).toEqual([`order-${number}`]);
   });
 
   it('runs no transaction when the message cannot be stored', async () => {

@@ -47,8 +47,22 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a half message is removed when COMMIT works and reports an error',
     suite: 'test/services/transaction/messages/half-messages.test.ts',
     file: `${folder}/half-messages.ts`,
-    find: '(hasFailed ? this.discard(id) : this.#settle(id))',
+    find: '(hasFailed ? this.#table.unshare(id) : this.#settle(half))',
     replace: 'this.discard(id)',
+  },
+  {
+    name: 'a call that fails removes the half message of another call',
+    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    file: `${folder}/half-messages.ts`,
+    find: 'this.#table.unshare(id)',
+    replace: 'this.discard(id)',
+  },
+  {
+    name: 'half messages are released in the order in which they were stored',
+    suite: 'test/services/transaction/messages/half-messages.test.ts',
+    file: `${folder}/commit-order.ts`,
+    find: 'a.stamp! - b.stamp!',
+    replace: '0',
   },
   {
     name: 'a transaction begins after its half message was given up',

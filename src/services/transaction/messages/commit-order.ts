@@ -1,0 +1,80 @@
+import type { SqlDialect } from '../../../io/sql/database.js';
+import type { Query } from '../../../io/sql/query.js';
+import { statement, type Statement } from '../../../io/sql/statement.js';
+import type { BranchFence, FencedOperation } from '../fence.js';
+
+/** The branch of all half messages in the fence. */
+const BRANCH = 'half message';
+
+/** What the fence knows the local transaction of a half message by. */
+export function operationOf(id: string): FencedOperation {
+  return { transaction: id, branch: BRANCH, operation: 'commit' };
+}
+
+/** A number that grows from one transaction to the next: the clock of the server, and in SQLite the last row. */
+function stampIn(dialect: SqlDialect, table: string): string {
+  if (dialect === 'sqlite') return `(SELECT MAX(rowid) FROM ${table})`;
+  return dialect === 'mysql' ? 'UNIX_TIMESTAMP(NOW(6))' : 'EXTRACT(EPOCH FROM clock_timestamp())::text';
+}
+
+/** A half message whose transaction has committed. */
+export interface Committed {
+  readonly id: string;
+  /** `null` if its sender left none. */
+  readonly stamp: number | null;
+}
+
+/**
+ * The order of the local transactions of half messages. Each ends with a stamp in the table of the fence, while it has its locks. So
+ * of two that change one row, the second has the higher stamp, and its sender sees the first committed.
+ */
+export class CommitOrder {
+  readonly #fence: BranchFence;
+  readonly #stamp: Statement;
+
+  constructor(fence: BranchFence) {
+    const { dialect } = fence.database;
+    const stamp = stampIn(dialect, fence.table);
+    const columns = 'transaction_id, branch, operation, inserted_by, result';
+    // `clean` may have left the stamp of an earlier use of the id.
+    const orUpdate =
+      dialect === 'mysql'
+        ? `ON DUPLICATE KEY UPDATE result = ${stamp}`
+        : 'ON CONFLICT (transaction_id, branch, operation) DO UPDATE SET result = excluded.result';
+    const values = `$1, '${BRANCH}', 'stamp', 'stamp', ${stamp}`;
+    this.#fence = fence;
+    this.#stamp = statement(dialect, `INSERT INTO ${fence.table} (${columns}) VALUES (${values}) ${orUpdate}`);
+  }
+
+  /** Call it last in the local transaction. */
+  async stamp(query: Query, id: string): Promise<void> {
+    await this.#stamp(query, id);
+  }
+
+  /** Those of some messages whose transactions have committed, in the order given. Waits for none. */
+  async committed(ids: readonly string[]): Promise<Committed[]> {
+    if (ids.length === 0) return [];
+    const { database, table } = this.#fence;
+    const which = `branch = '${BRANCH}' AND transaction_id IN (${ids.map((_, i) => `$${i + 1}`).join(', ')})`;
+    const select = statement(
+      database.dialect,
+      `SELECT transaction_id, inserted_by, result FROM ${table} WHERE ${which}`,
+    );
+    const rows = await database.connection((query) => select(query, ...ids));
+    const by = (operation: string): Map<unknown, unknown> =>
+      new Map(
+        rows.filter((row) => row['inserted_by'] === operation).map((row) => [row['transaction_id'], row['result']]),
+      );
+    const [commits, stamps] = [by('commit'), by('stamp')];
+    return ids
+      .filter((id) => commits.has(id))
+      .map((id) => ({ id, stamp: stamps.has(id) ? Number(stamps.get(id)) : null }));
+  }
+}
+
+/** The ids of those that come before one, the first one first. Where a stamp is missing, the order given counts. */
+export function earlierThan(id: string, all: readonly Committed[]): string[] {
+  const inOrder = all.every(({ stamp }) => stamp !== null) ? [...all].sort((a, b) => a.stamp! - b.stamp!) : all;
+  const ids = inOrder.map((one) => one.id);
+  return ids.slice(0, Math.max(ids.indexOf(id), 0));
+}

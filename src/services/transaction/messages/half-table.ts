@@ -1,0 +1,71 @@
+import type { Query, Row } from '../../../io/sql/query.js';
+import { checkName } from '../../../io/sql/table.js';
+import { COLUMNS, MessageTable, toMessage, type NewMessage, type StoredMessage } from './message-table.js';
+
+/** How many ids are read at once. */
+const PAGE_SIZE = 500;
+
+/**
+ * The half messages of a producer. Calls with one id share a row, whose column `reason` counts them until a check fails and writes
+ * there. From then on only the fence says whether the row can go.
+ */
+export class HalfTable extends MessageTable {
+  /** Adds a message, or counts one more call that needs it. @returns whether it was not there */
+  async share(message: NewMessage): Promise<boolean> {
+    if (await this.add(message)) return true;
+    if (await this.#count(message.id, 1)) return false;
+    return this.share(message); // another call has just taken it out
+  }
+
+  /** Counts one call less, which has changed nothing. The last one deletes the message. */
+  async unshare(id: string): Promise<void> {
+    await this.#count(id, -1);
+  }
+
+  /** @returns whether the message was there */
+  #count(id: string, more: 1 | -1): Promise<boolean> {
+    return this.database.transaction(async (query) => {
+      const half = await this.#lock(query, id);
+      if (half === null) return false;
+      const calls = callsIn(half.reason) + more;
+      if (calls === 0) await this.#delete(query, half);
+      if (calls > 0)
+        await this.run(query, `UPDATE ${this.name} SET reason = $2 WHERE id = $1`, half.place, `calls: ${calls}`);
+      return true;
+    });
+  }
+
+  /** Takes a message out in a transaction. @returns `null` if it is not there */
+  async takeOut(query: Query, id: string): Promise<StoredMessage | null> {
+    const half = await this.#lock(query, id);
+    if (half !== null) await this.#delete(query, half);
+    return half;
+  }
+
+  /** The ids of the messages of a key, in pages, in the order in which they were added. */
+  async *idsOf(key: string): AsyncGenerator<readonly string[]> {
+    const text = `SELECT id, message_id FROM ${this.name} WHERE message_key = $1 AND id > $2 ORDER BY id LIMIT ${PAGE_SIZE}`;
+    let rows: readonly Row[] = [];
+    do {
+      const after = Number(rows.at(-1)?.['id'] ?? 0);
+      rows = await this.database.connection((query) => this.run(query, text, key, after));
+      yield rows.map((row) => String(row['message_id']));
+    } while (rows.length === PAGE_SIZE);
+  }
+
+  async #lock(query: Query, id: string): Promise<StoredMessage | null> {
+    const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
+    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_id = $1${lock}`;
+    const [row] = await this.run(query, text, checkName('id', id));
+    return row === undefined ? null : toMessage(row);
+  }
+
+  async #delete(query: Query, { place }: StoredMessage): Promise<void> {
+    await this.run(query, `DELETE FROM ${this.name} WHERE id = $1`, place);
+  }
+}
+
+/** `NaN` when that is not known. */
+function callsIn(reason: string | null): number {
+  return reason === null ? 1 : Number(/^calls: (\d+)$/.exec(reason)?.[1]);
+}
