@@ -15,6 +15,8 @@ export interface StuckTransaction {
   readonly reason: string;
 }
 
+const OUTCOMES: readonly unknown[] = ['committed', 'aborted', 'mixed'] satisfies HeuristicOutcome[];
+
 /** Calls a {@link Participant} for a machine: one thing at a time for each transaction, and endings until they succeed. */
 export class Resource {
   readonly #participant: Participant;
@@ -105,9 +107,8 @@ export class Resource {
   }
 
   async #call(transaction: string, decision: CommitDecision): Promise<Ending> {
-    return decision === 'committed'
-      ? await this.#participant.commit(transaction)
-      : await this.#participant.abort(transaction);
+    const ending = await this.#participant[decision === 'committed' ? 'commit' : 'abort'](transaction);
+    return OUTCOMES.includes(ending) ? ending : undefined; // such as what a driver resolved with
   }
 }
 

@@ -137,6 +137,13 @@ export const commitMutants: readonly Mutant[] = [
     replace: 'of this.settlements.all.filter(({ decided }) => decided === null))',
   },
   {
+    name: 'a participant of three-phase commit votes on what it has committed',
+    suite: 'test/services/transaction/commit/three-phase.test.ts',
+    file: 'services/transaction/commit/three-phase/participation.ts',
+    find: 'if (remembers(this.state, transaction))',
+    replace: 'if (false)',
+  },
+  {
     name: 'keeps unfinished decisions that a snapshot does not have',
     suite: 'test/services/transaction/commit/decisions.test.ts',
     file: 'services/transaction/commit/replicated-decisions.ts',

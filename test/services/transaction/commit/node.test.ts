@@ -70,6 +70,14 @@ describe.each(protocols)('a node of %s', (_, protocolOf) => {
     expect(decision).toBe('aborted');
   });
 
+  it('takes no other answer of a participant for an outcome', async () => {
+    const [cluster, protocol, onError] = [new Cluster(), protocolOf(), vi.fn()];
+    const [a] = await Promise.all(['a', 'b'].map((id) => cluster.open(id, { protocol, onError })));
+    cluster.ledgers.a!.ending = { rowCount: 0 } as never;
+    await cluster.within(1000, a!.commit('t', ['a', 'b']));
+    expect(onError).not.toHaveBeenCalled();
+  });
+
   it('reports a participant that did not do what was decided', async () => {
     const [cluster, protocol, onError] = [new Cluster(), protocolOf(), vi.fn()];
     const [a] = await Promise.all(['a', 'b'].map((id) => cluster.open(id, { protocol, onError })));

@@ -5,6 +5,7 @@ import {
   threePhaseCommitThatMaySplit,
   type AnyCommitProtocol,
 } from '../../../../src/entries/transaction/commit.js';
+import { remembers } from '../../../../src/services/transaction/commit/three-phase/state.js';
 import { budget } from '../../../budget.js';
 import { commitMachines, type CommitModelOptions } from '../../../models/commit-machines.js';
 import { Cluster } from './cluster.js';
@@ -43,6 +44,52 @@ describe('three-phase commit', () => {
     expect(a!.status()).toMatchObject({ coordinating: 0, inDoubt: [] });
   });
 
+  describe('when its caller asks again', () => {
+    const participants = ['a', 'b', 'd'];
+    const protocol = threePhaseCommit(timing);
+
+    /** Commits, and restarts the coordinator after some time. */
+    async function restartAfter(ms: number) {
+      const cluster = new Cluster();
+      const [c, ...nodes] = await Promise.all(['c', ...participants].map((id) => cluster.open(id, { protocol })));
+      c!.commit('t', participants).catch(() => {});
+      await cluster.clock.run(ms);
+      await cluster.crash(c!);
+      return { cluster, nodes, coordinator: await cluster.open('c', { protocol }) };
+    }
+
+    it('answers committed after all have ended the transaction and were restarted', async () => {
+      const { cluster, nodes, coordinator } = await restartAfter(5000);
+      for (const node of nodes) await cluster.crash(node);
+      for (const id of participants) await cluster.open(id, { protocol });
+      expect(await cluster.within(500, coordinator.commit('t', participants))).toBe('committed');
+    });
+
+    it('does not answer aborted while the participants may still commit', async () => {
+      const { cluster, coordinator } = await restartAfter(3.5);
+      await cluster.clock.run(500);
+      expect(await cluster.within(2000, coordinator.commit('t', participants))).toBe('committed');
+    });
+
+    it('does not answer aborted when no participant answers', async () => {
+      const { cluster, nodes, coordinator } = await restartAfter(5000);
+      for (const node of nodes) await cluster.crash(node);
+      await expect(cluster.within(60_000, coordinator.commit('t', participants))).rejects.toMatchObject({
+        code: 'timeout',
+      });
+    });
+
+    it('remembers the last commits in a checkpoint, and no more than its limit', () => {
+      const [state, restored] = [protocol.initialState('a'), protocol.initialState('a')];
+      for (let n = 0; n <= 20_000; n++) {
+        protocol.replay(state, { type: 'phase', transaction: `t${n}`, attempt: 1, phase: 'committed', participants });
+        protocol.replay(state, { type: 'forgotten', transaction: `t${n}` });
+      }
+      for (const record of protocol.recordsOf(state)) protocol.replay(restored, protocol.parseRecord(record)!);
+      expect(['t9999', 't10000', 't20000'].map((name) => remembers(restored, name))).toEqual([false, true, true]);
+    });
+  });
+
   it('splits without quorums when the network is cut', async () => {
     expect(endsOf(await split(threePhaseCommitThatMaySplit(timing)))).toEqual(['commit t', 'abort t', 'abort t']);
   });
@@ -62,6 +109,7 @@ describe('three-phase commit', () => {
 
 it.each<[string, CommitModelOptions]>([
   ['two participants and a crash', { crashes: 1 }],
+  ['a caller that asks again after a crash', { attempts: 2, crashes: 1 }],
   ['work that is lost', { losses: 1 }],
   ['two participants beside the coordinator', { nodes: ['n1', 'n2', 'n3'], participants: ['n2', 'n3'] }],
 ])('three-phase commit ends alike everywhere, in every order of events: %s', (_, options) => {

@@ -49,13 +49,17 @@ export class Coordination extends Role<
     if (open.reached.length >= commit) this.#decide(transaction, 'committed');
   }
 
-  /** Repeats what was not answered. Once it has asked for pre-commits it can no more abort by itself. */
+  /**
+   * Repeats what was not answered. Once it has asked for pre-commits it can no more abort by itself. Without any vote it
+   * ends its attempt and gives no answer: an earlier attempt may have committed.
+   */
   round(): void {
     for (const [transaction, open] of Object.entries(this.state.coordinated)) {
       const rounds = open.rounds++;
       if (rounds === 0) continue;
       if (rounds < this.options.maxRounds) this.#ask(transaction);
-      else if (open.phase === 'voting') this.#decide(transaction, 'aborted');
+      else if (open.phase === 'voting' && open.reached.length > 0) this.#decide(transaction, 'aborted');
+      else if (open.phase === 'voting') this.#end(transaction, 'aborted');
       else delete this.state.coordinated[transaction]; // the participants decide; the caller gets no answer
     }
   }
@@ -70,11 +74,15 @@ export class Coordination extends Role<
   }
 
   #decide(transaction: string, decision: CommitDecision): void {
+    this.#end(transaction, decision);
+    this.effects.output({ type: 'decided', transaction, decision });
+  }
+
+  #end(transaction: string, decision: CommitDecision): void {
     const { attempt, participants } = this.state.coordinated[transaction]!;
     delete this.state.coordinated[transaction];
     for (const id of participants) {
       this.effects.send(id, { type: 'decision', transaction, attempt, decision });
     }
-    this.effects.output({ type: 'decided', transaction, decision });
   }
 }

@@ -4,8 +4,10 @@ import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.js';
 import type { Attempt } from '../two-phase/messages.js';
 import type { ResolvedThreePhaseOptions } from './options.js';
 import {
+  forget,
   isDecided,
   joining,
+  remembers,
   type Joined,
   type Phase,
   type ThreePhaseMessage,
@@ -24,19 +26,22 @@ export class Participation extends Role<
   ThreePhaseMessage,
   ThreePhaseRecord
 > {
-  /** The coordinator wants a vote. */
+  /** The coordinator wants a vote. While an earlier attempt may still commit, there is no answer. */
   prepare(from: NodeId, { transaction, attempt, participants }: ThreePhaseMessage & { type: 'prepare' }): void {
     const joined = this.state.joined[transaction];
     const vote = (answer: 'yes' | 'no'): void =>
       this.effects.send(from, { type: 'vote', transaction, attempt, vote: answer });
-    if (joined === undefined) {
+    if (remembers(this.state, transaction)) {
+      this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'committed' });
+    } else if (joined === undefined) {
       if (Object.keys(this.state.joined).length >= this.options.maxTransactions) return vote('no');
       this.state.joined[transaction] = joining({ attempt, participants }, 'preparing', from);
       this.effects.outputAtOnce({ type: 'prepare', transaction });
     } else if (isDecided(joined.phase)) {
       this.effects.send(from, { type: 'standing', transaction, attempt, standing: joined.phase });
-    } else if (joined.attempt !== attempt) vote('no');
-    else if (joined.phase === 'prepared') vote('yes');
+    } else if (joined.attempt !== attempt) {
+      if (joined.phase === 'preparing') vote('no');
+    } else if (joined.phase === 'prepared') vote('yes');
   }
 
   /** The resource here has voted. One that has only read takes part to the end, like the others. */
@@ -206,7 +211,7 @@ export class Participation extends Role<
       return standing === 'unknown' || (standing !== undefined && isDecided(standing));
     };
     if (joined.isEnding || !this.#others(joined).every(isOver)) return;
-    delete this.state.joined[transaction];
+    forget(this.state, transaction);
     this.effects.write({ type: 'forgotten', transaction });
   }
 }

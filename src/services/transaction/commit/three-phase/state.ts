@@ -2,6 +2,9 @@ import type { NodeId } from '../../../../base/core/node-id.js';
 import type { CommitDecision } from '../participant.js';
 import type { Attempt } from '../two-phase/messages.js';
 
+/** How many committed transactions a participant remembers after they are over: once to twice this. */
+const REMEMBERED = 10_000;
+
 /**
  * How far a participant is. `preparing`: its resource has not voted. `prepared`: it has voted yes. `pre-committed`, `pre-aborted`: it
  * helps towards a commit or an abort, and never towards the other one.
@@ -60,22 +63,50 @@ export interface ThreePhaseState {
   readonly id: NodeId;
   readonly coordinated: Record<string, Coordinated>;
   readonly joined: Record<string, Joined>;
+  /** The transactions that were committed here and are over: the latest, and some before. */
+  remembered: { recent: Record<string, true>; older: Record<string, true>; count: number };
   readonly timers: { round: number };
 }
 
 /** The state of a node that has never run. */
 export function initialThreePhaseState(id: NodeId): ThreePhaseState {
-  return { id, coordinated: {}, joined: {}, timers: { round: -Infinity } };
+  return {
+    id,
+    coordinated: {},
+    joined: {},
+    remembered: { recent: {}, older: {}, count: 0 },
+    timers: { round: -Infinity },
+  };
 }
 
 /** Folds a record of the journal into a state. */
-export function replayThreePhase({ joined }: ThreePhaseState, record: ThreePhaseRecord): void {
-  if (record.type === 'forgotten') delete joined[record.transaction];
-  else joined[record.transaction] = joining(record, record.phase);
+export function replayThreePhase(state: ThreePhaseState, record: ThreePhaseRecord): void {
+  if (record.type === 'forgotten') forget(state, record.transaction);
+  else state.joined[record.transaction] = joining(record, record.phase);
+}
+
+/** A transaction is over everywhere: a participant remembers only that it was committed. */
+export function forget(state: ThreePhaseState, transaction: string): void {
+  const isCommitted = state.joined[transaction]?.phase === 'committed';
+  delete state.joined[transaction];
+  if (!isCommitted || remembers(state, transaction)) return;
+  const { recent, count } = state.remembered;
+  recent[transaction] = true;
+  if (count + 1 < REMEMBERED) state.remembered.count = count + 1;
+  else state.remembered = { recent: {}, older: recent, count: 0 };
+}
+
+/** Whether a transaction was committed here and is over. */
+export function remembers({ remembered }: ThreePhaseState, transaction: string): boolean {
+  return (remembered.recent[transaction] ?? remembered.older[transaction]) === true;
 }
 
 /** The records that lead to a state, as far as it must be durable. */
-export function* recordsOfThreePhase({ joined }: ThreePhaseState): Generator<ThreePhaseRecord> {
+export function* recordsOfThreePhase({ id, joined, remembered }: ThreePhaseState): Generator<ThreePhaseRecord> {
+  for (const transaction of [...Object.keys(remembered.older), ...Object.keys(remembered.recent)]) {
+    yield { type: 'phase', transaction, attempt: 0, phase: 'committed', participants: [id] };
+    yield { type: 'forgotten', transaction };
+  }
   for (const [transaction, { attempt, participants, phase }] of Object.entries(joined)) {
     if (phase !== 'preparing') yield { type: 'phase', transaction, attempt, phase, participants };
   }
