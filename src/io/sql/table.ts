@@ -1,5 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
+import { writeAlone } from './autocommit.js';
 import { createMissing } from './create.js';
 import type { Database, SqlDialect } from './database.js';
 import { changedRows } from './query.js';
@@ -128,7 +129,7 @@ export class SqlTable {
     const { dialect } = this.database;
     const old = `${IS_OLD[dialect]} AND ${condition}`;
     if (dialect === 'mysql') {
-      return this.database.connection(async (query) => {
+      return writeAlone(this.database, async (query) => {
         const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${old} LIMIT ${limit}`);
         return changedRows(dialect, query, await remove(query, olderThanMs));
       });

@@ -1,11 +1,13 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { readAlone, writeAlone } from '../../../io/sql/autocommit.js';
 import { createMissing } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
-import type { DriverQuery, Query, Row } from '../../../io/sql/query.js';
+import type { DriverQuery, Row } from '../../../io/sql/query.js';
 import { afterCommit } from '../../../io/sql/statements.js';
 import { statement } from '../../../io/sql/statement.js';
 import { checkName, limitOf, SqlTable, storableReason, type ColumnTypes } from '../../../io/sql/table.js';
+import { IN_XA } from '../xa/engine.js';
 import type { FailingMessage } from './message.js';
 import { leaseTable, rangeOf } from './range-leases.js';
 
@@ -52,6 +54,11 @@ export interface MessageCount {
 
 /** How messages are taken: all that are due (`due`), or in the order of each key, where one that must wait holds back the later ones (`keys`). */
 export type MessageOrder = 'due' | 'keys';
+
+/** What a relay reads: messages that were not tried yet, and those that are due again, the one with the fewest failures first. */
+type Taken = Readonly<Record<'fresh' | 'retries', readonly StoredMessage[]>>;
+
+type Kinds = Readonly<Record<keyof Taken, boolean>>;
 
 /** What only some tables have. */
 interface TableOptions {
@@ -104,7 +111,9 @@ export class MessageTable {
     const apart = indexes.map(([key, rows]) => `CREATE INDEX IF NOT EXISTS ${index(key!)} ON ${name} (${key})${rows}`);
     this.schema = [...this.#table.schema, ...(dialect === 'mysql' ? [] : apart), ...leases.schema];
     const unlessThere = order === 'due' && dialect !== 'mysql' ? ' ON CONFLICT DO NOTHING' : '';
-    const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? `, pg_notify('${channel}', '')` : ''}`;
+    // PostgreSQL cannot prepare a transaction with NOTIFY.
+    const notify = `, CASE WHEN current_setting('${IN_XA}', true) = 'on' THEN '' ELSE pg_notify('${channel}', '')::text END`;
+    const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? notify : ''}`;
     this.#insert = `INSERT INTO ${name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
       VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${unlessThere}${returned}`;
   }
@@ -139,27 +148,45 @@ export class MessageTable {
 
   /** As {@link insert}, in no transaction of others. */
   add(message: NewMessage): Promise<boolean> {
-    return this.#alone((query) => this.insert(query, message));
+    return writeAlone(this.database, (query) => this.insert(query, message));
   }
 
   readonly #tell = (): void => {
     for (const listener of this.listeners) listener();
   };
 
-  /** The next messages of some ranges, without those of the groups that are `busy`. */
-  async take(ranges: readonly number[], busy: readonly string[], limit: number): Promise<readonly StoredMessage[]> {
-    if (ranges.length === 0) return [];
+  /** The next messages of some ranges, without those of the groups that are `busy`: up to `limit` of each kind that is wanted. */
+  async take(ranges: readonly number[], busy: readonly string[], limit: number, wanted: Kinds): Promise<Taken> {
+    if (ranges.length === 0) return { fresh: [], retries: [] };
     const now = Math.floor(this.database.clock.wall());
-    const isFree = (column: string): string =>
-      busy.length === 0 ? '' : ` AND ${column} NOT IN (${busy.map((_, i) => `$${i + 2}`).join(', ')})`;
+    const group = this.order === 'keys' ? 'message_key' : 'message_id';
+    const isFree = busy.length === 0 ? '' : ` AND ${group} NOT IN (${busy.map((_, i) => `$${i + 1}`).join(', ')})`;
     const mine = `key_range IN (${ranges.join(', ')})`;
-    const isHeldBack = `SELECT message_key FROM ${this.name} WHERE due > 0 AND due > $1`;
-    const which =
-      this.order === 'due'
-        ? `due > 0 AND due <= $1 AND ${mine}${isFree('message_id')} ORDER BY due`
-        : `${mine}${isFree('message_key')} AND message_key NOT IN (${isHeldBack}) ORDER BY id`;
-    const text = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${which} LIMIT ${limit}`;
-    return this.#select(text, now, ...busy);
+    const isDue = `due > 0 AND due <= ${now}`;
+    const which = {
+      fresh:
+        this.order === 'keys' ? `${this.#isNotHeldBack(mine)} ORDER BY id` : `${isDue} AND attempts = 0 ORDER BY due`,
+      retries: `${isDue}${this.order === 'keys' ? '' : ' AND attempts > 0'} ORDER BY attempts, due`,
+    };
+    const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${mine}${isFree}`;
+    const kinds = (['fresh', 'retries'] as const).filter((kind) => wanted[kind]);
+    const parts = kinds.map((kind) => `SELECT * FROM (${select} AND ${which[kind]} LIMIT ${limit}) AS ${kind}`);
+    const messages = await this.#select(parts.join(' UNION ALL '), ...busy);
+    const isRetry = ({ attempts, due }: StoredMessage): boolean => (this.order === 'keys' ? due : attempts) > 0;
+    return {
+      fresh: messages.filter((message) => !isRetry(message)).sort((a, b) => a.due - b.due || a.place - b.place),
+      retries: messages.filter(isRetry).sort((a, b) => a.attempts - b.attempts || a.due - b.due),
+    };
+  }
+
+  /**
+   * Whether no message of the key of a row waits for another attempt. PostgreSQL looks it up in a JSON object: it may run NOT IN and NOT
+   * EXISTS as a scan for each row, when the keys outgrow `work_mem` or its statistics.
+   */
+  #isNotHeldBack(mine: string): string {
+    const held = `FROM ${this.name} WHERE due > 0 AND ${mine}`;
+    if (this.database.dialect !== 'postgres') return `message_key NOT IN (SELECT message_key ${held})`;
+    return `(SELECT jsonb_object_agg(message_key, true) ${held}) -> message_key::text IS NULL`;
   }
 
   /** Messages that failed, or wait for a time, the earliest first. */
@@ -172,7 +199,7 @@ export class MessageTable {
   async count(): Promise<MessageCount> {
     const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
     const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name}`;
-    const [row] = await this.database.connection((query) => this.run(query, text));
+    const [row] = await readAlone(this.database, (query) => this.run(query, text));
     const waiting = Number(row!['waiting']);
     const oldestMs = waiting === 0 ? 0 : this.database.clock.wall() - Number(row!['oldest']);
     return { waiting, failing: Number(row!['failing']), oldestMs };
@@ -186,7 +213,7 @@ export class MessageTable {
 
   /** Keeps messages that were sent, without sending them again. */
   async keep(messages: readonly StoredMessage[]): Promise<void> {
-    await this.#write(`UPDATE ${this.name} SET due = 0, reason = NULL WHERE id IN (${placesOf(messages)})`);
+    await this.#write(`UPDATE ${this.#byPlace} SET due = 0, reason = NULL WHERE id IN (${placesOf(messages)})`);
   }
 
   /** Deletes messages that were sent or are never due, `olderThanMs` after they were added. @returns how many */
@@ -195,7 +222,20 @@ export class MessageTable {
   }
 
   async remove(messages: readonly StoredMessage[]): Promise<void> {
-    await this.#write(`DELETE FROM ${this.name} WHERE id IN (${placesOf(messages)})`);
+    if (this.database.dialect !== 'mysql')
+      return this.#write(`DELETE FROM ${this.name} WHERE id IN (${placesOf(messages)})`);
+    // For a DELETE, only a join keeps MySQL from scanning.
+    const places = messages.map(({ place }) => `SELECT ${place} AS place`).join(' UNION ALL ');
+    await this.#write(`DELETE ${this.name} FROM (${places}) AS places STRAIGHT_JOIN ${this.#byPlace} ON id = place`);
+  }
+
+  /** Lets a message wait without an attempt. */
+  async setAside({ place }: StoredMessage, pauseMs: number): Promise<void> {
+    await this.#write(
+      `UPDATE ${this.name} SET due = $2 WHERE id = $1`,
+      place,
+      Math.ceil(this.database.clock.wall() + pauseMs),
+    );
   }
 
   /** Writes why a message failed, and after how long it is due again: `null` for never. @returns what it is now */
@@ -210,38 +250,36 @@ export class MessageTable {
 
   /** Makes a message that failed due now, as if it was new. @returns whether it is there */
   retry(id: string): Promise<boolean> {
-    return this.#change(id, `UPDATE ${this.name} SET due = 1, attempts = 0`);
+    return this.#change(id, (found) =>
+      this.#write(`UPDATE ${this.#byPlace} SET due = 1, attempts = 0 WHERE due > 0 AND id IN (${placesOf(found)})`),
+    );
   }
 
   /** Deletes a message that failed. @returns whether it was there */
   drop(id: string): Promise<boolean> {
-    return this.#change(id, `DELETE FROM ${this.name}`);
+    return this.#change(id, (found) => this.remove(found));
   }
 
-  async #change(id: string, change: string): Promise<boolean> {
+  /** Finds the message without locks: MySQL would lock each row that it looks at. */
+  async #change(id: string, change: (found: readonly StoredMessage[]) => Promise<void>): Promise<boolean> {
     const which = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
-    const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
-    const isThere = await this.database.transaction(async (query) => {
-      const rows = await this.run(query, `SELECT id FROM ${this.name} ${which}${lock}`, checkName('id', id));
-      if (rows.length > 0) await this.run(query, `${change} ${which}`, id);
-      return rows.length > 0;
-    });
+    const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.name} ${which}`, checkName('id', id));
+    if (found.length > 0) await change(found);
     this.#tell();
-    return isThere;
+    return found.length > 0;
+  }
+
+  /** The table, for an UPDATE of rows by their places. MySQL might scan a small table, and wait for rows that others are adding. */
+  get #byPlace(): string {
+    return this.database.dialect === 'mysql' ? `${this.name} FORCE INDEX (PRIMARY)` : this.name;
   }
 
   async #write(text: string, ...values: readonly unknown[]): Promise<void> {
-    await this.#alone((query) => this.run(query, text, ...values));
-  }
-
-  /** Runs one statement that writes. For SQLite in a transaction, which waits while other processes write. */
-  #alone<Result>(write: (query: Query) => Promise<Result>): Promise<Result> {
-    const { database } = this;
-    return database.dialect === 'sqlite' ? database.transaction(write) : database.connection(write);
+    await writeAlone(this.database, (query) => this.run(query, text, ...values));
   }
 
   async #select(text: string, ...values: readonly unknown[]): Promise<readonly StoredMessage[]> {
-    return (await this.database.connection((query) => this.run(query, text, ...values))).map(toMessage);
+    return (await readAlone(this.database, (query) => this.run(query, text, ...values))).map(toMessage);
   }
 
   protected run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {

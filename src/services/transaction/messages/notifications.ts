@@ -133,6 +133,7 @@ export class Notifications {
         const attempt = message.attempts + 1;
         checkAnswer(await send({ id, about, to, body: body as Body, sequence, attempt, text, headers }, { signal }));
       },
+      receiverOf: (message) => originOf(toStatus(message).to),
       finish: (messages) => this.#table.keep(messages),
       fail: async (message, error) => {
         const pauseMs = pausesMs[message.attempts] ?? null;
@@ -167,6 +168,11 @@ export class Notifications {
   clean(olderThanMs: number, limit = 1000): Promise<number> {
     return this.#table.clean(olderThanMs, limit);
   }
+}
+
+/** The scheme and the host of a URL; other text as it is. */
+function originOf(to: string): string {
+  return /^\w+:\/\/[^/?#]+/.exec(to)?.[0] ?? to;
 }
 
 function toStatus({ place, id, key, text, attempts, reason, due }: StoredMessage): NoticeStatus {

@@ -1,7 +1,8 @@
 import { crc32 } from '../../../base/core/crc32.js';
+import { writeAlone } from '../../../io/sql/autocommit.js';
 import type { Database } from '../../../io/sql/database.js';
-import type { Query } from '../../../io/sql/query.js';
-import { statement, type Statement } from '../../../io/sql/statement.js';
+import type { Query, Row } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
 import { SqlTable, type ColumnTypes } from '../../../io/sql/table.js';
 
 /** A row: who has a range, or that a relay is there (`name` is `owner` then). Owners count `renewals` up while they live. */
@@ -20,37 +21,37 @@ interface HeldRange {
 
 /**
  * Divides the ranges of keys among the relays of all processes, by leases in the database. A relay takes over from one that renewed nothing for
- * `ttlMs` by its own clock, so clocks need not agree.
+ * `ttlMs` by its own clock, so clocks need not agree. Each change is one statement that compares and sets, so a relay that
+ * freezes holds no lock.
  */
 export class RangeLeases {
   readonly #database: Database;
   readonly #owner: string;
   readonly #ttlMs: number;
-  readonly #insert: Statement;
-  readonly #select: Statement;
-  readonly #pass: Statement;
-  readonly #renewAll: Statement;
-  readonly #remove: Statement;
+  readonly #table: string;
+  readonly #onLost: (relay: string) => void;
   /** What was seen of each lease, and since when. */
   #seen = new Map<string, { readonly lease: Lease; readonly since: number }>();
   #held: readonly HeldRange[] = [];
   #heldUntil = -Infinity;
   #renewAt = -Infinity;
 
-  /** @param owner - a name that no other relay has */
-  constructor(database: Database, table: string, owner: string, ttlMs: number) {
-    const { dialect } = database;
+  /**
+   * @param owner - a name that no other relay has
+   * @param onLost - called for a relay that has stopped renewing its leases
+   */
+  constructor(
+    database: Database,
+    table: string,
+    owner: string,
+    ttlMs: number,
+    onLost: (relay: string) => void = () => {},
+  ) {
     this.#database = database;
+    this.#table = table;
     this.#owner = owner;
     this.#ttlMs = ttlMs;
-    const [ignore, unlessThere] = dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
-    const lock = dialect === 'sqlite' ? '' : ' FOR UPDATE'; // one relay after another
-    const prepare = (text: string): Statement => statement(dialect, text);
-    this.#insert = prepare(`INSERT${ignore} INTO ${table} (name, owner, renewals) VALUES ($1, $2, 0)${unlessThere}`);
-    this.#select = prepare(`SELECT name, owner, renewals FROM ${table} ORDER BY name${lock}`);
-    this.#pass = prepare(`UPDATE ${table} SET owner = $2, renewals = renewals + 1 WHERE name = $1`);
-    this.#renewAll = prepare(`UPDATE ${table} SET renewals = renewals + 1 WHERE owner = $1`);
-    this.#remove = prepare(`DELETE FROM ${table} WHERE name = $1`);
+    this.#onLost = onLost;
   }
 
   /** The ranges from which this relay may take messages. */
@@ -75,45 +76,62 @@ export class RangeLeases {
   async renew(isBusy: (range: number) => boolean): Promise<void> {
     const now = this.#database.clock.now();
     if (now < this.#renewAt) return;
-    const held = await this.#database.transaction((query) => this.#divide(query, now, isBusy));
+    const held = await writeAlone(this.#database, (query) => this.#divide(query, now, isBusy));
     this.#held = held;
     this.#heldUntil = now + this.#ttlMs;
     this.#renewAt = now + this.#ttlMs / 3;
   }
 
   async #divide(query: Query, now: number, isBusy: (range: number) => boolean): Promise<readonly HeldRange[]> {
+    await this.#run(query, `UPDATE ${this.#table} SET renewals = renewals + 1 WHERE owner = $1`, this.#owner);
     const leases = await this.#readAll(query);
     this.#note(leases);
     const relays = leases.filter((lease) => lease.name === lease.owner);
     const living = relays.filter((lease) => this.#isAlive(lease, now));
-    for (const { name } of relays.filter((lease) => !living.includes(lease))) await this.#remove(query, name);
-    const held: HeldRange[] = [];
-    for (let range = 0; range < RANGES; range++) {
-      const lease = leases.find(({ name }) => name === nameOf(range))!;
-      const isMine = lease.owner === this.#owner;
-      const isDue = living[range % living.length]!.name === this.#owner;
-      if (isMine && !isDue && !isBusy(range)) await this.#pass(query, lease.name, '');
-      else if (isMine) held.push({ range, isLeaving: !isDue });
-      else if (isDue && !this.#isAlive(lease, now)) {
-        await this.#pass(query, lease.name, this.#owner);
-        held.push({ range, isLeaving: false });
-      }
-    }
-    await this.#renewAll(query, this.#owner);
-    return held;
+    const lost = relays.filter((lease) => !living.includes(lease));
+    await this.#change(query, `DELETE FROM ${this.#table}`, lost);
+    for (const { name } of lost) this.#onLost(name);
+    const isDue = (range: number): boolean => living[range % living.length]?.name === this.#owner;
+    const ranges = rangesIn(leases);
+    const given = ranges.filter((lease, range) => lease.owner === this.#owner && !isDue(range) && !isBusy(range));
+    const taken = ranges.filter((lease, range) => isDue(range) && !this.#isAlive(lease, now));
+    this.#held = this.#held.filter(({ range }) => !given.includes(ranges[range]!)); // also if the answer is lost
+    await this.#pass(query, given, '');
+    await this.#pass(query, taken, this.#owner);
+    const after = given.length + taken.length === 0 ? ranges : rangesIn(await this.#read(query));
+    return after.flatMap(({ owner }, range) => (owner === this.#owner ? [{ range, isLeaving: !isDue(range) }] : []));
+  }
+
+  #pass(query: Query, leases: readonly Lease[], owner: string): Promise<void> {
+    return this.#change(query, `UPDATE ${this.#table} SET owner = $1, renewals = renewals + 1`, leases, owner);
+  }
+
+  /** Changes those of the leases that are still as they were read. */
+  async #change(query: Query, change: string, leases: readonly Lease[], ...values: readonly string[]): Promise<void> {
+    if (leases.length === 0) return;
+    const which = leases.map(({ renewals }, i) => `(name = $${values.length + i + 1} AND renewals = ${renewals})`);
+    await this.#run(query, `${change} WHERE ${which.join(' OR ')}`, ...values, ...leases.map(({ name }) => name));
+  }
+
+  #run(query: Query, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
+    return statement(this.#database.dialect, text)(query, ...values);
   }
 
   /** All rows, after adding those that are missing. */
   async #readAll(query: Query): Promise<readonly Lease[]> {
     const leases = await this.#read(query);
-    const names = Array.from({ length: RANGES }, (_, range) => nameOf(range));
-    const missing = [this.#owner, ...names].filter((name) => !leases.some((lease) => lease.name === name));
-    for (const name of missing) await this.#insert(query, name, name === this.#owner ? name : '');
-    return missing.length === 0 ? leases : this.#read(query);
+    const missing = [...NAMES, this.#owner].filter((name) => !leases.some((lease) => lease.name === name));
+    if (missing.length === 0) return leases;
+    const [ignore, unlessThere] =
+      this.#database.dialect === 'mysql' ? [' IGNORE', ''] : ['', ' ON CONFLICT DO NOTHING'];
+    const rows = missing.map((_, i) => `($${2 * i + 1}, $${2 * i + 2}, 0)`).join(', ');
+    const insert = `INSERT${ignore} INTO ${this.#table} (name, owner, renewals) VALUES ${rows}${unlessThere}`;
+    await this.#run(query, insert, ...missing.flatMap((name) => [name, name === this.#owner ? name : '']));
+    return this.#read(query);
   }
 
   async #read(query: Query): Promise<readonly Lease[]> {
-    const rows = await this.#select(query);
+    const rows = await this.#run(query, `SELECT name, owner, renewals FROM ${this.#table} ORDER BY name`);
     return rows.map(({ name, owner, renewals }) => ({
       name: String(name),
       owner: String(owner),
@@ -141,10 +159,13 @@ export class RangeLeases {
   /** Lets others have the ranges at once. */
   async release(): Promise<void> {
     this.#heldUntil = -Infinity;
-    await this.#database.transaction(async (query) => {
-      const mine = (await this.#read(query)).filter(({ owner }) => owner === this.#owner);
-      for (const { name, owner } of mine)
-        await (name === owner ? this.#remove(query, name) : this.#pass(query, name, ''));
+    await writeAlone(this.#database, async (query) => {
+      await this.#run(query, `DELETE FROM ${this.#table} WHERE name = $1`, this.#owner);
+      await this.#run(
+        query,
+        `UPDATE ${this.#table} SET owner = '', renewals = renewals + 1 WHERE owner = $1`,
+        this.#owner,
+      );
     });
   }
 }
@@ -158,13 +179,16 @@ export function leaseTable(database: Database, name: string): SqlTable {
   return new SqlTable(database, name, columns, null);
 }
 
-/** The name of a range in the table. */
-function nameOf(range: number): string {
-  return `range ${range}`;
+/** The leases of the ranges, in their order. */
+function rangesIn(leases: readonly Lease[]): readonly Lease[] {
+  return NAMES.map((name) => leases.find((lease) => lease.name === name)!);
 }
 
 /** Into how many ranges keys are divided: so many processes can share the work. Stored with each message, so it stays. */
 const RANGES = 16;
+
+/** The names of the ranges in the table. */
+const NAMES = /* @__PURE__ */ Array.from({ length: RANGES }, (_, range) => `range ${range}`);
 
 const encoder = new TextEncoder();
 

@@ -1,9 +1,18 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { TimeoutError } from '../../../base/core/errors.js';
 import { checkNumber, checkOptions } from '../../../base/core/options.js';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { systemRandom } from '../../../base/core/system.js';
-import { backOffMs, holdProcess, pauseInBackground, WakeablePause, withLimit } from '../../../base/waiting/index.js';
+import {
+  backOffMs,
+  holdProcess,
+  pauseInBackground,
+  waitAtMost,
+  WakeablePause,
+  withLimit,
+} from '../../../base/waiting/index.js';
 import { Batch } from './batch.js';
+import { Lanes, type Group } from './lanes.js';
 import type { MessageTable, StoredMessage } from './message-table.js';
 import { RangeLeases, rangeOf } from './range-leases.js';
 
@@ -12,7 +21,7 @@ import { RangeLeases, rangeOf } from './range-leases.js';
  * of messages too. The relay goes on after each.
  */
 export interface RelayOptions extends ReportOptions {
-  /** How many messages are sent at the same time, at most. @defaultValue 16 */
+  /** How many messages are sent at the same time, at most. Those that have failed before get at most half of it. @defaultValue 16 */
   readonly concurrency?: number;
   /** How long one may take to send, in milliseconds. Then its signal aborts, and it counts as failed. @defaultValue 30,000 */
   readonly timeoutMs?: number;
@@ -29,22 +38,22 @@ export const RELAY_KEYS = 'concurrency timeoutMs pollMs ttlMs onError log';
 export interface RelayWork {
   /** Rejects if the message must be sent again later. */
   send(message: StoredMessage, signal: AbortSignal): Promise<void>;
+  /** Names who gets a message, where that is known. */
+  readonly receiverOf?: ((message: StoredMessage) => string) | undefined;
   /** Writes that messages were sent. */
   finish(messages: readonly StoredMessage[]): Promise<void>;
   /** Writes that a message failed, and when it is due again. */
   fail(message: StoredMessage, error: unknown): Promise<void>;
 }
 
-/** Messages in memory that are sent one after another. */
-interface Group {
-  readonly key: string;
-  readonly messages: StoredMessage[];
-  /** The read that found them: later ones left out what else there is. */
-  readonly read: number;
-}
-
 /** How many messages are read, and deleted, at once. */
 const BATCH_SIZE = 100;
+
+/** For how many milliseconds a key keeps its place while others wait. */
+const TURN_MS = 1000;
+
+/** How many receivers that do not answer are remembered. */
+const MAX_SILENT = 1000;
 
 /**
  * Sends the messages of a table in the background: those of one key in order, each at least once. Relays of several processes divide the keys
@@ -56,14 +65,15 @@ export class Relay implements AsyncDisposable {
   readonly #clock: Clock;
   readonly #leases: RangeLeases;
   readonly #timeoutMs: number;
-  readonly #concurrency: number;
+  readonly #ttlMs: number;
   readonly #pollMs: number;
   readonly #report: Report;
   readonly #finished: Batch<StoredMessage>;
   readonly #groups = new Map<string, Group>();
-  /** Groups that wait until others have ended. */
-  readonly #queue: Group[] = [];
-  #sending = 0;
+  readonly #lanes: Lanes;
+  /** The receivers whose last call ran out of time. */
+  readonly #silent = new Set<string>();
+  #retriesReadAt = -Infinity;
   #reads = 0;
   /** Whether there may be more messages than were read. */
   #hasMore = true;
@@ -79,14 +89,20 @@ export class Relay implements AsyncDisposable {
     this.#table = table;
     this.#work = work;
     this.#clock = clock;
-    this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 1000 });
+    this.#lanes = new Lanes(checkNumber('concurrency', concurrency, { min: 1, max: 1000 }));
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
-    checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
+    this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
     this.#pause = new WakeablePause(clock);
     this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
     const owner = `relay ${systemRandom().toString(36).slice(2)}${systemRandom().toString(36).slice(2)}`;
-    this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs);
+    this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, (lost) =>
+      warn(
+        options,
+        'relay-lost',
+        `${lost} of ${table.name} renewed nothing for ${ttlMs} ms; others take over its keys`,
+      ),
+    );
     this.#finished = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
     this.#end = this.#run();
   }
@@ -120,7 +136,7 @@ export class Relay implements AsyncDisposable {
     while (!this.#closing.signal.aborted) {
       const idlers = this.#idlers.splice(0);
       let pauseMs = this.#pollMs;
-      const isIdle = await this.#look().catch((error: unknown) => {
+      const isIdle = await this.#watch(this.#look()).catch((error: unknown) => {
         pauseMs = this.#failed(error);
         return false;
       });
@@ -130,65 +146,104 @@ export class Relay implements AsyncDisposable {
     }
     this.#table.listeners.delete(this.wake);
     while (this.#groups.size > 0) await this.#pause.wait(this.#pollMs);
-    await this.#leases.release().catch(this.#report);
+    await this.#watch(this.#leases.release()).catch(this.#report);
     for (const resolve of this.#idlers) resolve();
     release();
+  }
+
+  /** Waits for the database, and reports each `ttlMs` without an answer. A relay that closes then gives up. */
+  async #watch<Result>(call: Promise<Result>): Promise<Result> {
+    const limit = { clock: this.#clock, timeoutMs: this.#ttlMs };
+    const answer = call.then((result) => ({ result }));
+    for (;;) {
+      const answered = await waitAtMost(limit, answer);
+      if (answered !== undefined) return answered.result;
+      const error = new TimeoutError(`a statement on ${this.#table.name} or ${this.#table.leases}`, this.#ttlMs);
+      if (this.#closing.signal.aborted) throw error;
+      this.#report(error);
+    }
   }
 
   /** Reads messages if there is room for them. @returns whether there is nothing to do */
   async #look(): Promise<boolean> {
     await this.#leases.renew((range) => Array.from(this.#groups.keys()).some((key) => rangeOf(key) === range));
-    if (this.#queue.length >= this.#concurrency) {
-      this.#hasMore = true;
-      return false;
-    }
+    // Retries that have waited for long are read again: others may have failed less often, or an operator has dropped them.
+    if (this.#clock.now() >= this.#retriesReadAt + this.#pollMs)
+      for (const { key } of this.#lanes.takeSuspects()) this.#groups.delete(key);
+    const { room } = this.#lanes;
+    this.#hasMore = true;
+    if (!room.fresh && !room.retries) return false;
+    if (!room.fresh && this.#clock.now() < this.#retriesReadAt + this.#pollMs) return false;
+    if (room.retries) this.#retriesReadAt = this.#clock.now();
     const read = ++this.#reads;
     const busy = [...this.#groups.keys()];
-    const messages = await this.#table.take(this.#leases.open, busy, BATCH_SIZE);
-    this.#hasMore = messages.length === BATCH_SIZE;
-    if (this.#hasMore) this.wake();
-    for (const message of messages) {
-      const key = this.#table.groupOf(message);
-      const group = this.#groups.get(key) ?? { key, messages: [], read };
-      if (group.messages.push(message) > 1) continue;
-      this.#groups.set(key, group);
-      this.#queue.push(group);
-    }
+    const { fresh, retries } = await this.#table.take(this.#leases.open, busy, BATCH_SIZE, room);
+    this.#hasMore = !room.fresh || fresh.length === BATCH_SIZE;
+    if (fresh.length === BATCH_SIZE) this.wake();
+    for (const message of fresh) this.#enqueue(message, read, false);
+    for (const message of retries) this.#enqueue(message, read, true);
     this.#start();
-    return messages.length + busy.length === 0;
+    return fresh.length + retries.length + busy.length === 0;
+  }
+
+  #enqueue(message: StoredMessage, read: number, isSuspect: boolean): void {
+    const key = this.#table.groupOf(message);
+    const group = this.#groups.get(key) ?? { key, messages: [], read, isSuspect };
+    if (group.messages.push(message) > 1) return;
+    this.#groups.set(key, group);
+    this.#lanes.add(group);
   }
 
   #start(): void {
-    while (this.#sending < this.#concurrency && this.#queue.length > 0) {
-      this.#sending++;
-      void this.#sendAll(this.#queue.shift()!);
-    }
+    for (let group = this.#lanes.next(); group !== undefined; group = this.#lanes.next()) void this.#takeTurn(group);
   }
 
-  async #sendAll({ key, messages, read }: Group): Promise<void> {
+  /** Sends the messages of a group. One that takes long lets others have its place, and queues again. */
+  async #takeTurn(group: Group): Promise<void> {
+    const { key, messages, read } = group;
     const finished: Promise<void>[] = [];
-    for (const message of messages) {
-      if (this.#closing.signal.aborted || !this.#leases.has(rangeOf(key)) || !(await this.#send(message))) break;
-      finished.push(this.#finished.add(message));
-    }
+    const until = this.#clock.now() + TURN_MS;
+    do {
+      const message = messages.shift()!;
+      const maySend = !this.#closing.signal.aborted && this.#leases.has(rangeOf(key));
+      if (maySend && (await this.#send(message, group))) finished.push(this.#finished.add(message));
+      else messages.length = 0;
+    } while (messages.length > 0 && (this.#clock.now() < until || !this.#lanes.isCrowded));
     await Promise.all(finished);
-    this.#groups.delete(key);
-    this.#sending--;
+    this.#lanes.end(group);
+    if (messages.length > 0) this.#lanes.add({ ...group, isSuspect: false });
+    else this.#groups.delete(key);
     this.#start();
-    const mayHaveMissed = this.#hasMore || this.#reads > read || this.#idlers.length > 0;
+    const mayHaveMissed = this.#hasMore || group.isSuspect || this.#reads > read || this.#idlers.length > 0;
     if (mayHaveMissed || this.#closing.signal.aborted) this.wake();
   }
 
   /** @returns whether the next message of its key may follow */
-  async #send(message: StoredMessage): Promise<boolean> {
+  async #send(message: StoredMessage, group: Group): Promise<boolean> {
+    let receiver: string | undefined;
+    let given: AbortSignal | undefined;
     try {
+      receiver = this.#work.receiverOf?.(message);
+      if (receiver !== undefined && this.#silent.has(receiver) && !this.#lanes.suspect(group)) {
+        await this.#write(() => this.#table.setAside(message, this.#timeoutMs));
+        return false;
+      }
       const limit = { clock: this.#clock, timeoutMs: this.#timeoutMs, what: 'the call' };
-      await withLimit(limit, (signal) => this.#work.send(message, signal));
+      await withLimit(limit, (signal) => this.#work.send(message, (given = signal)));
+      this.#note(receiver, false);
       return true;
     } catch (error) {
+      this.#note(receiver, given?.aborted === true);
       await this.#write(() => this.#work.fail(message, error));
       return false;
     }
+  }
+
+  #note(receiver: string | undefined, isSilent: boolean): void {
+    if (receiver === undefined) return;
+    this.#silent.delete(receiver);
+    if (isSilent) this.#silent.add(receiver);
+    if (this.#silent.size > MAX_SILENT) this.#silent.delete(this.#silent.values().next().value!);
   }
 
   /** Writes something, again until it succeeds or the relay closes: then messages are sent once more. */
@@ -196,7 +251,7 @@ export class Relay implements AsyncDisposable {
     const { signal } = this.#closing;
     do {
       try {
-        return await write();
+        return await this.#watch(write());
       } catch (error) {
         await pauseInBackground(this.#clock, this.#failed(error), signal);
       }

@@ -2,6 +2,9 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import type { BranchBounds } from './kept-connections.js';
 
+/** A setting of PostgreSQL that is `on` in a transaction that will be prepared. */
+export const IN_XA = 'quorate.xa';
+
 /** What a prepared branch is found by. */
 export interface BranchId {
   readonly coordinator: string;

@@ -3,7 +3,7 @@ import type { TransactionBounds } from '../../../io/sql/database.js';
 import { preparedFaultOf } from '../../../io/sql/errors.js';
 import { commandOf, type Row } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
-import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
+import { alreadyPrepared, decode, encode, IN_XA, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
 
 const MAX_BYTES = 199;
 
@@ -30,7 +30,7 @@ export const postgresXa: XaEngine = {
         await query('BEGIN');
         // A prepared transaction keeps this lock, too.
         const isFree = `pg_try_advisory_xact_lock(hashtextextended('${name}', 0))`;
-        const lock = `SELECT ${isFree} AS is_free, set_config('lock_timeout', '${lockTimeoutMs}', true)`;
+        const lock = `SELECT ${isFree} AS is_free, set_config('lock_timeout', '${lockTimeoutMs}', true), set_config('${IN_XA}', 'on', true)`;
         const [row] = await statement('postgres', lock)(query);
         if (row!['is_free'] === true) return;
         await query('ROLLBACK');

@@ -9,32 +9,38 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'an outbox sends later messages of a key whose first one waits',
     suite: outbox,
     file: `${folder}/message-table.ts`,
-    find: ' AND message_key NOT IN (${isHeldBack})',
-    replace: '',
+    find: '${this.#isNotHeldBack(mine)}',
+    replace: 'due = 0',
   },
   {
     name: 'an outbox reads on from the highest id that it has seen',
     suite: outbox,
     file: `${folder}/message-table.ts`,
-    find: 'return this.#select(text, now, ...busy);',
+    find: "const messages = await this.#select(parts.join(' UNION ALL '), ...busy);",
     replace: `const cursor = this as unknown as { seen?: number };
-    const found = (await this.#select(text, now, ...busy)).filter(({ place }) => place > (cursor.seen ?? 0));
-    cursor.seen = Math.max(cursor.seen ?? 0, ...found.map(({ place }) => place));
-    return found;`,
+    const messages = (await this.#select(parts.join(' UNION ALL '), ...busy)).filter(({ place }) => place > (cursor.seen ?? 0));
+    cursor.seen = Math.max(cursor.seen ?? 0, ...messages.map(({ place }) => place));`,
   },
   {
     name: 'a relay takes keys that another one has',
     suite: outbox,
     file: `${folder}/range-leases.ts`,
-    find: 'else if (isDue && !this.#isAlive(lease, now)) {',
-    replace: 'else if (isDue) {',
+    find: 'isDue(range) && !this.#isAlive(lease, now)',
+    replace: 'isDue(range)',
   },
   {
     name: 'a relay sends as many messages at once as it finds',
     suite: outbox,
-    file: `${folder}/relay.ts`,
-    find: 'while (this.#sending < this.#concurrency && this.#queue.length > 0) {',
-    replace: 'while (this.#queue.length > 0) {',
+    file: `${folder}/lanes.ts`,
+    find: 'if (this.#sending.size >= this.#concurrency) return undefined;',
+    replace: '',
+  },
+  {
+    name: 'messages that have failed take all places of a relay',
+    suite: 'test/services/transaction/messages/relay.test.ts',
+    file: `${folder}/lanes.ts`,
+    find: 'Math.max(Math.floor(concurrency / 2), 1)',
+    replace: 'concurrency',
   },
   {
     name: 'a relay takes the answer 503 for a success',

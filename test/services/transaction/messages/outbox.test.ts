@@ -1,9 +1,9 @@
 import pg from 'pg';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.js';
 import { Outbox, type Database, type FailingMessage, type Message } from '../../../../src/entries/transaction.js';
 import { onEachDatabase } from '../databases.js';
-import { cut, intercept, withClock } from '../intercept.js';
+import { cut, intercept, withClock, type Interceptor } from '../intercept.js';
 import { Moment } from '../moment.js';
 
 onEachDatabase('an outbox', (here) => {
@@ -222,6 +222,29 @@ onEachDatabase('an outbox', (here) => {
       expect(Math.min(...counts)).toBeGreaterThan(0);
     });
 
+    it('takes over from a process that froze after any statement on the leases, and says so', async () => {
+      if (here.dialect === 'sqlite') return; // a frozen writer stops all others
+      const log = vi.fn();
+      await using healthy = outbox.relay(send, { ttlMs: 3000, log });
+      for (const at of [1, 2, 3, 4]) {
+        const [frozen, thawed] = [new Moment(), new Moment()];
+        let count = 0;
+        const freeze: Interceptor = async (text, run) => {
+          const rows = await run();
+          if (text.includes('_owners') && ++count === at) await (frozen.come(), thawed.comes);
+          return rows;
+        };
+        const other = new Outbox(intercept(here.database, freeze, new VirtualClock()), { table }).relay(send);
+        await frozen.comes;
+        await add(...keys);
+        for (let i = 0; i < 5; i++) await (clock.advance(1000), healthy.idle());
+        expect(sent.splice(0).sort()).toEqual(keys);
+        thawed.come();
+        await other.close();
+      }
+      expect(log).toHaveBeenCalledWith('warn', expect.stringContaining('take over'), { code: 'relay-lost' });
+    });
+
     it('takes over from a process that died', async () => {
       let isDead = false;
       const dying = intercept(here.database, (_, run) => (isDead ? Promise.reject(cut()) : run()), clock);
@@ -258,6 +281,29 @@ onEachDatabase('an outbox', (here) => {
     await expect(adding).rejects.toMatchObject({ code: 'too-large' });
     await add('a'.repeat(999_998));
     expect((await outbox.status()).waiting).toBe(1);
+  });
+
+  it('deletes what was sent while another transaction is adding a message', async () => {
+    if (here.dialect === 'sqlite') return; // one transaction after another
+    await add(...'abcdefghijklmnopqrstuvwxy');
+    await database.transaction(async (query) => {
+      await outbox.add(query, { key: 'z', body: 'z' });
+      await using relay = outbox.relay(send);
+      await relay.idle();
+    });
+    expect((await outbox.status()).waiting).toBe(1);
+  });
+
+  it('sends each message once where autocommit is off', async () => {
+    if (here.dialect !== 'mysql') return;
+    await database.connection((query) => query('SET GLOBAL autocommit = 0'));
+    try {
+      await using relay = new Outbox(withClock(here.open(), clock), { table }).relay(send);
+      for (const body of ['a1', 'a2', 'a3']) await add(body).then(() => relay.idle());
+      expect([sent, (await outbox.status()).waiting]).toEqual([['a1', 'a2', 'a3'], 0]);
+    } finally {
+      await database.connection((query) => query('SET GLOBAL autocommit = 1'));
+    }
   });
 
   it('sends what was added early and committed late', async () => {

@@ -145,3 +145,54 @@ it('a message raises an alarm at each failure from the limit on', async () => {
   }
   expect(alarms).toEqual([2, 3]);
 });
+
+const never = (): Promise<never> => new Promise(() => {});
+const addEach = (keys: Iterable<string>) =>
+  outbox.database.transaction(async (query) => {
+    for (const key of keys) await outbox.add(query, { key, body: key });
+  });
+
+it('messages that have failed and now hang leave half of the places to others', async () => {
+  await addEach('abcdefgh');
+  let hanging = 0;
+  const relay = outbox.relay(
+    (message) => (message.key === 'z' ? send(message) : message.attempt === 1 ? { ok: false } : (hanging++, never())),
+    { concurrency: 4, pausesMs: [100], onError() {} },
+  );
+  await pass(1100);
+  await addEach('z');
+  await pass(0);
+  expect([hanging, sent]).toEqual([2, ['z']]);
+  void relay.close();
+});
+
+it('a slow key with many messages lets others have its place, and keeps its order', async () => {
+  await add(1, 2, 3, 4);
+  await addEach('z');
+  const slowly = (message: { body: unknown }) => new Promise<void>((end) => (send(message), clock.after(600, end)));
+  await using _ = outbox.relay(slowly, { concurrency: 1 });
+  await pass(3500);
+  expect(sent).toEqual([1, 2, 'z', 3, 4]);
+});
+
+it('notices for a receiver that does not answer are set aside, without an attempt', async () => {
+  const notifications = new Notifications(outbox.database);
+  await notifications.createTable();
+  await outbox.database.transaction(async (query) => {
+    for (let n = 0; n < 20; n++) await notifications.add(query, { to: `https://a.example/${n}`, about: 'a', body: n });
+    await notifications.add(query, { to: 'https://b.example/', about: 'b', body: 'b' });
+  });
+  const options = { concurrency: 4, timeoutMs: 1000, onError() {} };
+  const relay = notifications.relay((notice) => (notice.about === 'a' ? never() : send(notice)), options);
+  await pass(1200);
+  expect([sent, (await notifications.failing()).length]).toEqual([['b'], 4]);
+  void relay.close();
+});
+
+it('a relay reports a statement that has no answer, and closes without it', async () => {
+  const onError = vi.fn();
+  const relay = new Outbox(intercept(outbox.database, never, clock)).relay(send, { ttlMs: 1000, onError });
+  await pass(1100);
+  expect(onError.mock.calls).toMatchObject([[{ code: 'timeout' }]]);
+  await Promise.all([relay.close(), pass(2200)]);
+});

@@ -1,0 +1,37 @@
+import { retryTemporary } from '../../base/waiting/index.js';
+import type { Database } from './database.js';
+import { faultOf } from './errors.js';
+import type { Query } from './query.js';
+
+/** The pauses after a deadlock, and how many there may be. */
+const [BACK_OFF, MAX_RETRIES] = [{ backoffMs: 8, maxBackoffMs: 750 }, 10];
+
+/** Runs statements on a connection of MariaDB or MySQL so that each commits by itself, also where `autocommit` is off. */
+export async function withAutocommit<Result>(query: Query, work: () => Promise<Result>): Promise<Result> {
+  const [row] = await query('SELECT @@autocommit AS autocommit');
+  if (Number(row?.['autocommit']) !== 0) return work();
+  await query('SET autocommit = 1');
+  try {
+    return await work();
+  } finally {
+    await query('SET autocommit = 0').catch(() => {}); // the connection may be gone
+  }
+}
+
+/** Gives `work` a connection on which it leaves no transaction open, and sees what was committed last. */
+export function readAlone<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
+  return database.connection((query) =>
+    database.dialect === 'mysql' ? withAutocommit(query, () => work(query)) : work(query),
+  );
+}
+
+/**
+ * Runs statements that need no transaction, so that a process which freezes between two of them holds no lock on a server. `work` runs
+ * again after a conflict. For SQLite it is one transaction, which waits while other processes write.
+ */
+export function writeAlone<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
+  if (database.dialect === 'sqlite') return database.transaction(work);
+  const mayRetry = (error: unknown, failures: number): boolean =>
+    failures <= MAX_RETRIES && faultOf(error) === 'conflict';
+  return retryTemporary({ ...BACK_OFF, clock: database.clock }, () => readAlone(database, work), mayRetry);
+}

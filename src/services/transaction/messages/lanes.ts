@@ -1,0 +1,71 @@
+import type { StoredMessage } from './message-table.js';
+
+/** Messages in memory that are sent one after another. */
+export interface Group {
+  readonly key: string;
+  readonly messages: StoredMessage[];
+  /** The read that found them: later ones left out what else there is. */
+  readonly read: number;
+  /** Whether it is likely to fail: it has before, or its receiver does not answer. */
+  isSuspect: boolean;
+}
+
+/** Says which group is sent next. Suspect groups get at most half of the places, so that others do not wait for their time limits. */
+export class Lanes {
+  readonly #concurrency: number;
+  readonly #maxSuspects: number;
+  readonly #fresh: Group[] = [];
+  readonly #suspects: Group[] = [];
+  readonly #sending = new Set<Group>();
+  #wasSuspect = false;
+
+  constructor(concurrency: number) {
+    this.#concurrency = concurrency;
+    this.#maxSuspects = Math.max(Math.floor(concurrency / 2), 1);
+  }
+
+  /** For which kinds of groups there is room in memory. */
+  get room(): { readonly fresh: boolean; readonly retries: boolean } {
+    return { fresh: this.#fresh.length < this.#concurrency, retries: this.#suspects.length < this.#maxSuspects };
+  }
+
+  /** Whether groups wait that are not suspect. */
+  get isCrowded(): boolean {
+    return this.#fresh.length > 0;
+  }
+
+  add(group: Group): void {
+    (group.isSuspect ? this.#suspects : this.#fresh).push(group);
+  }
+
+  /** Takes out the suspect groups that wait. */
+  takeSuspects(): readonly Group[] {
+    return this.#suspects.splice(0);
+  }
+
+  /** Gives the next group a place. Both kinds take turns. */
+  next(): Group | undefined {
+    if (this.#sending.size >= this.#concurrency) return undefined;
+    const mayBeSuspect =
+      !(this.#wasSuspect && this.isCrowded) && this.#suspects.length > 0 && this.#hasRoomForSuspect();
+    const group = (mayBeSuspect ? this.#suspects : this.#fresh).shift();
+    if (group === undefined) return undefined;
+    this.#wasSuspect = mayBeSuspect;
+    this.#sending.add(group);
+    return group;
+  }
+
+  /** Counts a group that has a place as suspect. @returns false if there are too many */
+  suspect(group: Group): boolean {
+    return (group.isSuspect ||= this.#hasRoomForSuspect());
+  }
+
+  /** Frees the place of a group. */
+  end(group: Group): void {
+    this.#sending.delete(group);
+  }
+
+  #hasRoomForSuspect(): boolean {
+    return [...this.#sending].filter(({ isSuspect }) => isSuspect).length < this.#maxSuspects;
+  }
+}
