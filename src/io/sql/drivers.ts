@@ -75,7 +75,7 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
       };
     };
   }
-  return databaseOf('postgres', connect, settings);
+  return ofPool(pool, databaseOf('postgres', connect, settings));
 }
 
 /** A pool of `mysql2/promise` or `mariadb`. */
@@ -105,7 +105,7 @@ export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}):
       release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
     };
   };
-  return databaseOf('mysql', connect, settings);
+  return ofPool(pool, databaseOf('mysql', connect, settings));
 }
 
 /** How many statements without rows SQLite keeps prepared: to prepare one takes longer than to run it. */
@@ -159,6 +159,18 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
 function databaseOf(dialect: SqlDialect, connect: DatabaseOptions['connect'], settings: DatabaseSettings): Database {
   checkOptionKeys(`${dialect}Database`, settings, SETTINGS);
   return new Database({ ...pickOptions({ ...settings }, SETTINGS), dialect, connect });
+}
+
+const pools = new WeakMap<Database, object>();
+
+function ofPool(pool: object, database: Database): Database {
+  pools.set(database, pool);
+  return database;
+}
+
+/** What is the same for all databases that were made of one pool. */
+export function poolOf(database: Database): object {
+  return pools.get(database) ?? database;
 }
 
 function checkMethod(value: unknown, method: string, allowed: string): void {

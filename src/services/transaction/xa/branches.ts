@@ -8,6 +8,7 @@ import { preparedBranches, type Branch, type BranchContext, type BranchWork } fr
 import { checkStore, decisionOf, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
 import { endBranch, nameOf, workOn } from '../finish.js';
+import { Admission } from './admission.js';
 import type { BranchId, PreparedBranch, XaEngine } from './engine.js';
 import { KeptConnections } from './kept-connections.js';
 import { mysqlXa } from './mysql.js';
@@ -81,6 +82,7 @@ export class XaBranches {
   readonly #maxKept: number;
   /** `null` in PostgreSQL, where a prepared branch leaves its connection. */
   readonly #kept: KeptConnections | null;
+  readonly #admission: Admission;
   readonly #table: string;
 
   /** @throws InvalidOptionError */
@@ -98,6 +100,7 @@ export class XaBranches {
     this.#maxKept = checkNumber('maxKept', maxKept, { min: 0, integer: true });
     this.#fence = new BranchFence(database, { table });
     this.#engine = engineOf(database, table);
+    this.#admission = Admission.of(database);
     this.#kept = database.dialect === 'mysql' ? KeptConnections.of(database) : null;
   }
 
@@ -123,9 +126,13 @@ export class XaBranches {
     const branch: Required<Branch<Result>> = {
       run: async (context) => {
         const id = this.#idOf(context);
-        const bounds = this.#engine.bounds(id, this.#lockTimeoutMs);
         const run = (query: Query) => workOn(this.#fence, query, context, () => work(query, context));
-        return this.#kept?.prepare(keyOf(id), bounds, this.#maxKept, run) ?? database.transaction(run, bounds);
+        return this.#admission.run(
+          context,
+          this.#lockTimeoutMs,
+          (waitMs) => this.#engine.bounds(id, waitMs),
+          (bounds) => this.#kept?.prepare(keyOf(id), bounds, this.#maxKept, run) ?? database.transaction(run, bounds),
+        );
       },
       confirm: (context) => this.#end(this.#idOf(context), 'commit', context.signal),
       cancel: (context) => this.#end(this.#idOf(context), 'abort', context.signal),
@@ -140,6 +147,7 @@ export class XaBranches {
 
   /** Resolves when it has ended in this way, by this call or by another one. */
   #end(id: BranchId, decision: 'commit' | 'abort', signal = new AbortController().signal): Promise<void> {
+    this.#admission.forget(id.transaction);
     return endBranch(this.#fence, { ...id, signal }, decision, () => this.#endPrepared(id, decision));
   }
 
@@ -206,7 +214,7 @@ export class XaBranches {
    * Ends prepared branches that a crash left behind, as the coordinator decided. Call it when a coordinator starts, and then every minute or two,
    * for each database: branches are seen and ended only where they were prepared.
    *
-   * @throws what the store throws; InvalidOptionError; QuorateError with code `database-unavailable`
+   * @throws what the store throws; InvalidOptionError; QuorateError with code `database-unavailable`, or `no-permission` in MySQL
    */
   async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {
     checkOptions('options', options, 'an object with store');

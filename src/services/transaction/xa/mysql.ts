@@ -1,5 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
-import { preparedFaultOf } from '../../../io/sql/errors.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { causesOf } from '../../../base/core/reason.js';
+import { withAutocommit } from '../../../io/sql/autocommit.js';
+import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { limitWaits } from '../finish.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
@@ -50,29 +52,48 @@ export function mysqlXa(fenceTable: string): XaEngine {
         restore: limitWaits.mysql.end,
       };
     },
-    async end(query, id, decision, isOwn) {
-      try {
-        await query(`XA ${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} ${nameOf(id)}`);
-        // MariaDB says yes and commits nothing if it is just clearing away the connection of the branch.
-        return isOwn || decision === 'abort' || (await isCommitted(query, fenceTable, id));
-      } catch (error) {
-        const fault = preparedFaultOf(error);
-        if (fault === 'rolled-back') return decision === 'abort';
-        if (fault === 'absent') return false;
-        throw error;
-      }
+    // Where autocommit is off, a connection can end only its own branch.
+    end(query, id, decision, isOwn) {
+      const end = async (): Promise<boolean> => {
+        try {
+          await query(`XA ${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} ${nameOf(id)}`);
+          // MariaDB says yes and commits nothing if it is just clearing away the connection of the branch.
+          return isOwn || decision === 'abort' || (await isCommitted(query, fenceTable, id));
+        } catch (error) {
+          const fault = preparedFaultOf(error);
+          if (fault === 'rolled-back') return decision === 'abort';
+          if (fault === 'absent') return false;
+          throw error;
+        }
+      };
+      return isOwn ? end() : withAutocommit(query, end);
     },
-    async list(query) {
-      const found: PreparedBranch[] = [];
-      for (const row of await query('XA RECOVER')) {
-        const id = parse(row);
-        if (id === null) continue;
-        const ageMs = await ageOf(query, fenceTable, id);
-        if (ageMs !== null) found.push({ ...id, name: nameOf(id), ageMs, tables: null });
-      }
-      return found;
-    },
+    list: (query) => withAutocommit(query, () => list(query, fenceTable)),
   };
+}
+
+async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]> {
+  const found: PreparedBranch[] = [];
+  for (const row of await query('XA RECOVER').catch(explainRecover)) {
+    const id = parse(row);
+    if (id === null) continue;
+    const ageMs = await ageOf(query, fenceTable, id);
+    if (ageMs !== null) found.push({ ...id, name: nameOf(id), ageMs, tables: null });
+  }
+  return found;
+}
+
+/** What MySQL answers to XA RECOVER without the privilege. Its words speak of damaged data. */
+const XAER_RMERR = 1401;
+
+function explainRecover(cause: unknown): never {
+  if (!causesOf(cause).some((error) => (error as { readonly errno?: unknown }).errno === XAER_RMERR)) throw cause;
+  const remedy = 'run GRANT XA_RECOVER_ADMIN ON *.* for the user of this database';
+  throw new QuorateError(
+    'no-permission',
+    `MySQL refuses to list prepared branches (${fullReasonOf(cause)}); ${remedy}`,
+    { cause },
+  );
 }
 
 const OF_BRANCH = "transaction_id = ? AND branch = ? AND operation = 'run'";

@@ -5,6 +5,7 @@ import { KEEP_MS } from '../../../../src/services/transaction/xa/kept-connection
 import { cut } from '../intercept.js';
 import { MockServer } from '../mock-server.js';
 import { Moment } from '../moment.js';
+import { smallPool } from './small-pool.js';
 
 const coordinator = 'the-coordinator-of-the-shop';
 const of = (transaction: string) => ({ transaction, branch: "d'é:%", signal: new AbortController().signal });
@@ -55,6 +56,42 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     let runs = 0;
     const second = xa.branch((query) => (runs++, server.note('a')(query)));
     expect([await codeOf(second.run(of('b'))), runs]).toEqual(['lock-timeout', 1]);
+  });
+
+  it.each([2, 5])('is ended though more branches wait for its row than a pool of %i has connections', async (size) => {
+    const branch = new XaBranches(smallPool(server.database, size), { coordinator, maxKept: 0 }).branch(
+      async (_, { transaction }) => {
+        if (transaction !== 'first') await ended.comes;
+      },
+    );
+    const ended = new Moment();
+    await server.settle(branch.run(of('first')));
+    const waiting = Array.from({ length: 8 }, (_, n) => branch.run(of(`t${n}`)));
+    await server.clock.run(500);
+    await server.settle(branch.confirm(of('first')));
+    ended.come();
+    await server.settle(Promise.all(waiting));
+    expect(await xa.prepared()).toHaveLength(8);
+  });
+
+  it('on the only connection waits briefly for a row, again and again until its time is up', async () => {
+    await leave('a');
+    let runs = 0;
+    const alone = new XaBranches(smallPool(server.database, 1), { coordinator });
+    const second = alone.branch((query) => (runs++, server.note('a')(query)));
+    expect(await codeOf(second.run(of('b')))).toBe('lock-timeout');
+    expect(runs).toSatisfy((count: number) => count > 10 && count < 40);
+  });
+
+  it('leaves the line for a connection when its signal aborts', async () => {
+    const [done, controller, reason] = [new Moment(), new AbortController(), new Error('given up')];
+    const branch = new XaBranches(smallPool(server.database, 2), { coordinator }).branch(() => done.comes);
+    const first = branch.run(of('a'));
+    server.clock.after(100, () => controller.abort(reason));
+    await expect(server.settle(branch.run({ ...of('b'), signal: controller.signal }))).rejects.toBe(reason);
+    done.come();
+    await server.settle(first);
+    expect(await xa.prepared()).toMatchObject([{ transaction: 'a' }]);
   });
 
   it('waits with cancel for work that still runs, until its time is up or its signal aborts', async () => {

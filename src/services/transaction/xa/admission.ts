@@ -1,0 +1,185 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import {
+  backOffMs,
+  deferred,
+  pause,
+  pauseInBackground,
+  waitAtMost,
+  type Deferred,
+} from '../../../base/waiting/index.js';
+import type { Database } from '../../../io/sql/database.js';
+import { poolOf } from '../../../io/sql/drivers.js';
+import type { BranchContext } from '../branch.js';
+import type { BranchBounds } from './kept-connections.js';
+
+/** How long a branch waits for a row while it has the last connection of the pool. MariaDB and MySQL make it a second. */
+const BRIEF_MS = 20;
+
+/** How long the pool has to hand out one more connection, before it counts as used up. */
+const PROBE_MS = 50;
+
+/** The pauses after the pool was used up, and after a brief wait in vain. */
+const [PROBES, ATTEMPTS] = [
+  { backoffMs: 20, maxBackoffMs: 2000 },
+  { backoffMs: 20, maxBackoffMs: 250 },
+];
+
+/** Of how many transactions the prepared branches are counted: other processes may end them. */
+const MAX_COUNTED = 10_000;
+
+/** A branch that wants a connection. */
+interface Ticket {
+  /** How many branches its transaction has prepared in this pool. */
+  readonly rank: number;
+  /** Resolves with whether it may wait for rows. */
+  readonly turn: Deferred<boolean>;
+}
+
+const ofPools = new WeakMap<object, Admission>();
+
+/**
+ * Keeps branches that wait for rows from taking all connections of a pool. The transaction that has the rows needs one: for its next
+ * branch, for its decision, and to end. Pools do not say how large they are, so this finds out by asking for connections.
+ */
+export class Admission {
+  readonly #database: Database;
+  /** The highest rank first. */
+  readonly #line: Ticket[] = [];
+  readonly #atWork = new Set<Ticket>();
+  readonly #ranks = new Map<string, number>();
+  /** How many of those at work are known to have a connection. */
+  #holding = 0;
+  /** The most connections that the pool was seen to hand out at once. */
+  #size = 0;
+  #probe: 'due' | 'running' | 'resting' = 'due';
+  #futileProbes = 0;
+
+  private constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** All branches of a pool share it. */
+  static of(database: Database): Admission {
+    const pool = poolOf(database);
+    if (!ofPools.has(pool)) ofPools.set(pool, new Admission(database));
+    return ofPools.get(pool)!;
+  }
+
+  /**
+   * Prepares a branch when its turn has come. On the last connection it waits only briefly for a row, and then queues again.
+   *
+   * @param boundsFor - gives the bounds of a transaction that waits so many milliseconds for a row
+   */
+  async run<Result>(
+    { transaction, signal }: BranchContext,
+    lockTimeoutMs: number,
+    boundsFor: (waitMs: number) => BranchBounds,
+    prepare: (bounds: BranchBounds) => Promise<Result>,
+  ): Promise<Result> {
+    const { clock } = this.#database;
+    for (let failures = 1, waitedMs = 0; ; failures++) {
+      const ticket = { rank: this.#ranks.get(transaction) ?? 0, turn: deferred<boolean>() };
+      let [mayWait, began] = [true, 0];
+      try {
+        mayWait = await this.#enter(ticket, signal);
+        began = clock.now();
+        const result = await prepare(this.#counting(boundsFor(Math.min(mayWait ? Infinity : BRIEF_MS, lockTimeoutMs))));
+        this.#count(transaction);
+        return result;
+      } catch (error) {
+        waitedMs += clock.now() - began;
+        if (mayWait || waitedMs >= lockTimeoutMs || !isQuorateError(error, 'lock-timeout')) throw error;
+      } finally {
+        this.#leave(ticket);
+      }
+      const pauseMs = backOffMs(ATTEMPTS, failures);
+      waitedMs += pauseMs;
+      await pause(clock, pauseMs, signal);
+    }
+  }
+
+  /** A transaction is decided, and prepares no more branches. */
+  forget(transaction: string): void {
+    this.#ranks.delete(transaction);
+  }
+
+  #count(transaction: string): void {
+    this.#ranks.set(transaction, (this.#ranks.get(transaction) ?? 0) + 1);
+    if (this.#ranks.size > MAX_COUNTED) this.forget(this.#ranks.keys().next().value!);
+  }
+
+  async #enter(ticket: Ticket, signal: AbortSignal): Promise<boolean> {
+    const behind = ticket.rank === 0 ? -1 : this.#line.findIndex(({ rank }) => rank < ticket.rank);
+    this.#line.splice(behind < 0 ? this.#line.length : behind, 0, ticket);
+    this.#admit();
+    if (this.#atWork.has(ticket)) return ticket.turn.promise;
+    return (await waitAtMost({ clock: this.#database.clock, signal }, ticket.turn.promise))!;
+  }
+
+  #leave(ticket: Ticket): void {
+    if (!this.#atWork.delete(ticket) && this.#line.includes(ticket)) this.#line.splice(this.#line.indexOf(ticket), 1);
+    this.#admit();
+  }
+
+  /** The last connection goes only to a branch that is further than all at work: they may be waiting for its transaction. */
+  #admit(): void {
+    for (let [first] = this.#line; first !== undefined; [first] = this.#line) {
+      const { rank, turn } = first;
+      const leavesOne = this.#atWork.size + 2 <= this.#size;
+      if (!leavesOne && this.#probe === 'due') void this.#probeAndRest();
+      if (!leavesOne && (this.#probe === 'running' || [...this.#atWork].some((other) => other.rank >= rank))) return;
+      this.#atWork.add(this.#line.shift()!);
+      turn.resolve(leavesOne);
+    }
+  }
+
+  async #probeAndRest(): Promise<void> {
+    const before = this.#size;
+    this.#probe = 'running';
+    await this.#askForTwo().catch((error: unknown) => {
+      for (const { turn } of this.#line.splice(0)) turn.reject(error); // each would fail in the same way
+    });
+    this.#futileProbes = this.#size > before ? 0 : this.#futileProbes + 1;
+    if (this.#futileProbes > 0 && this.#line.length > 0) {
+      this.#probe = 'resting';
+      this.#admit();
+      await pauseInBackground(this.#database.clock, backOffMs(PROBES, this.#futileProbes));
+    }
+    this.#probe = 'due';
+    this.#admit();
+  }
+
+  /** Finds out whether the pool has two connections beside those at work. */
+  #askForTwo(): Promise<void> {
+    const database = this.#database;
+    return database.connection(async () => {
+      let held = 1;
+      const second = database.connection(async () => {
+        this.#size = Math.max(this.#size, this.#holding + held + 1);
+      });
+      await waitAtMost({ clock: database.clock, timeoutMs: PROBE_MS }, second).catch(() => {}); // the server has no room
+      held = 0;
+    });
+  }
+
+  /** Counts the connection of a branch from its first statement to its last. */
+  #counting(bounds: BranchBounds): BranchBounds {
+    let isHolding = false;
+    const hold = (holds: boolean): void => {
+      this.#holding += Number(holds) - Number(isHolding);
+      isHolding = holds;
+    };
+    return {
+      ...bounds,
+      async begin(query) {
+        hold(true);
+        await bounds.begin(query).catch((error: unknown) => {
+          hold(false);
+          throw error;
+        });
+      },
+      end: (query) => bounds.end(query).finally(() => hold(false)),
+      undo: (query) => bounds.undo(query).finally(() => hold(false)),
+    };
+  }
+}
