@@ -58,7 +58,7 @@ export type {
 } from '../services/coordination/store.js';
 export type { EngineTlsOptions } from '../services/coordination/tls.js';
 export type { ChangesAfter, StoreChange } from '../services/coordination/watches.js';
-export type { TaskState } from '../services/coordination/recipes/tasks/table.js';
+export type { TaskState } from '../services/coordination/recipes/tasks/record.js';
 export type { TaskFailure } from '../services/coordination/recipes/tasks/rules.js';
 export type { Task } from '../services/coordination/recipes/tasks/task.js';
 export { Tasks } from '../services/coordination/recipes/tasks/tasks.js';

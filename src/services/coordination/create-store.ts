@@ -43,6 +43,11 @@ export function createStore(engine: StoreEngine, options: StoreOptions = {}): Co
   return store;
 }
 
+/** About how many keys a folder without subfolders has; `undefined` when the engine cannot count them without a listing. */
+export async function countKeys(store: CoordinationStore, prefix: string): Promise<number | undefined> {
+  return store instanceof EngineStore ? EngineStore.count(store, prefix) : undefined;
+}
+
 /** The keys of {@link StoreOptions}. */
 export const STORE_KEYS = 'onError log random';
 
@@ -54,6 +59,10 @@ class EngineStore implements CoordinationStore {
 
   constructor(engine: StoreEngine) {
     this.#engine = engine;
+  }
+
+  static count(store: EngineStore, prefix: string): Promise<number> | undefined {
+    return store.#engine.count?.(checkPrefix(store, prefix), store.#begin({}));
   }
 
   get engine(): string {

@@ -383,6 +383,20 @@ export const coordinationMutants: readonly Mutant[] = [
     replace: 'task.record',
   },
   {
+    name: 'a task takes the parts of an earlier one with its id',
+    suite: 'test/services/coordination/recipes/tasks-records.test.ts',
+    file: 'services/coordination/recipes/tasks/task.ts',
+    find: 'parent.run === part.parent?.run && ',
+    replace: '',
+  },
+  {
+    name: 'a worker sorts a part of a millisecond',
+    suite: 'test/services/coordination/recipes/tasks-order.test.ts',
+    file: 'services/coordination/recipes/tasks/agenda.ts',
+    find: 'limit > MAX_SORTED ?',
+    replace: 'limit > 0 ?',
+  },
+  {
     name: 'a split uses up an attempt',
     suite: 'test/services/coordination/recipes/second-times.test.ts',
     file: 'services/coordination/recipes/tasks/rules.ts',
@@ -393,8 +407,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a task waits for ever for a part that was removed',
     suite: 'test/services/coordination/recipes/second-times.test.ts',
     file: 'services/coordination/recipes/tasks/rules.ts',
-    find: 'part !== null && !isOver(part)',
-    replace: 'part === null || !isOver(part)',
+    find: 'part !== null && !isOver(part.record)',
+    replace: 'part === null || !isOver(part.record)',
   },
   {
     name: 'a checkpoint has changes that were made after the call',

@@ -100,6 +100,11 @@ export class EmbeddedEngine implements StoreEngine {
     return { entries: rows.map(toEntry), revision: BigInt(revision) };
   }
 
+  async count(prefix: string, signal?: AbortSignal): Promise<number> {
+    const counting = this.#with(signal).range({ ...rangeOf(toBinary(prefix)), limit: 0 });
+    return this.#answered(await answerTo('count', 'reads', counting)).count;
+  }
+
   async previous(prefix: string, revision: bigint, signal?: AbortSignal): Promise<Entry | null> {
     const row = this.#answered(await this.#with(signal).previous(toBinary(prefix), Number(revision)));
     return row && toEntry(row);

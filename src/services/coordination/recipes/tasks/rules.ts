@@ -1,8 +1,10 @@
-import { QuorateError } from '../../../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../../../base/core/errors.js';
 import { reasonOf } from '../../../../base/core/reason.js';
 import type { Report } from '../../../../base/core/report.js';
 import { backOffMs } from '../../../../base/waiting/index.js';
-import { isOver, type Reminder, type StoredTask, type TaskRecord, type TaskTable } from './table.js';
+import { unlessRefused } from '../../errors.js';
+import { isOver, isPartOf, type TaskRecord } from './record.js';
+import type { Reminder, StoredTask, TaskTable } from './table.js';
 
 /** Which attempt of which task has failed. */
 export interface TaskFailure {
@@ -57,50 +59,68 @@ export class TaskRules {
   /**
    * Does what is due for a task that no worker has to run now: puts back those of dead workers, deletes old ones.
    *
-   * @returns the task when it is to be run
+   * @returns the task when it is to be run; else whether the reminder is dealt with
    */
-  async look(reminder: Reminder, signal: AbortSignal): Promise<StoredTask | null> {
+  async look(reminder: Reminder, signal: AbortSignal): Promise<StoredTask | boolean> {
     const table = this.#table;
     const now = table.now();
     const task = await table.readFor(reminder, signal);
-    if (task === null ? reminder.due < now - EARLY_MS : task.record.due > now) {
-      await table.forget(reminder, task, signal);
-      return null;
-    }
-    if (task === null) return null;
+    const isEarly = task !== null && task.record.due > reminder.due;
+    if (task?.record.state === 'waiting' && !isEarly) return task;
+    if (reminder.isStart) return false; // most likely another worker was faster, and clears it
+    if (task === null && reminder.due >= now - EARLY_MS) return false;
+    if (task === null || isEarly) await table.forget(reminder, task, signal);
+    else await this.#tend(task, reminder, now, signal);
+    return true;
+  }
+
+  /** Looks after a task that does not wait for a worker. */
+  async #tend(task: StoredTask, reminder: Reminder, now: number, signal: AbortSignal): Promise<void> {
+    const table = this.#table;
     const { state, worker = '' } = task.record;
-    if (state === 'waiting') return task;
     if (state === 'running' && !(await table.isAlive(worker, signal))) {
       const error = new QuorateError('task-failed', 'its worker died, or was cut off');
       if (await this.retry(task, reminder, error, signal)) this.reportFailure(task.record, error);
     } else if (isOver(task.record) && !(await this.#isAwaited(task.record, signal))) {
-      if (await table.remove(task, signal)) await table.forget(reminder, null, signal);
+      await table.remove(task, signal, reminder);
     } else if (state !== 'split' || !(await this.gather(task.record.id, signal))) {
       await table.postpone(reminder, this.#nextLook(task.record, now), task, signal);
     }
-    return null;
   }
 
   /** At fixed times, so that two reminders of a task become one. */
   #nextLook(record: TaskRecord, now: number): number {
-    const everyMs = isOver(record) ? this.#times.keepMs : this.#times.lookMs;
+    const { keepMs, lookMs } = this.#times;
+    const everyMs = isOver(record) ? Math.max(keepMs, lookMs) : lookMs;
     return record.due + (Math.floor((now - record.due) / everyMs) + 1) * everyMs;
   }
 
-  /** Whether a part has a result that its task still needs. */
-  async #isAwaited({ parent }: TaskRecord, signal: AbortSignal): Promise<boolean> {
-    const whole = parent === undefined ? null : await this.#table.read(parent.id, signal);
-    return whole !== null && !isOver(whole.record);
+  /** Whether a part has a result that its task still needs. One that was given up needs it when people retry it. */
+  async #isAwaited(part: TaskRecord, signal: AbortSignal): Promise<boolean> {
+    const whole = part.parent === undefined ? null : await this.#table.read(part.parent.id, signal);
+    return whole !== null && isPartOf(part, whole.record) && whole.record.state !== 'done';
   }
 
   /**
-   * Takes a task for a worker.
+   * Takes a task for a worker. Gives it up if it has no room for the name of the worker.
    *
    * @returns null when another worker was faster
    */
-  async claim({ record, revision }: StoredTask, worker: string, signal: AbortSignal): Promise<StoredTask | null> {
-    const claimed: TaskRecord = { ...record, state: 'running', worker, attempts: record.attempts + 1 };
-    return this.#table.update({ record, revision }, claimed, signal);
+  async claim(task: StoredTask, reminder: Reminder, worker: string, signal: AbortSignal): Promise<StoredTask | null> {
+    const { rank: _, ...record } = task.record;
+    const { id, attempts, run = `${task.revision}` } = record;
+    try {
+      return await this.#table.update(
+        task,
+        { ...record, state: 'running', run, worker, attempts: attempts + 1 },
+        signal,
+      );
+    } catch (error) {
+      if (!isQuorateError(error, 'too-large')) throw error;
+      const isGivenUp = await this.#giveUp({ ...task, record }, reminder, error.message, signal);
+      if (isGivenUp) this.#times.report(error, { id, attempt: attempts + 1, isGivenUp });
+      return null;
+    }
   }
 
   /** When other workers first check that the worker of a task is alive. */
@@ -125,9 +145,9 @@ export class TaskRules {
   }
 
   async #giveUp(task: StoredTask, reminder: Reminder, error: string, signal: AbortSignal): Promise<boolean> {
-    await this.#table.markFailed(task.record, signal);
     const due = this.#table.now() + this.#times.keepFailedMs;
-    return this.#end({ ...task.record, state: 'failed', worker: undefined, error, due }, task, reminder, signal);
+    const failed: TaskRecord = { ...task.record, state: 'failed', worker: undefined, error, due };
+    return this.#table.givingUp(failed, signal, () => this.#end(failed, task, reminder, signal));
   }
 
   /** Stores the result of a task. */
@@ -158,7 +178,7 @@ export class TaskRules {
     const due = this.#table.now() + afterMs;
     const waiting = await this.#table.schedule({ ...record, state: 'waiting', worker: undefined, due }, over, signal);
     if (waiting === null) return false;
-    this.#table.ring();
+    this.#table.ring(due);
     await this.#forgetFormer(reminder, waiting, signal);
     return true;
   }
@@ -186,7 +206,7 @@ export class TaskRules {
       const task = await this.#table.read(id, signal);
       if (task?.record.state !== 'split') return true;
       const { parts = 0, partsOver: before = 0 } = task.record;
-      const partsOver = await this.#countOver(id, before, parts, signal);
+      const partsOver = await this.#countOver(task.record, before, parts, signal);
       if (partsOver === parts) {
         const record = { ...task.record, partsOver };
         await this.wait(record, task.revision, this.#table.reminderOf(record), { afterMs: 0, signal });
@@ -197,19 +217,44 @@ export class TaskRules {
     }
   }
 
-  async #countOver(id: string, from: number, parts: number, signal: AbortSignal): Promise<number> {
-    for (let first = from; first < parts; first += BATCH) {
-      const found = await this.readParts(id, first, Math.min(first + BATCH, parts), signal);
-      const open = found.findIndex((part) => part !== null && !isOver(part));
+  async #countOver(whole: TaskRecord, from: number, parts: number, signal: AbortSignal): Promise<number> {
+    for (let first = from, size = 1; first < parts; first += size, size = Math.min(2 * size, BATCH)) {
+      const found = await this.readParts(whole, first, Math.min(first + size, parts), signal);
+      const open = found.findIndex((part) => part !== null && !isOver(part.record));
       if (open >= 0) return first + open;
     }
     return parts;
   }
 
   /** The parts of a task from one to before another; `null` for those that were removed. */
-  async readParts(id: string, from: number, to: number, signal: AbortSignal): Promise<(TaskRecord | null)[]> {
-    const ids = Array.from({ length: to - from }, (_, index) => partId(id, from + index));
-    const found = await Promise.all(ids.map((part) => this.#table.read(part, signal)));
-    return found.map((part) => part?.record ?? null);
+  async readParts(whole: TaskRecord, from: number, to: number, signal: AbortSignal): Promise<(StoredTask | null)[]> {
+    const ids = Array.from({ length: to - from }, (_, index) => partId(whole.id, from + index));
+    const found = await Promise.all(ids.map((id) => this.#table.read(id, signal)));
+    return found.map((part) => (part !== null && isPartOf(part.record, whole) ? part : null));
+  }
+
+  /**
+   * Removes a task and its parts, and says whether there was one.
+   *
+   * @param whole - removes it only if it is a part of this task
+   */
+  async remove(id: string, signal: AbortSignal, whole?: TaskRecord): Promise<boolean> {
+    for (;;) {
+      const task = await this.#table.read(id, signal);
+      if (task === null || (whole !== undefined && !isPartOf(task.record, whole))) return false;
+      if (!(await this.#table.remove(task, signal))) continue;
+      await this.#removeParts(task.record, signal);
+      return true;
+    }
+  }
+
+  /** Goes on beyond `parts` as long as it finds some: an attempt may have added them, and ended early. */
+  async #removeParts(whole: TaskRecord, signal: AbortSignal): Promise<void> {
+    const { id, parts = 0 } = whole;
+    for (let first = 0, size = 1; ; first += size, size = Math.min(2 * size, BATCH)) {
+      const ids = Array.from({ length: size }, (_, index) => partId(id, first + index));
+      const removing = ids.map((part) => unlessRefused('invalid-key', this.remove(part, signal, whole))); // too long for a part
+      if (!(await Promise.all(removing)).includes(true) && first + size >= parts) return;
+    }
   }
 }

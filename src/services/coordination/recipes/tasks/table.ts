@@ -1,13 +1,14 @@
-import { isQuorateError, MalformedError } from '../../../../base/core/errors.js';
-import { isCount } from '../../../../base/core/parsing.js';
+import { isQuorateError } from '../../../../base/core/errors.js';
 import type { Report } from '../../../../base/core/report.js';
 import { unlessAway } from '../../background.js';
-import { checkName } from '../../checks.js';
+import { checkName, checkValue } from '../../checks.js';
+import { countKeys } from '../../create-store.js';
 import type { Entry } from '../../entry.js';
 import { unlessRefused } from '../../errors.js';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.js';
 import { retryCall } from '../../waits.js';
-import { parseObject } from '../json.js';
+import { checkRoom, parseRecord, type TaskRecord } from './record.js';
+import { Turns } from './turns.js';
 
 /** A task, and the revision that it was read with or written. */
 export interface StoredTask {
@@ -24,6 +25,9 @@ export interface Reminder {
   /** Whether the task is to be run then. */
   readonly isStart: boolean;
 }
+
+/** Stores a task, if it has the revision that it must have. */
+type Put = (guard?: Guard) => Promise<bigint>;
 
 /**
  * Tasks in a store, and a timetable beside them: keys in the order of time, so that the next ones are found without reading all.
@@ -48,14 +52,17 @@ export class TaskTable {
     return Math.max(Math.floor(this.store.clock.wall()), 0);
   }
 
-  /** Changes whenever there is something new to do soon. */
-  get bellKey(): string {
-    return `${this.#prefix}bell`;
+  /**
+   * Changes whenever there is something new to do. Earlier versions ring the key `bell`; to hear that on NATS would take a listing of the whole
+   * queue at each change.
+   */
+  get bellPrefix(): string {
+    return `${this.#prefix}${this.store.engine === 'NATS' ? 'bell/' : 'bell'}`;
   }
 
-  /** Wakes workers that wait. They look by themselves, too, so nothing is lost when it fails. */
-  ring(): void {
-    this.store.put(this.bellKey, '').catch(unlessAway(this.#report));
+  /** Tells workers of a task for a time. They look by themselves, too, so nothing is lost when it fails. */
+  ring(due: number): void {
+    this.store.put(`${this.#prefix}bell/ring`, `${due}`).catch(unlessAway(this.#report));
   }
 
   /** Is there as long as a worker lives. */
@@ -71,6 +78,10 @@ export class TaskTable {
     return `${this.#prefix}tasks/${checkName(id)}`;
   }
 
+  async has(id: string, signal: AbortSignal): Promise<boolean> {
+    return (await this.store.get(this.#key(id), { signal })) !== null;
+  }
+
   /** @throws MalformedError */
   async read(id: string, signal?: AbortSignal): Promise<StoredTask | null> {
     return this.readFor({ name: checkName(id) }, signal);
@@ -83,6 +94,26 @@ export class TaskTable {
   }
 
   /**
+   * Adds a task behind those that this process has added for the same time.
+   *
+   * @param mayAdd - is asked once the task has its turn, and before anything is written
+   * @returns null when it may not, or when there is a task with its id
+   * @throws QuorateError with code `too-large`
+   */
+  async add(task: TaskRecord, signal: AbortSignal, mayAdd?: () => Promise<boolean>): Promise<StoredTask | null> {
+    checkRoom(this.store, task);
+    const turns = Turns.of(this.store);
+    const turn = turns.take(task.due);
+    let added: StoredTask | null = null;
+    try {
+      if (mayAdd === undefined || (await mayAdd())) added = await this.schedule({ ...task, ...turn }, 0n, signal);
+      return added;
+    } finally {
+      if (added === null) turns.giveBack(task.due, turn);
+    }
+  }
+
+  /**
    * Writes a task with a new `due` time.
    *
    * @param over - the revision that it must have; `0n`: there must be none
@@ -90,9 +121,9 @@ export class TaskTable {
    */
   async schedule(record: TaskRecord, over: bigint, signal: AbortSignal): Promise<StoredTask | null> {
     const { caps } = this.store;
-    const isStart = record.state === 'waiting';
-    const remind = (): Promise<Guard> => this.#remind(checkName(record.id), record.due, isStart, signal);
-    return this.#write(record, over, signal, async (put) => {
+    checkValue(this.store, JSON.stringify({ ...record, error: undefined })); // before it has a reminder
+    const remind = (): Promise<Guard> => this.#remind(this.reminderOf(record), record.rank, signal);
+    const scheduled = await this.#write(record, over, signal, async (put) => {
       while (caps.guards) {
         const written = await unlessRefused('not-held', put(await remind())); // a worker may remove the reminder
         if (written !== null) return written;
@@ -102,6 +133,19 @@ export class TaskTable {
       await remind(); // in case that a worker removed it in between
       return revision;
     });
+    if (scheduled === null) await this.#withdraw(this.reminderOf(record), signal).catch(this.#unlessGivenUp(signal));
+    return scheduled;
+  }
+
+  #unlessGivenUp(signal: AbortSignal): (error: unknown) => void {
+    return (error) => void (signal.aborted || unlessAway(this.#report)(error));
+  }
+
+  /** Removes the reminder of a write that did not happen. It stays if the task may have been postponed to that time. */
+  async #withdraw(reminder: Reminder, signal: AbortSignal): Promise<void> {
+    const task = await this.readFor(reminder, signal);
+    const isUseless = task === null || (task.record.state === 'waiting' && task.record.due !== reminder.due);
+    if (isUseless) await this.forget(reminder, task, signal);
   }
 
   /**
@@ -115,20 +159,29 @@ export class TaskTable {
     return this.#write(record, task.revision, signal, (put) => put(condition));
   }
 
+  /** The text of an error is cut until the task fits into a value. */
   async #write(
-    record: TaskRecord,
+    wanted: TaskRecord,
     over: bigint,
     signal: AbortSignal,
-    attempt: (put: (guard?: Guard) => Promise<bigint>) => Promise<bigint>,
+    attempt: (put: Put) => Promise<bigint>,
   ): Promise<StoredTask | null> {
-    const key = this.#key(record.id);
-    const text = JSON.stringify(record);
-    const put = (guard?: Guard): Promise<bigint> =>
-      this.store.put(key, text, { ifRevision: over, signal, ...(guard === undefined ? {} : { guard }) });
+    const key = this.#key(wanted.id);
+    let record = wanted;
+    const put: Put = async (guard) => {
+      try {
+        return await this.store.put(key, JSON.stringify(record), { ifRevision: over, signal, ...(guard && { guard }) });
+      } catch (error) {
+        if (!isQuorateError(error, 'too-large') || record.error === undefined) throw error;
+        record = { ...record, error: record.error.slice(0, record.error.length / 2) || undefined };
+        return put(guard);
+      }
+    };
     let mayBeThere = false;
     return retryCall(this.store, signal, async () => {
       try {
-        return { record, revision: await attempt(put) };
+        const revision = await attempt(put);
+        return { record, revision };
       } catch (error) {
         if (!isQuorateError(error, 'conflict')) {
           mayBeThere = true;
@@ -136,14 +189,16 @@ export class TaskTable {
         }
       }
       if (!mayBeThere) return null;
+      const text = JSON.stringify(record);
       const entry = await this.store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
       return entry?.text === text ? { record, revision: entry.revision } : null;
     });
   }
 
-  async #remind(name: string, due: number, isStart: boolean, signal: AbortSignal): Promise<Guard> {
-    const key = this.#reminderKey(name, due);
-    return { key, token: await this.store.put(key, isStart ? 'run' : 'look', { signal }) };
+  /** Earlier versions take `run` with a rank for `look`, and run the task all the same. */
+  async #remind({ key, isStart }: Reminder, rank: number | undefined, signal: AbortSignal): Promise<Guard> {
+    const start = rank === undefined || rank === 0 ? 'run' : `run ${rank}`;
+    return { key, token: await this.store.put(key, isStart ? start : 'look', { signal }) };
   }
 
   /** Times have as many digits, so that the earliest are listed first. */
@@ -160,9 +215,10 @@ export class TaskTable {
   /** Has a task looked at later, and resolves with the new reminder. */
   async postpone(reminder: Reminder, due: number, seen: StoredTask | null, signal: AbortSignal): Promise<Reminder> {
     const { name } = reminder;
-    const { key } = await this.#remind(name, due, false, signal);
+    const later = { key: this.#reminderKey(name, due), due, name, isStart: false };
+    await this.#remind(later, 0, signal);
     await this.forget(reminder, seen, signal);
-    return { key, due, name, isStart: false };
+    return later;
   }
 
   /**
@@ -177,32 +233,43 @@ export class TaskTable {
     }
     await this.store.delete(key, { signal });
     const entry = await this.store.get(taskKey, { signal });
-    const reminder = entry === null ? null : this.#reminderIn(entry);
-    if (reminder?.key === key) await this.#remind(name, reminder.due, reminder.isStart, signal);
+    const record = entry === null ? null : this.#recordIn(entry);
+    if (record !== null && this.reminderOf(record).key === key)
+      await this.#remind(this.reminderOf(record), record.rank, signal);
   }
 
-  #reminderIn(entry: Entry): Reminder | null {
+  #recordIn(entry: Entry): TaskRecord | null {
     try {
-      return this.reminderOf(parseRecord(entry));
+      return parseRecord(entry);
     } catch {
       return null;
     }
   }
 
-  /** The first reminders. */
+  /** The first reminders by key, sorted by their turns. */
   async reminders(limit: number, signal?: AbortSignal): Promise<readonly Reminder[]> {
     const prefix = `${this.#prefix}due/`;
     const { entries } = await this.store.list(prefix, { limit, signal });
-    return entries.map(({ key, text }) => {
+    const reminders = entries.map(({ key, text, revision }) => {
       const [due = '', name = ''] = key.slice(prefix.length).split('/');
-      return { key, name, due: /^\d+$/.test(due) ? Number(due) : 0, isStart: text === 'run' };
+      const [what, rank] = text.split(' ');
+      const turn = { due: /^\d+$/.test(due) ? Number(due) : 0, rank: Number(rank) || 0, revision };
+      return { key, name, isStart: what === 'run', ...turn };
     });
+    return reminders.sort((a, b) => a.due - b.due || a.rank - b.rank || Number(a.revision - b.revision));
   }
 
-  /** Deletes a task; says whether it was still the same. */
-  async remove({ record, revision }: StoredTask, signal?: AbortSignal): Promise<boolean> {
-    const isRemoved = await this.#delete(this.#key(record.id), revision, signal);
-    if (isRemoved && record.state === 'failed') await this.store.delete(this.#failedKey(record));
+  /** About how many tasks there are; it may stop counting at the limit. */
+  async count(limit: number): Promise<number> {
+    return (await countKeys(this.store, `${this.#prefix}tasks/`)) ?? (await this.reminders(limit)).length;
+  }
+
+  /** Deletes a task with its reminder; says whether it was still the same. */
+  async remove({ record, revision }: StoredTask, signal: AbortSignal, reminder?: Reminder): Promise<boolean> {
+    const remove = (): Promise<boolean> => this.#delete(this.#key(record.id), revision, signal);
+    const isRemoved = await (record.state === 'failed' ? this.reviving(record, signal, remove) : remove());
+    if (isRemoved)
+      await this.forget(reminder ?? this.reminderOf(record), null, signal).catch(this.#unlessGivenUp(signal));
     return isRemoved;
   }
 
@@ -214,17 +281,22 @@ export class TaskTable {
     return `${this.#prefix}failed/${checkName(id)}`;
   }
 
-  /** Notes that a task is given up, before it is, so that people find it. */
-  async markFailed(record: TaskRecord, signal: AbortSignal): Promise<void> {
-    await this.store.put(this.#failedKey(record), record.id, { signal });
+  /** Gives a task up by an action that says whether it did. A note is written first, so that people find the task. */
+  async givingUp(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
+    const key = this.#failedKey(record);
+    const note = await this.store.put(key, record.id, { signal });
+    if (await action()) return true;
+    const state = (await this.read(record.id, signal))?.record.state;
+    if (state !== 'failed' && state !== 'running') await this.#delete(key, note, signal);
+    return false;
   }
 
-  /** Does something with a task that was given up, and removes the note, unless it is given up again meanwhile. */
-  async reviving<Result>(record: TaskRecord, signal: AbortSignal, action: () => Promise<Result>): Promise<Result> {
+  /** Changes a task that was given up by an action that says whether it did. Removes the note, unless it is given up again meanwhile. */
+  async reviving(record: TaskRecord, signal: AbortSignal, action: () => Promise<boolean>): Promise<boolean> {
     const note = await this.store.get(this.#failedKey(record), { signal });
-    const result = await action();
-    if (note !== null) await this.#delete(note.key, note.revision);
-    return result;
+    const isChanged = await action();
+    if (isChanged && note !== null) await this.#delete(note.key, note.revision);
+    return isChanged;
   }
 
   /** Which tasks may have been given up. */
@@ -232,55 +304,4 @@ export class TaskTable {
     const { entries } = await this.store.list(`${this.#prefix}failed/`, options);
     return entries.map(({ text }) => text);
   }
-}
-
-const STATES: readonly TaskState[] = ['waiting', 'running', 'split', 'done', 'failed'];
-
-/**
- * `waiting`: for its time, or for a worker. `running`: a worker has it. `split`: it waits for its parts. `done`: it has a result. `failed`: it was
- * given up, and waits for people.
- */
-export type TaskState = 'waiting' | 'running' | 'split' | 'done' | 'failed';
-
-/** A task as the store has it. */
-export interface TaskRecord {
-  readonly id: string;
-  readonly state: TaskState;
-  /** When something is to be done with it, in milliseconds since 1970: run it, see whether its worker is alive, delete it. */
-  readonly due: number;
-  readonly input: unknown;
-  /** How often it was begun. */
-  readonly attempts: number;
-  /** Which worker has it. */
-  readonly worker?: string | undefined;
-  readonly checkpoint?: unknown;
-  readonly result?: unknown;
-  /** Why the last attempt failed. */
-  readonly error?: string | undefined;
-  /** The task of which this one is a part, and which part. */
-  readonly parent?: { readonly id: string; readonly part: number } | undefined;
-  /** How many parts it has, once it was split. */
-  readonly parts?: number | undefined;
-  /** How many parts are over: none before the first that is not. */
-  readonly partsOver?: number | undefined;
-}
-
-/** Whether it has ended, with a result or without one. */
-export function isOver({ state }: TaskRecord): boolean {
-  return state === 'done' || state === 'failed';
-}
-
-/** @throws MalformedError for what another program wrote, or a later version of this one */
-function parseRecord({ key, text }: Entry): TaskRecord {
-  const record = (parseObject(text) ?? {}) as { readonly [Field in keyof TaskRecord]?: unknown };
-  const { id, state, due, attempts, parent = { id: '', part: 0 }, parts = 0, partsOver = 0 } = record;
-  const { id: parentId, part } = Object(parent) as { readonly id?: unknown; readonly part?: unknown };
-  const isRecord =
-    typeof id === 'string' &&
-    STATES.includes(state as TaskState) &&
-    [due, attempts, part, parts, partsOver].every(isCount) &&
-    typeof parentId === 'string' &&
-    ['string', 'undefined'].includes(typeof record.worker);
-  if (isRecord) return record as TaskRecord;
-  throw new MalformedError(`${key} holds no task that this version knows; run a later one, or delete it`);
 }

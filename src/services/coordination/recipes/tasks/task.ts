@@ -8,8 +8,9 @@ import { retryCall } from '../../waits.js';
 import type { Fenced } from '../fence.js';
 import { originOf } from '../grant.js';
 import { toJson } from '../json.js';
+import type { TaskRecord } from './record.js';
 import { partId, type TaskRules } from './rules.js';
-import type { StoredTask, TaskRecord, TaskTable } from './table.js';
+import type { StoredTask, TaskTable } from './table.js';
 
 /** A task that a worker has. `JSON.stringify` writes what a `Fence` checks of it: `engine` and `token`. */
 export interface Task<Input = unknown, Result = unknown> {
@@ -37,7 +38,7 @@ export interface Task<Input = unknown, Result = unknown> {
    * Adds parts that any worker can do, at most 10,000; return after it. Once all are over the task is run again, and {@link Task.gather} has
    * their results. It needs no worker meanwhile.
    *
-   * @throws QuorateError with code `already-split` the second time
+   * @throws QuorateError with code `already-split` the second time; `not-held` when another worker may have the task
    */
   split(inputs: Iterable<Input>): Promise<void>;
   /** The results of the parts, in their order; `null` before it was split. Those that were given up are `rejected`. */
@@ -127,9 +128,26 @@ export class RunningTask implements Task {
     session.requireValid();
     const record = { ...this.#stored.record, checkpoint };
     const written = await this.#table.update(this.#stored, record, session.signal, guard);
-    if (written === null) this.#lost.abort(notHeldError({ key: `task ${this.id}`, token: this.token }));
-    else this.#stored = written;
+    this.#stored = written ?? this.#lose();
     this.#lost.signal.throwIfAborted();
+  }
+
+  #lose(): never {
+    this.#lost.abort(notHeldError({ key: `task ${this.id}`, token: this.token }));
+    throw this.#lost.signal.reason;
+  }
+
+  /** A former attempt must not replace the parts of a later one. */
+  async #requireHeld(): Promise<void> {
+    const { run, worker, attempts } = this.#stored.record;
+    const found = (await this.#read(this.id))?.record;
+    if (found === undefined || found.run !== run || found.worker !== worker || found.attempts !== attempts)
+      this.#lose();
+  }
+
+  #read(id: string): Promise<StoredTask | null> {
+    const { signal } = this.#worker.session;
+    return retryCall(this.#table.store, signal, () => this.#table.read(id, signal));
   }
 
   async split(given: Iterable<unknown>): Promise<void> {
@@ -139,37 +157,52 @@ export class RunningTask implements Task {
       throw new QuorateError('already-split', `the task ${this.id} has parts; call gather() for their results`);
     }
     for (let first = 0; first < inputs.length; first += BATCH) {
-      const batch = inputs.slice(first, first + BATCH);
-      await Promise.all(batch.map((input, index) => this.#addPart(input, first + index)));
-      this.#table.ring();
+      const due = this.#table.now();
+      const parts = inputs.slice(first, first + BATCH).map((input, index) => this.#partOf(input, first + index, due));
+      const found = await Promise.all(parts.map(({ id }) => this.#read(id)));
+      await this.#requireHeld();
+      await Promise.all(parts.map((part, index) => this.#addPart(part, found[index]!)));
+      this.#table.ring(due);
     }
     this.parts = inputs.length;
   }
 
-  async #addPart(input: unknown, part: number): Promise<void> {
+  #partOf(input: unknown, part: number, due: number): TaskRecord {
     toJson(`inputs[${part}]`, input);
-    const { id } = this;
-    const due = this.#table.now();
-    const record = { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part } } as const;
+    const { id, run } = this.#stored.record;
+    return { id: partId(id, part), state: 'waiting', due, input, attempts: 0, parent: { id, part, run } };
+  }
+
+  /** Keeps what an earlier attempt added with the same input. Replaces other parts, such as those of an earlier task with this id. */
+  async #addPart(part: TaskRecord, found: StoredTask | null): Promise<void> {
     const { signal } = this.#worker.session;
-    if ((await this.#table.schedule(record, 0n, signal)) !== null) return;
-    const other = await retryCall(this.#table.store, signal, () => this.#table.read(record.id, signal));
-    if (other === null || other.record.parent?.id === id) return; // an earlier attempt added it
-    throw new QuorateError(
-      'conflict',
-      `there is a task ${record.id} already, which is not a part of ${id}; use other ids`,
-    );
+    if (found === null) {
+      if ((await this.#table.add(part, signal)) !== null) return;
+    } else {
+      const { parent, input } = found.record;
+      if (parent?.id !== this.id) {
+        const why = `there is a task ${part.id} already, which is not a part of ${this.id}; use other ids`;
+        throw new QuorateError('conflict', why);
+      }
+      if (parent.run === part.parent?.run && JSON.stringify(input) === JSON.stringify(part.input)) return;
+      await retryCall(this.#table.store, signal, () => this.#table.remove(found, signal));
+    }
+    const now = await this.#read(part.id);
+    await this.#requireHeld();
+    return this.#addPart(part, now);
   }
 
   async gather(): Promise<readonly PromiseSettledResult<never>[] | null> {
-    const { parts } = this.#stored.record;
+    const { record } = this.#stored;
+    const { parts } = record;
     if (parts === undefined) return null;
     const results: PromiseSettledResult<never>[] = [];
     while (results.length < parts) {
       const end = Math.min(results.length + BATCH, parts);
       const { signal } = this.#worker.session;
-      const read = (): Promise<(TaskRecord | null)[]> => this.#rules.readParts(this.id, results.length, end, signal);
-      for (const part of await retryCall(this.#table.store, signal, read)) {
+      const read = (): Promise<(StoredTask | null)[]> => this.#rules.readParts(record, results.length, end, signal);
+      for (const stored of await retryCall(this.#table.store, signal, read)) {
+        const part = stored?.record;
         if (part?.state === 'done') results.push({ status: 'fulfilled', value: part.result as never });
         else results.push({ status: 'rejected', reason: this.#partError(results.length, part?.error) });
       }

@@ -1,4 +1,4 @@
-import { InvalidOptionError, OverloadedError } from '../../../../base/core/errors.js';
+import { InvalidOptionError } from '../../../../base/core/errors.js';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.js';
 import type { LogOptions, Report } from '../../../../base/core/report.js';
 import { systemRandom } from '../../../../base/core/system.js';
@@ -9,8 +9,10 @@ import { requireFencing } from '../../checks.js';
 import type { CoordinationStore, ListOptions } from '../../store.js';
 import { retryCall, signalOf } from '../../waits.js';
 import { toJson } from '../json.js';
+import type { TaskRecord, TaskState } from './record.js';
+import { Room } from './room.js';
 import { TaskRules, type TaskFailure } from './rules.js';
-import { TaskTable, type TaskRecord, type TaskState } from './table.js';
+import { TaskTable } from './table.js';
 import type { Task } from './task.js';
 import { TaskWorker } from './worker.js';
 
@@ -75,25 +77,17 @@ export interface TaskStatus {
   readonly error: string | undefined;
 }
 
-/** After how many tasks a process counts all, at first. */
-const FIRST_COUNT = 100;
-
-/** How long it refuses tasks before it counts again. */
-const COUNT_AGAIN_MS = 5000;
-
 /**
- * A queue of tasks that outlives its processes. Each task is run at least once: again when it fails, or when its worker dies or is cut off; then
+ * A queue of tasks that outlives its processes. Tasks begin in the order in which they were due. Each task is run at least once: again when it fails, or when its worker dies or is cut off; then
  * from its last checkpoint. Two workers can be at the same task for a moment, so send its `token` along with what must happen once.
  */
 export class Tasks<Input = unknown, Result = unknown> {
   readonly #store: CoordinationStore;
   readonly #table: TaskTable;
   readonly #rules: TaskRules;
-  readonly #options: Required<Pick<TasksOptions, 'ttlMs' | 'maxTasks' | 'random'>>;
+  readonly #options: Required<Pick<TasksOptions, 'ttlMs' | 'random'>>;
   readonly #report: Report;
-  /** How many tasks this process adds before it counts all. */
-  #untilCount: number;
-  #fullUntil = -Infinity;
+  readonly #room: Room;
 
   /**
    * @throws InvalidOptionError
@@ -124,8 +118,8 @@ export class Tasks<Input = unknown, Result = unknown> {
     const report = (error: unknown, task: TaskFailure): void => (task.isGivenUp ? givenUp : failed)!(error, task);
     const times = { maxAttempts, retryMs, keepMs, keepFailedMs, lookMs: ttlMs, random, report };
     this.#rules = new TaskRules(this.#table, times);
-    this.#options = { ttlMs, maxTasks, random };
-    this.#untilCount = Math.min(FIRST_COUNT, maxTasks);
+    this.#options = { ttlMs, random };
+    this.#room = new Room(this.#table, maxTasks);
   }
 
   /**
@@ -140,24 +134,14 @@ export class Tasks<Input = unknown, Result = unknown> {
     toJson('input', input);
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
     const record = { id, state: 'waiting', due, input, attempts: 0 } as const;
-    const adding = this.#requireRoom(signal).then(() => this.#table.schedule(record, 0n, signal));
-    const isAdded = (await whileHeld(this.#store.clock, adding)) !== null;
-    if (isAdded) this.#table.ring();
-    return isAdded;
-  }
-
-  /** Counts now and then, and more often when there is less room. */
-  async #requireRoom(signal: AbortSignal): Promise<void> {
-    const { clock } = this.#store;
-    const { maxTasks } = this.#options;
-    if (clock.now() < this.#fullUntil) throw new OverloadedError('the queue of tasks', maxTasks);
-    if (this.#untilCount-- > 0) return;
-    const room =
-      maxTasks - (await retryCall(this.#store, signal, () => this.#table.reminders(maxTasks, signal))).length;
-    this.#untilCount = Math.ceil(room / 10);
-    if (room > 0) return;
-    this.#fullUntil = clock.now() + COUNT_AGAIN_MS;
-    throw new OverloadedError('the queue of tasks', maxTasks);
+    const mayAdd = async (): Promise<boolean> => {
+      if (await retryCall(this.#store, signal, () => this.#table.has(id, signal))) return false;
+      await this.#room.take(signal);
+      return true;
+    };
+    const added = await whileHeld(this.#store.clock, this.#table.add(record, signal, mayAdd));
+    if (added !== null) this.#table.ring(added.record.due);
+    return added !== null;
   }
 
   /**
@@ -208,14 +192,9 @@ export class Tasks<Input = unknown, Result = unknown> {
     });
   }
 
-  /** Removes a task, and says whether there was one. A worker that has it learns so at its next checkpoint. */
+  /** Removes a task and its parts, and says whether there was one. A worker that has it learns so at its next checkpoint. */
   async remove(id: string, options?: CallOptions): Promise<boolean> {
-    const signal = signalOf('remove', options);
-    for (;;) {
-      const task = await this.#table.read(id, signal);
-      if (task === null) return false;
-      if (await this.#table.remove(task, signal)) return true;
-    }
+    return this.#rules.remove(id, signalOf('remove', options) ?? new AbortController().signal);
   }
 }
 

@@ -5,6 +5,7 @@ import { backOffMs, onAbort, retryForever, waitAtMost, WakeablePause } from '../
 import { unlessAway } from '../../background.js';
 import { inBackground, retryCall } from '../../waits.js';
 import { toJson } from '../json.js';
+import { Agenda } from './agenda.js';
 import type { TaskRules } from './rules.js';
 import type { Reminder, StoredTask, TaskTable } from './table.js';
 import { RunningTask, type WorkerIdentity } from './task.js';
@@ -26,29 +27,34 @@ export interface TaskWorkerOptions {
   readonly stop: AbortSignal;
 }
 
-/** How many reminders are read at once, besides one for each task that can begin. */
-const BATCH = 32;
-
 /** The longest time between two looks at the timetable: the bell may fail. */
 const MAX_SLEEP_MS = 10_000;
 
 /** The pauses when no task could begin, since other workers were faster. */
 const IDLE = { backoffMs: 40, maxBackoffMs: 1000 };
 
-/** Takes tasks whose time has come, and runs them. */
+/** A task that waits for a worker, and the reminder that led to it. */
+interface Ready {
+  readonly task: StoredTask;
+  readonly reminder: Reminder;
+}
+
+/** Takes tasks whose time has come, in their order, and runs them. */
 export class TaskWorker {
   readonly #options: TaskWorkerOptions;
+  readonly #agenda: Agenda;
   readonly #bell: WakeablePause;
   /** Is woken when a task has ended here. */
   readonly #room: WakeablePause;
   #free: number;
-  /** How often in a row no task could begin, though some were due. */
-  #idleSteps = 0;
+  /** How many readings in a row led to nothing, though reminders were due. */
+  #idleReadings = 0;
   #identity: WorkerIdentity | null = null;
 
   constructor(options: TaskWorkerOptions) {
     this.#options = options;
     this.#free = options.concurrency;
+    this.#agenda = new Agenda(options.table);
     this.#bell = new WakeablePause(options.table.store.clock);
     this.#room = new WakeablePause(options.table.store.clock);
   }
@@ -72,7 +78,10 @@ export class TaskWorker {
   async #listen(): Promise<void> {
     const { table, stop, report } = this.#options;
     try {
-      for await (const _ of table.store.watch(table.bellKey, { signal: stop, onError: report })) this.#bell.wake();
+      for await (const event of table.store.watch(table.bellPrefix, { signal: stop, onError: report })) {
+        this.#agenda.rung(event.type === 'put' ? Number(event.entry.text) || 0 : 0);
+        this.#bell.wake();
+      }
     } catch (error) {
       if (!stop.aborted && !isQuorateError(error, 'closed')) report(error);
       this.#bell.wake(); // the next step finds that the store is closed
@@ -80,21 +89,34 @@ export class TaskWorker {
   }
 
   async #step(): Promise<void> {
-    const { table, stop, random } = this.#options;
+    const { stop } = this.#options;
     while (this.#free === 0 && !stop.aborted) await this.#room.wait(Infinity, stop);
     stop.throwIfAborted();
     const identity = await this.#register();
-    const reminders = await table.reminders(BATCH + this.#free, stop);
-    const now = table.now();
-    const due = reminders.filter((reminder) => reminder.due <= now);
-    if (due.length === 0) return this.#sleep((reminders[0]?.due ?? Infinity) - now);
-    const starts = due.filter(({ isStart }) => isStart);
-    const first = Math.floor(random() * starts.length); // workers that look at the same time begin with different ones
-    const chosen = [...starts.slice(first), ...starts.slice(0, first)].slice(0, this.#free);
-    const looks = due.filter(({ isStart }) => !isStart);
-    const begun = await Promise.all([...chosen, ...looks].map((reminder) => this.#look(reminder, identity)));
-    this.#idleSteps = begun.includes(true) ? 0 : this.#idleSteps + 1;
-    if (this.#idleSteps > 0) await this.#sleep(backOffMs(IDLE, this.#idleSteps, random));
+    if (this.#agenda.isSpent && !(await this.#read())) return;
+    try {
+      const reminders = this.#agenda.take(this.#free);
+      const found = await Promise.all(reminders.map((reminder) => this.#look(reminder)));
+      const ready = found.filter((one) => one !== null);
+      const chosen = ready.filter(
+        (one, at) => at === ready.findIndex(({ reminder }) => reminder.name === one.reminder.name),
+      );
+      if (chosen.length > this.#free) this.#agenda.drop(); // the others come first at the next reading
+      await this.#begin(chosen.slice(0, this.#free), identity);
+    } catch (error) {
+      this.#agenda.drop();
+      throw error;
+    }
+  }
+
+  /** Reads the timetable, and says whether something is due. Otherwise it has waited. */
+  async #read(): Promise<boolean> {
+    const { stop, random } = this.#options;
+    if (this.#idleReadings > 0) await this.#sleep(backOffMs(IDLE, this.#idleReadings, random));
+    const waitMs = await this.#agenda.read(this.#free, stop);
+    this.#idleReadings = waitMs > 0 ? 0 : this.#idleReadings + 1;
+    if (waitMs > 0) await this.#sleep(waitMs);
+    return waitMs === 0;
   }
 
   /** Waits for the bell, but not for long. */
@@ -123,32 +145,44 @@ export class TaskWorker {
     }
   }
 
-  /** Does what is due for a task; says whether it runs here now. */
-  async #look(reminder: Reminder, identity: WorkerIdentity): Promise<boolean> {
-    const { rules, table, stop, report } = this.#options;
-    try {
-      const task = await rules.look(reminder, stop);
-      return task !== null && (await this.#begin(task, reminder, identity));
-    } catch (error) {
-      if (!isQuorateError(error, 'malformed')) throw error;
-      report(error);
-      await table.postpone(reminder, table.now() + MAX_SLEEP_MS, null, stop); // perhaps of a later version, whose workers know it
-      return false;
-    }
+  /** Does what is due for a task; resolves with it if it is to be run. */
+  async #look(reminder: Reminder): Promise<Ready | null> {
+    const { rules, stop } = this.#options;
+    const found = await rules.look(reminder, stop).catch((error: unknown) => this.#putOff(reminder, error));
+    if (found !== null && typeof found === 'object') return { task: found, reminder };
+    if (found === false) this.#miss(reminder);
+    else if (this.#agenda.tend(reminder)) this.#idleReadings = 0;
+    return null;
   }
 
-  async #begin(task: StoredTask, reminder: Reminder, identity: WorkerIdentity): Promise<boolean> {
-    if (this.#free <= 0) return false;
-    this.#free--;
-    let claimed: StoredTask | null = null;
-    try {
-      claimed = await this.#options.rules.claim(task, identity.name, this.#options.stop);
-    } finally {
-      if (claimed === null) this.#leave();
+  /** Other workers were faster. If this one has been at work since it read the timetable, they are far ahead: it reads again. */
+  #miss(reminder: Reminder): void {
+    this.#agenda.miss(reminder);
+    if (this.#idleReadings === 0 && reminder.isStart) this.#agenda.drop();
+  }
+
+  /** Goes past a task that fails in a way that does not pass. It may be of a later version, whose workers know it. */
+  async #putOff(reminder: Reminder, error: unknown): Promise<null> {
+    const { table, stop, report } = this.#options;
+    if (stop.aborted || isTemporary(error) || isQuorateError(error, 'closed')) throw error;
+    await table.postpone(reminder, table.now() + MAX_SLEEP_MS, null, stop);
+    report(error);
+    return null;
+  }
+
+  /** Claims tasks at the same time, and calls their handlers in their order. */
+  async #begin(ready: readonly Ready[], identity: WorkerIdentity): Promise<void> {
+    const { rules, stop } = this.#options;
+    const claim = ({ task, reminder }: Ready): Promise<StoredTask | null> =>
+      rules.claim(task, reminder, identity.name, stop).catch((error: unknown) => this.#putOff(reminder, error));
+    const claims = await Promise.allSettled(ready.map(claim));
+    for (const [at, claimed] of claims.entries()) {
+      if (claimed.status === 'rejected' || claimed.value === null) continue;
+      this.#free--;
+      this.#idleReadings = 0;
+      void this.#run(claimed.value, ready[at]!.reminder, identity);
     }
-    if (claimed === null) return false;
-    void this.#run(claimed, reminder, identity);
-    return true;
+    for (const claimed of claims) if (claimed.status === 'rejected') throw claimed.reason;
   }
 
   #leave(): void {
@@ -177,7 +211,11 @@ export class TaskWorker {
         rules.reportFailure(claimed.record, error);
       // If the result was stored, this changes nothing. Otherwise it must succeed: the task would wait as long as this worker lives.
       const fail = async (): Promise<void> => this.#fail(await task.settled(), await postponed, error, over);
-      await retryForever(inBackground(table.store, over), fail, report).catch(() => {}); // it is stopped
+      const failed = (trouble: unknown): void => {
+        report(trouble);
+        if (stop.aborted && !isTemporary(trouble)) throw trouble; // others take the task once the session has ended
+      };
+      await retryForever(inBackground(table.store, over), fail, failed).catch(() => {}); // it is stopped
     } finally {
       task.end();
       this.#leave();

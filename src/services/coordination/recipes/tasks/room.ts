@@ -1,0 +1,44 @@
+import { OverloadedError } from '../../../../base/core/errors.js';
+import { unlessAborted } from '../../../../base/waiting/index.js';
+import { retryCall } from '../../waits.js';
+import type { TaskTable } from './table.js';
+
+/** After how many tasks a process counts all, at first. */
+const FIRST_COUNT = 100;
+
+/** How long it refuses tasks before it counts again. */
+const COUNT_AGAIN_MS = 5000;
+
+/** Keeps a queue at about `maxTasks`: counts now and then, and more often when there is less room. */
+export class Room {
+  readonly #table: TaskTable;
+  readonly #maxTasks: number;
+  /** How many tasks this process adds before it counts all. */
+  #untilCount: number;
+  #fullUntil = -Infinity;
+  /** Calls that add at the same time share one count. */
+  #counting: Promise<void> | null = null;
+
+  constructor(table: TaskTable, maxTasks: number) {
+    this.#table = table;
+    this.#maxTasks = maxTasks;
+    this.#untilCount = Math.min(FIRST_COUNT, maxTasks);
+  }
+
+  /** Takes the room for one task. @throws OverloadedError */
+  async take(signal: AbortSignal): Promise<void> {
+    const { store } = this.#table;
+    const count = (): Promise<void> => (this.#counting ??= this.#count().finally(() => (this.#counting = null)));
+    while (this.#untilCount <= 0) {
+      if (store.clock.now() < this.#fullUntil) throw new OverloadedError('the queue of tasks', this.#maxTasks);
+      await retryCall(store, signal, () => unlessAborted(count(), signal));
+    }
+    this.#untilCount--;
+  }
+
+  async #count(): Promise<void> {
+    const room = this.#maxTasks - (await this.#table.count(this.#maxTasks));
+    this.#untilCount = Math.ceil(room / 10);
+    if (room <= 0) this.#fullUntil = this.#table.store.clock.now() + COUNT_AGAIN_MS;
+  }
+}

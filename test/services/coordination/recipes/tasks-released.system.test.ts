@@ -1,0 +1,57 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import * as current from '../../../../src/entries/coordination.js';
+import { Owners } from '../owners.js';
+
+type Version = 'released' | 'current';
+
+describe('tasks beside those of the release 8ede0d96', () => {
+  let folder: string;
+  let released: typeof current;
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), 'quorate-released-'));
+    execFileSync('tar', ['-xzf', 'test/released/quorate-8ede0d96.tgz', '-C', folder, '--strip-components=1']);
+    const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+      exports: Record<string, { default: string }>;
+    };
+    released = (await import(pathToFileURL(join(folder, exports['./coordination']!.default)).href)) as typeof current;
+  });
+  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+  it.each<[Version, Version[], Version[]]>([
+    ['released', ['released'], ['current']],
+    ['current', ['current'], ['released']],
+    ['current', ['released', 'current'], ['released', 'current']],
+    ['released', ['released', 'current'], ['released', 'current']],
+  ])('end right and leave nothing: added by %s, begun by %j, ended by %j', async (adder, before, after) => {
+    const owners = new Owners();
+    const open = (version: Version): current.Tasks =>
+      new (version === 'current' ? current : released).Tasks(owners.open(), 'jobs', { retryMs: 20, keepMs: 20_000 });
+    const handler = async (task: current.Task): Promise<unknown> => {
+      await pauseInBackground(owners.clock, 5);
+      if (task.input === 2 && task.attempt === 1) throw new Error('no paper');
+      if (!Array.isArray(task.input)) return task.input;
+      const parts = await task.gather();
+      return parts?.map((part) => (part.status === 'fulfilled' ? part.value : null)) ?? task.split(task.input);
+    };
+    const tasks = open(adder);
+    const inputs = Array.from({ length: 40 }, (_, n) => [n, [1, 2]]);
+    for (const [n, input] of inputs.entries()) await tasks.add(`${n}`, input, { runAt: n < 20 ? 0 : 3000 });
+    const stop = new AbortController();
+    const working = before.map((version) => open(version).work(handler, { concurrency: 2, signal: stop.signal }));
+    await owners.run(200);
+    stop.abort();
+    await owners.settled(Promise.all(working));
+    for (const version of after) void open(version).work(handler, { concurrency: 2 });
+    await owners.run(15_000);
+    expect(await Promise.all(inputs.map(async (_, n) => (await tasks.get(`${n}`))?.result))).toEqual(inputs);
+    await owners.run(100_000, 100);
+    const { entries } = await owners.open().list('tasks/');
+    expect(entries.map(({ key }) => key).filter((key) => !/bell|workers/.test(key))).toEqual([]);
+  });
+});
