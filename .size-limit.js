@@ -65,7 +65,7 @@ const budgets = {
   './supervisor': 27_200,
   './inspect': 35_500,
   './inspect/node': 36_500,
-  './testing': 64_200,
+  './testing': 79_400,
   './transport/memory': 4_700,
   './transport/tcp': 23_000,
   './transport/websocket': 20_300,

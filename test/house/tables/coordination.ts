@@ -317,13 +317,20 @@ export default {
   },
   'quorate/coordination/etcd': {
     plain: ``,
-    rows: { connectEtcd: { make: onEtcd, protects: ['password'], waits: waitsOf(storeCalls), fails: AS_CREATED } },
+    rows: {
+      connectEtcd: { make: onEtcd, protects: ['password', 'tls'], waits: waitsOf(storeCalls), fails: AS_CREATED },
+    },
   },
   'quorate/coordination/etcd-gateway': { plain: `etcdGateway`, rows: {} },
   'quorate/coordination/consul': {
     plain: ``,
     rows: {
-      connectConsul: { make: onConsul, protects: ['token'], waits: waitsOf(storeCalls, onConsul), fails: AS_CREATED },
+      connectConsul: {
+        make: onConsul,
+        protects: ['token', 'tls'],
+        waits: waitsOf(storeCalls, onConsul),
+        fails: AS_CREATED,
+      },
     },
   },
   'quorate/coordination/zookeeper': {
@@ -331,25 +338,37 @@ export default {
     rows: {
       connectZooKeeper: {
         ...withoutServer((servers, more) => connectZooKeeper({ servers, ...more })),
-        protects: ['password'],
+        protects: ['password', 'tls'],
       },
     },
   },
   'quorate/coordination/redis': {
     plain: ``,
-    rows: { connectRedis: withoutServer((address, more) => connectRedis({ url: `redis://${address}`, ...more })) },
+    rows: {
+      connectRedis: {
+        ...withoutServer((address, more) => connectRedis({ url: `redis://${address}`, ...more })),
+        protects: ['tls'],
+      },
+    },
   },
   'quorate/coordination/nats': {
     plain: ``,
     rows: {
       connectNats: {
         ...withoutServer((servers, more) => connectNats({ servers, ...more })),
-        protects: ['token', 'password'],
+        protects: ['token', 'password', 'tls'],
       },
     },
   },
   'quorate/coordination/postgres': {
     plain: ``,
-    rows: { connectPostgres: { make: onPostgres, waits: waitsOf(storeCalls, onPostgres), fails: AS_CREATED } },
+    rows: {
+      connectPostgres: {
+        make: onPostgres,
+        protects: ['tls'],
+        waits: waitsOf(storeCalls, onPostgres),
+        fails: AS_CREATED,
+      },
+    },
   },
 } satisfies Tables;

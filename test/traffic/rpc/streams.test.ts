@@ -271,7 +271,7 @@ it('a server reports what the source of a stream throws when its caller has left
   const { time, client } = await scene({ count: () => ({ [Symbol.asyncIterator]: () => items }) }, { onError });
   const counted = client.count(0)[Symbol.asyncIterator]();
   await time.settled(counted.next());
-  await time.settled(counted.return!());
+  await time.settled(counted.return());
   await time.clock.run(100);
   expect(reported).toEqual([['count', mistake]]);
 });
