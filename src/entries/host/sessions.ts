@@ -8,7 +8,7 @@ export { resultOf, SessionExpiredError } from '../../replication/sessions/answer
 export type { SessionAnswer, SessionRefusal } from '../../replication/sessions/answer.js';
 export { isWorthRepeating, type Proposer, type RepeatOptions } from '../../replication/sessions/attempts.js';
 export { inBatches, LeaderRoute, serveClients } from '../../replication/sessions/leader-route.js';
-export type { InBatchesOptions, LeaderRouteOptions } from '../../replication/sessions/leader-route.js';
+export type { AskOptions, InBatchesOptions, LeaderRouteOptions } from '../../replication/sessions/leader-route.js';
 export type { SessionLimits } from '../../replication/sessions/limits.js';
 export { openSession, type Session, type SessionStatus } from '../../replication/sessions/session.js';
 export { plainCommand, sessionLimits, sessionRules } from '../../replication/sessions/session-command.js';

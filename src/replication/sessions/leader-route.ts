@@ -5,7 +5,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkNodeId, type NodeId } from '../../base/core/node-id.js';
 import { checkList, checkOptionKeys } from '../../base/core/options.js';
 import type { Transport } from '../../base/core/transport.js';
-import { unlessAborted } from '../../base/waiting/index.js';
+import { unlessAborted, withAnySignal } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { RequestError, type RequestOptions, type Requests } from '../../io/requests/request.js';
 import { NotLeaderError } from '../log/log-errors.js';
@@ -24,6 +24,17 @@ const MOST_MEMBERS = 256;
 
 /** More commands than a client of version 0.1 sends in one request. */
 const MOST_COMMANDS = 2048;
+
+/** Options of a request to the leader. */
+export interface AskOptions extends RequestOptions {
+  /**
+   * Whether the request may be handled twice. Then it stops waiting for a silent member as soon as another call finds a new leader, and
+   * goes there.
+   *
+   * @defaultValue false
+   */
+  readonly idempotent?: boolean | undefined;
+}
 
 /** What a {@link LeaderRoute} needs. */
 export interface LeaderRouteOptions {
@@ -97,6 +108,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
   /** Whether it was answered. */
   #hasMet = false;
   #sentToOthers = 0;
+  /** By member: aborts when another one is found to lead. */
+  readonly #replaced = new Map<NodeId, AbortController>();
 
   /** @throws InvalidOptionError */
   constructor(options: LeaderRouteOptions) {
@@ -141,32 +154,40 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
 
   propose(command: Uint8Array, options?: CallOptions): Promise<SessionAnswer<Result>> {
     checkCallOptions('propose', options);
-    return this.#ask(command, { signal: options?.signal }) as Promise<SessionAnswer<Result>>;
+    return this.#ask(command, { signal: options?.signal }, true) as Promise<SessionAnswer<Result>>;
   }
 
   /**
    * Sends a request to the leader. After an error the next one goes to another member, or to the one that leads by then.
    *
    * @param timeoutMs - how long to wait for the answer, in milliseconds; default that of the requests
+   * @param idempotent - as in {@link AskOptions}
    */
-  ask(body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> {
-    return this.#ask(body, { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) });
+  ask(body: unknown, signal?: AbortSignal, timeoutMs?: number, idempotent = false): Promise<unknown> {
+    return this.#ask(body, { ...(signal && { signal }), ...(timeoutMs !== undefined && { timeoutMs }) }, idempotent);
   }
 
   /** @param follows - whether a refusal that names the leader takes the request there */
-  #ask(body: unknown, options: RequestOptions, follows = true): Promise<unknown> {
+  #ask(body: unknown, options: RequestOptions, idempotent = false, follows = true): Promise<unknown> {
     const asked = this.#leader;
     const answered = (answer: unknown): unknown => {
-      if (asked === this.#leader && isBytes(body)) this.#isLeaderKnown = true; // followers answer other requests, too
+      if (asked === this.#leader && isBytes(body)) this.#foundLeader(); // followers answer other requests, too
       return answer;
     };
-    return this.#askMember(asked, body, options).then(answered, async (error: unknown) => {
+    const answer =
+      idempotent && asked !== this.#options.transport.id
+        ? withAnySignal([options.signal, this.#untilReplaced(asked)], (signal) =>
+            this.#askMember(asked, body, { ...options, signal }),
+          )
+        : this.#askMember(asked, body, options);
+    return answer.then(answered, async (error: unknown) => {
       if (!isQuorateError(error) || !sendsElsewhere(error)) throw error;
       if (asked === this.#leader) await unlessAborted(this.#turnFrom(asked, error), options.signal);
-      const isSentOn = error.code === 'not-leader' && error.outcome === 'failed' && leaderIn(error) === this.#leader;
+      const mayRepeat = error.outcome === 'failed' || (idempotent && !isBytes(body)); // a session must hear of an unknown outcome
+      const isSentOn = error.code === 'not-leader' && mayRepeat && leaderIn(error) === this.#leader;
       if (!isSentOn || !follows) throw error;
       options.signal?.throwIfAborted();
-      return this.#ask(body, options, false);
+      return this.#ask(body, options, idempotent, false);
     });
   }
 
@@ -196,10 +217,37 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     const isKnown = (): boolean => typeof leader === 'string' && this.#members.has(leader) && leader !== asked;
     if (!isKnown() && error instanceof RequestError) await this.#learnFrom(asked).catch(() => {}); // it answers, so it can tell
     if (asked !== this.#leader) return; // others have turned meanwhile
-    this.#leader = isKnown() ? (leader as NodeId) : this.#after(asked);
-    this.#isLeaderKnown = isKnown();
+    this.#turnTo(isKnown() ? (leader as NodeId) : this.#after(asked));
+    if (leader === this.#leader && leader !== asked) this.#foundLeader();
+  }
+
+  #turnTo(id: NodeId): void {
+    this.#leader = id;
+    this.#isLeaderKnown = false;
     this.#meeting = null;
     this.#hasMet = false;
+  }
+
+  /** Turns to a leader that this process knows of from elsewhere, such as its own log. A stranger is ignored. */
+  follow(leader: NodeId): void {
+    if (!this.#members.has(leader)) return;
+    if (leader !== this.#leader) this.#turnTo(leader);
+    this.#foundLeader();
+  }
+
+  #untilReplaced(id: NodeId): AbortSignal {
+    if (!this.#replaced.has(id)) this.#replaced.set(id, new AbortController());
+    return this.#replaced.get(id)!.signal;
+  }
+
+  #foundLeader(): void {
+    if (this.#isLeaderKnown) return;
+    this.#isLeaderKnown = true;
+    for (const [id, replaced] of this.#replaced) {
+      if (id === this.#leader) continue;
+      this.#replaced.delete(id);
+      replaced.abort(new NotLeaderError(this.#leader, { outcome: 'unknown' }));
+    }
   }
 
   /**

@@ -5,10 +5,9 @@ import type { ReportOptions } from '../../base/core/report.js';
 import { backOffMs, checkSignal, Deadlines, pauseInBackground, unlessAborted } from '../../base/waiting/index.js';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.js';
 import { openCall, type OpenCall } from '../../io/requests/open-calls.js';
-import type { RequestOptions } from '../../io/requests/request.js';
 import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.js';
 import { isWorthRepeating } from '../sessions/attempts.js';
-import type { LeaderRoute } from '../sessions/leader-route.js';
+import type { AskOptions, LeaderRoute } from '../sessions/leader-route.js';
 import { openSession, type Session } from '../sessions/session.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { CommandRequests } from './command-requests.js';
@@ -110,9 +109,9 @@ export class Caller {
   }
 
   /** Asks the `onRequest` of the member that leads, once. */
-  ask(body: unknown, options: RequestOptions = {}): Promise<unknown> {
-    checkCallOptions('ask', options, 'signal timeoutMs');
-    return this.#options.route.ask(body, options.signal, options.timeoutMs);
+  ask(body: unknown, options: AskOptions = {}): Promise<unknown> {
+    checkCallOptions('ask', options, 'signal timeoutMs idempotent');
+    return this.#options.route.ask(body, options.signal, options.timeoutMs, options.idempotent);
   }
 
   /** Not async, which would cost each command a frame. */

@@ -7,8 +7,7 @@ import { checkClock, systemRandom } from '../../base/core/system.js';
 import type { Transport } from '../../base/core/transport.js';
 import { checkGroup } from '../../io/driver/group.js';
 import { checkReporting } from '../../io/driver/node-options.js';
-import type { RequestOptions } from '../../io/requests/request.js';
-import { LeaderRoute } from '../sessions/leader-route.js';
+import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import type { CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
 import type { AnyState, Calls } from './define.js';
@@ -61,7 +60,7 @@ export interface StateClient<State extends AnyState = AnyState> extends AsyncDis
    *
    * @throws whatever `request` of `Requests` throws
    */
-  ask(body: unknown, options?: RequestOptions): Promise<unknown>;
+  ask(body: unknown, options?: AskOptions): Promise<unknown>;
   /**
    * The members, as far as this client knows them. `knownLeader` is the last leader that it knows of, or `null`: a command finds the
    * leader, but a query does not. `leader` is the member that it asks next, which is a guess while it knows no leader.

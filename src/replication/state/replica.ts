@@ -8,14 +8,14 @@ import { reporter, type ReportOptions } from '../../base/core/report.js';
 import type { Transport } from '../../base/core/transport.js';
 import { withLimit } from '../../base/waiting/index.js';
 import { isPromise } from '../../io/driver/check-methods.js';
-import type { ChannelRequests, RequestOptions, Requests } from '../../io/requests/request.js';
+import type { ChannelRequests, Requests } from '../../io/requests/request.js';
 import type { ReadyOptions } from '../log/ready.js';
 import type { ReplicatedLog } from '../log/replicated-log.js';
 import type { StateMachine } from '../log/state-machine.js';
 import { RAFT_TUNING_KEYS, type RaftNodeOptions } from '../raft/node-options.js';
 import { RaftNode } from '../raft/node.js';
 import type { SessionAnswer } from '../sessions/answer.js';
-import { LeaderRoute } from '../sessions/leader-route.js';
+import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
 import type { SessionMachineStatus } from '../sessions/with-sessions.js';
 import { valueOf, type CallResult } from './call-result.js';
 import { Caller, type CallSettings } from './caller.js';
@@ -95,7 +95,7 @@ export interface Replica<
    */
   applied<Value>(call: () => Value | Promise<Value>): Promise<Value>;
   /** Asks the `onRequest` of the member that leads, once, as `ask` of a client does. */
-  ask(body: unknown, options?: RequestOptions): Promise<unknown>;
+  ask(body: unknown, options?: AskOptions): Promise<unknown>;
   /** Where the node stands, and the sessions of clients. Its `problems` also name members whose clocks or states differ from this one's. */
   status(): ReturnType<Node['status']> & { readonly sessions: SessionMachineStatus };
   /** Resolves when this member takes part in a working cluster. @throws QuorateError with code `not-ready`, which says why not */
@@ -251,6 +251,8 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
 
   #keepHouse(): void {
     this.#route.addMembers(this.#others()); // one that joins knows nobody who could tell it
+    const { leader } = this.node.status();
+    if (leader !== null) this.#route.follow(leader);
     void this.#housekeeping.run();
   }
 
@@ -263,7 +265,7 @@ class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Re
     return this.#caller.calls(settings);
   }
 
-  ask(body: unknown, options?: RequestOptions): Promise<unknown> {
+  ask(body: unknown, options?: AskOptions): Promise<unknown> {
     return this.#caller.ask(body, options);
   }
 

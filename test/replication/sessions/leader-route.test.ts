@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Transport } from '../../../src/entries/core.js';
 import { openRequests, type ReplicatedLog } from '../../../src/entries/host.js';
 import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.js';
 import { NotLeaderError } from '../../../src/entries/raft.js';
@@ -35,6 +36,39 @@ describe('LeaderRoute', () => {
     const { clock, route } = start(() => 'c', { a: null, b: null, c: null });
     expect(await settled(clock, route.propose(new Uint8Array(1)))).toBe('c');
     expect([route.leader, route.members]).toEqual(['c', ['a', 'b', 'c']]);
+  });
+
+  it.each([
+    ['takes an idempotent request', true, 'b'],
+    ['does not take another request', false, 'timeout'],
+  ])('%s from a silent member to the leader that a command has found', async (_, idempotent, answer) => {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    const [a, b] = ['a', 'b'].map((id) => openRequests(network.transport(id).channel('clients'), { clock }));
+    a!.serve((body) => {
+      if (body === 'members') return { a: null, b: null };
+      return body === 'watch' ? new Promise(() => {}) : Promise.reject(new NotLeaderError('b'));
+    });
+    b!.serve((body) => (body === 'members' ? {} : 'b'));
+    const transport = network.transport('client');
+    const requests = openRequests(transport.channel('clients'), { clock });
+    const route = new LeaderRoute({ transport, requests, members: ['a', 'b'] });
+    const waiting = route.ask('watch', undefined, 8000, idempotent).catch((error: { code: string }) => error.code);
+    await settled(clock, route.propose(new Uint8Array(1)));
+    expect(await settled(clock, waiting)).toBe(answer);
+  });
+
+  it('gives up a command at a silent member, with an unknown outcome, when it is told of a new leader', async () => {
+    const clock = new VirtualClock();
+    const network = new MemoryNetwork({ clock });
+    const open = (transport: Transport) => openRequests(transport.channel('clients'), { clock });
+    open(network.transport('a')).serve((body) => (body === 'members' ? {} : new Promise(() => {})));
+    const transport = network.transport('client');
+    const route = new LeaderRoute({ transport, requests: open(transport), members: ['a', 'b'] });
+    const waiting = route.propose(new Uint8Array(1)).catch((error: unknown) => error);
+    await clock.run(100);
+    route.follow('b');
+    expect(await settled(clock, waiting)).toMatchObject({ code: 'not-leader', outcome: 'unknown' });
   });
 
   it('knows the members that were added, each once', () => {

@@ -43,11 +43,11 @@ export function storeOf(
     clock: checkClock(clock),
     with: (settings) => client.with(settings),
     watch: async (watch, signal) => {
-      const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal };
+      const limit = { timeoutMs: WATCH_MS + GRACE_MS, signal, idempotent: true };
       return (await client.ask({ watch }, limit)) as WatchAnswer;
     },
     grant: granting(client, random),
-    renew: async (renew, signal) => (await client.ask({ renew }, { signal })) as readonly number[],
+    renew: async (renew, signal) => (await client.ask({ renew }, { signal, idempotent: true })) as readonly number[],
     left: async (left) => (await client.ask({ left })) as readonly number[],
     revoke: (id) => client.state.revoke(id),
     status: async (signal) => (await client.ask('status', { signal })) as StoreStatus,

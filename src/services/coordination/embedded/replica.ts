@@ -100,7 +100,7 @@ export async function openMemberBy<Node extends ReplicaNode>(
     with: (settings) => replica.with(settings),
     watch: (request, signal) => opened.watch(request, signal),
     grant: granting(replica, random),
-    renew: (renew, signal) => replica.ask({ renew }, { signal }) as Promise<readonly number[]>,
+    renew: (renew, signal) => replica.ask({ renew }, { signal, idempotent: true }) as Promise<readonly number[]>,
     left: (left) => replica.ask({ left }) as Promise<readonly number[]>,
     revoke: (id) => {
       const limit = { clock, timeoutMs: REVOKE_WITHIN_MS, what: 'the end of a session' };
