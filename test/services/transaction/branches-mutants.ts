@@ -1,6 +1,7 @@
 import type { Mutant } from '../../mutants.js';
 
 const at = 'test/services/transaction/at/branches.test.ts';
+const logic = 'test/services/transaction/at/logic.system.test.ts';
 const held = 'test/services/transaction/held/branches.test.ts';
 const xa = 'test/services/transaction/xa/branches.test.ts';
 
@@ -56,25 +57,25 @@ export const branchesMutants: readonly Mutant[] = [
     replace: 'enterAtOnce(fence, cancel, [])',
   },
   {
-    name: 'changes are undone in the order in which they were made',
-    suite: at,
+    name: 'what triggers do during an undo stays',
+    suite: logic,
     file: 'services/transaction/at/undo.ts',
-    find: 'WHERE ${OF_BRANCH} ORDER BY l.seq DESC',
-    replace: 'WHERE ${OF_BRANCH} ORDER BY l.seq',
+    find: 'if (repairs.length === 0) return;',
+    replace: 'return;',
   },
   {
     name: 'an undo overwrites what others have changed since',
     suite: at,
-    file: 'services/transaction/at/undo.ts',
-    find: 'if (changed === undefined) return;',
-    replace: 'return;',
+    file: 'services/transaction/at/changes.ts',
+    find: 'if (changed === undefined) return [];',
+    replace: 'return [];',
   },
   {
     name: 'others change rows that may still be undone',
     suite: at,
-    file: 'services/transaction/at/recorder.ts',
-    find: "IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = '${bareName}'; END IF;",
-    replace: '',
+    file: 'services/transaction/at/dialects/postgres.ts',
+    find: 'IF holder <> tx THEN RAISE',
+    replace: 'IF FALSE THEN RAISE',
   },
   {
     name: 'work is done after the branch was rolled back',
@@ -84,11 +85,11 @@ export const branchesMutants: readonly Mutant[] = [
     replace: 'return result as Result;',
   },
   {
-    name: 'an undo takes a column that the database sets for a change of others',
-    suite: at,
-    file: 'services/transaction/at/undo.ts',
-    find: 'else known.isAsBefore = isAsBefore;',
-    replace: 'else if (!isAsLeft) known.isAsLeft = false;',
+    name: 'an undo takes a hidden row for one that is gone',
+    suite: logic,
+    file: 'services/transaction/at/changes.ts',
+    find: 'mayBeHidden || takenKeys.has(key)',
+    replace: 'takenKeys.has(key)',
   },
   {
     name: 'a held branch rolls back after the decision to commit when it is not told',
@@ -106,23 +107,23 @@ export const branchesMutants: readonly Mutant[] = [
   },
   {
     name: 'an undo changes rows that share a part of the key',
-    suite: 'test/services/transaction/at/branches.test.ts',
-    file: 'services/transaction/at/undo.ts',
-    find: "key.map((column) => `t.${column.name} = u.${column[image]}`).join(' AND ')",
-    replace: "key.map((column) => `t.${column.name} = u.${column[image]}`).join(' OR ')",
+    suite: at,
+    file: 'services/transaction/at/fragments.ts',
+    find: "columns.map(of).join(' AND ')",
+    replace: "columns.map(of).join(' OR ')",
   },
   {
     name: 'the end of a branch frees the rows of other transactions',
-    suite: 'test/services/transaction/at/branches.test.ts',
-    file: 'services/transaction/at/undo.ts',
-    find: 'quorate_lock_${bareName} WHERE transaction_id = $1 AND branch = $2',
-    replace: 'quorate_lock_${bareName} WHERE transaction_id = $1 OR branch = $2',
+    suite: at,
+    file: 'services/transaction/at/log.ts',
+    find: '(name)} WHERE transaction_id = $1 AND branch = $2',
+    replace: '(name)} WHERE transaction_id = $1 OR branch = $2',
   },
   {
     name: 'a change of case is not undone in a column that ignores case',
-    suite: 'test/services/transaction/at/branches.test.ts',
-    file: 'services/transaction/at/recorder.ts',
-    find: ' COLLATE BINARY IS NEW',
-    replace: ' IS NEW',
+    suite: at,
+    file: 'services/transaction/at/dialects/sqlite.ts',
+    find: ' COLLATE BINARY IS ',
+    replace: ' IS ',
   },
 ];

@@ -1,58 +1,63 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import { checkFunction } from '../../../base/core/options.js';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkBoolean, checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import type { LogOptions } from '../../../base/core/report.js';
+import { toLog } from '../../../base/core/log.js';
 import type { Database, SqlDialect } from '../../../io/sql/database.js';
-import { isLockedByBranch } from '../../../io/sql/errors.js';
+import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
-import { checkTable, columnTypes, SqlTable, tableOf } from '../../../io/sql/table.js';
+import { SqlTable } from '../../../io/sql/table.js';
 import type { Branch, BranchContext, BranchWork } from '../branch.js';
 import { BranchFence } from '../fence.js';
-import { lockTimeout, nameOf } from '../finish.js';
-import { createImages, CURRENT, LOG, recorders, UNDOING } from './recorder.js';
-import { describeTable, refuseCascades, type TrackedTable } from './tracked-table.js';
-import { forgetChanges, undoChanges } from './undo.js';
+import { lockTimeout, nameOf, type BranchNames } from '../finish.js';
+import type { Bracket, Dialect } from './dialect.js';
+import { mysql } from './dialects/mysql.js';
+import { postgres } from './dialects/postgres.js';
+import { sqlite } from './dialects/sqlite.js';
+import { Installer } from './installer.js';
+import { forgetChanges, readLog } from './log.js';
+import { CURRENT, LOG } from './names.js';
+import { SchemaWatch } from './schema-watch.js';
+import { isPassing, Undo, undoRefused, type Approach } from './undo.js';
 
-/** Statements around the work of a branch: they say to the triggers whose it is. `$1` is the transaction, `$2` the branch. */
-const settings: Readonly<Record<SqlDialect, { readonly begin: readonly string[]; readonly end: readonly string[] }>> = {
-  postgres: {
-    begin: ["SELECT set_config('quorate.transaction', $1, true), set_config('quorate.branch', $2, true)"],
-    end: [], // they end with the transaction
-  },
-  mysql: {
-    begin: ['SET @quorate_transaction = $1, @quorate_branch = $2'],
-    end: ['SET @quorate_transaction = NULL, @quorate_branch = NULL'],
-  },
-  sqlite: {
-    begin: [
-      `INSERT INTO ${CURRENT} (transaction_id, branch) VALUES ($1, $2)`,
-      'PRAGMA recursive_triggers = ON', // or REPLACE would delete rows without a trigger
-    ],
-    end: ['PRAGMA recursive_triggers = OFF', `DELETE FROM ${CURRENT}`],
-  },
-};
+const dialects: Readonly<Record<SqlDialect, Dialect>> = { postgres, mysql, sqlite };
 
 /** Options of {@link AtBranches}. */
-export interface AtOptions {
+export interface AtOptions extends LogOptions {
   /** The table of the fence. @defaultValue `'quorate_fence'` */
   readonly table?: string;
+  /**
+   * Whether `install` refuses a table that an undo might not restore exactly, and `run` a table that must be installed again. Otherwise both warn.
+   *
+   * @defaultValue `false`
+   */
+  readonly strict?: boolean;
 }
 
 /**
  * Branches whose work is committed at once, and undone by itself when the transaction aborts (known as AT, automatic transactions). Triggers record
  * what rows were before and after; no undo steps are needed. Until the transaction ends, others can read these rows, and cannot change them.
  *
- * For PostgreSQL, MariaDB, MySQL and SQLite. Only changes of tables given to `install` are undone.
+ * For PostgreSQL, MariaDB, MySQL and SQLite. Only changes of installed tables are undone.
  */
 export class AtBranches {
   readonly #database: Database;
+  readonly #dialect: Dialect;
+  readonly #installer: Installer;
+  readonly #watch: SchemaWatch;
   readonly #fence: BranchFence;
   readonly #tables: readonly SqlTable[];
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: AtOptions = {}) {
-    const table = tableOf('AtBranches', options, 'quorate_fence');
+    checkOptionKeys('AtBranches', checkOptions('options', options), 'table strict log');
+    const { table = 'quorate_fence', strict = false, log: logger } = options;
+    if (logger !== undefined) toLog(logger);
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
+    this.#dialect = dialects[database.dialect];
+    this.#installer = new Installer(database, this.#dialect, { strict: checkBoolean('strict', strict), log: logger });
+    this.#watch = new SchemaWatch(database, this.#dialect, this.#installer, strict);
     const names = (name: string): string[] => [`transaction_id ${name} NOT NULL`, `branch ${name} NOT NULL`];
     const log = new SqlTable(
       database,
@@ -76,98 +81,129 @@ export class AtBranches {
   }
 
   /**
-   * Has changes of a table recorded, by triggers and two tables beside it. Call it again after you change its columns, while no branch writes to it.
+   * Has changes of a table recorded, by triggers and tables beside it; also those of tables that its foreign keys cascade to. Call it again after
+   * you change its columns. Branches may be open, and a table that is up to date is not locked.
    *
+   * @param table - as SQL writes it: `accounts`, `shop."Order lines"`
    * @throws InvalidOptionError when its changes cannot be undone, such as without a primary key
-   * @throws QuorateError with code `table-in-use` while a branch that changed it has not ended
+   * @throws QuorateError with code `table-in-use`: other transactions keep it locked, or its primary key has changed while branches are open
+   * @throws QuorateError with code `no-permission`
    */
   async install(table: string): Promise<void> {
-    checkTable('table', table);
+    const name = await this.#installer.find(table);
     await this.createTables();
-    await this.#database.connection(async (query) => {
-      const described = await describeTable(this.#database, query, table);
-      await refuseCascades(this.#database, query, table);
-      await this.#remove(query, described);
-      const { dialect } = this.#database;
-      const images = createImages(described, columnTypes[dialect].name);
-      for (const text of [...images, ...recorders[dialect].create(described)]) await query(text);
-    });
+    await this.#installer.install(name);
   }
 
   /**
-   * Removes what `install` created.
+   * Removes what `install` created for this one table.
    *
-   * @throws as `install`
+   * @throws QuorateError with code `table-in-use` while a branch that changed it has not ended; otherwise as `install`
    */
   async uninstall(table: string): Promise<void> {
-    checkTable('table', table);
-    await this.#database.connection(async (query) => {
-      await this.#remove(query, await describeTable(this.#database, query, table));
-    });
-  }
-
-  async #remove(query: Query, table: TrackedTable): Promise<void> {
-    const { dialect } = this.#database;
-    const open = await statement(dialect, `SELECT seq FROM ${LOG} WHERE table_name = $1 LIMIT 1`)(query, table.name);
-    if (open.length > 0) {
-      const message = `transactions that changed ${table.name} have not ended; try again when they have`;
-      throw new QuorateError('table-in-use', message);
-    }
-    for (const text of recorders[dialect].drop(table)) await query(text);
-    for (const name of [table.undo, table.lock]) await query(`DROP TABLE IF EXISTS ${name}`);
+    await this.#installer.uninstall(await this.#installer.find(table));
   }
 
   /**
    * Makes a branch whose work is done by statements in this database.
    *
    * `run` throws `branch-ended` when it comes after `cancel`, and `lock-timeout` when another transaction has changed a row and does not end; it tries
-   * as often as the `maxRetries` of the database says. `cancel` throws `row-changed` when others changed a row in spite of the triggers.
+   * as often as the `maxRetries` of the database says. `cancel` restores all rows exactly, or changes nothing: it throws `row-changed` when others
+   * changed a row in spite of the triggers, and `undo-refused` when a rule of the database forbids it.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
     return {
       run: async (context) => this.#run(context, work),
-      confirm: (context) => this.#database.transaction((query) => forgetChanges(this.#database, query, context)),
+      confirm: (context) => this.#database.transaction((query) => forgetChanges(this.#dialect, query, context)),
       cancel: (context) => this.#cancel(context),
     };
   }
 
   async #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {
     const { transaction, branch } = context;
-    const running = this.#fence.run({ transaction, branch, operation: 'run' }, (query) =>
-      this.#as(query, transaction, branch, () => work(query, context)),
-    );
-    const { verdict, result } = await running.catch((error: unknown) => {
+    const attempt = () =>
+      this.#fence.run({ transaction, branch, operation: 'run' }, (query) =>
+        this.#within(this.#dialect.branch, query, context, async () => {
+          const result = await work(query, context);
+          await this.#watch.check(query, context);
+          return result;
+        }),
+      );
+    const { verdict, result } = await this.#watch.withCurrentTables(attempt).catch((error: unknown) => {
       throw isLockedByBranch(error) ? lockTimeout(context, error) : error;
     });
     if (verdict !== 'late') return result as Result;
     throw new QuorateError('branch-ended', `${nameOf(context)} was cancelled before its work began; begin another one`);
   }
 
+  /** Each attempt is a transaction of its own, and one that fails leaves nothing. */
   async #cancel(context: BranchContext): Promise<void> {
-    const { transaction, branch } = context;
-    await this.#fence.run({ transaction, branch, operation: 'cancel', undoes: 'run' }, (query) =>
-      this.#as(query, UNDOING, branch, async () => {
-        await undoChanges(this.#database, query, context);
-        await forgetChanges(this.#database, query, context);
-      }),
-    );
+    if ((await this.#undo(context, 'backward')) === null) return;
+    const obstacle = await this.#updateTables(context);
+    const refusal = await this.#undo(context, 'backward');
+    if (refusal === null) return;
+    if (refusal.code === 'undo-refused') {
+      for (const approach of ['forward', 'unguarded'] as const)
+        if ((await this.#undo(context, approach)) === null) return;
+    }
+    if (obstacle === null) throw refusal;
+    const message = `${refusal.message}. If a table or its triggers have changed, first call install for it, which failed here: ${obstacle}`;
+    throw new QuorateError(refusal.code, message, { cause: refusal.cause });
   }
 
-  /** Says to the triggers for whom they record, while `work` runs. */
-  async #as<Result>(
+  /** @returns why the rows cannot be restored so; `null` if they are */
+  async #undo(context: BranchContext, approach: Approach): Promise<QuorateError | null> {
+    const { transaction, branch } = context;
+    const dialect = this.#dialect;
+    let hasBegun = false;
+    const undo = async (query: Query): Promise<void> => {
+      hasBegun = true;
+      await new Undo(dialect, query, context, approach).run();
+      await forgetChanges(dialect, query, context);
+    };
+    try {
+      await this.#fence.run({ transaction, branch, operation: 'cancel', undoes: 'run' }, (query) =>
+        this.#within(dialect.branch, query, context, () =>
+          this.#within(dialect.undo, query, context, () => undo(query)),
+        ),
+      );
+      return null;
+    } catch (error) {
+      if (isQuorateError(error, 'row-changed') || isQuorateError(error, 'undo-refused')) return error;
+      if (!hasBegun || isPassing(error) || isQuorateError(error)) throw error;
+      return undoRefused(context, fullReasonOf(error), error);
+    }
+  }
+
+  /** Installs the tables of a branch again, where their columns or triggers have changed. @returns why that failed */
+  async #updateTables(names: BranchNames): Promise<string | null> {
+    let obstacle: string | null = null;
+    for (const { name } of await this.#database.transaction((query) => readLog(this.#dialect, query, names))) {
+      await this.#installer.update(name).catch((error: unknown) => {
+        if (isPassing(error)) throw error;
+        obstacle ??= fullReasonOf(error);
+      });
+    }
+    return obstacle;
+  }
+
+  /** Tells the triggers what is going on, while `work` runs. */
+  async #within<Result>(
+    { begin, end }: Bracket,
     query: Query,
-    transaction: string,
-    branch: string,
-    work: () => Result | Promise<Result>,
+    names: BranchNames,
+    work: () => Promise<Result>,
   ): Promise<Result> {
-    const { dialect } = this.#database;
-    const set = settings[dialect];
-    for (const text of set.begin) await statement(dialect, text)(query, transaction, branch);
+    for (const text of begin)
+      await statement(this.#dialect.name, text)(
+        query,
+        ...(text.includes('$1') ? [names.transaction, names.branch] : []),
+      );
     try {
       return await work();
     } finally {
-      for (const text of set.end) await query(text).catch(() => {}); // the connection or the transaction may be gone
+      for (const text of end) await query(text).catch(() => {}); // the connection or the transaction may be gone
     }
   }
 }

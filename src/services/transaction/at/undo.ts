@@ -1,151 +1,269 @@
-import { QuorateError } from '../../../base/core/errors.js';
-import type { Database, SqlDialect } from '../../../io/sql/database.js';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
-import { statement } from '../../../io/sql/statement.js';
 import { nameOf, type BranchNames } from '../finish.js';
-import { LOG } from './recorder.js';
-import { describeTable, type Column, type TrackedTable } from './tracked-table.js';
-
-const OF_BRANCH = 'l.transaction_id = $1 AND l.branch = $2';
-
-/** Lets rows come back in any order where the database can. */
-const DEFER: Readonly<Record<SqlDialect, string | null>> = {
-  postgres: 'SET CONSTRAINTS ALL DEFERRED',
-  mysql: null,
-  sqlite: 'PRAGMA defer_foreign_keys = ON',
-};
-
-/** The value as text, to tell the rows of one table apart within one call. */
-const AS_TEXT: Readonly<Record<SqlDialect, (value: string) => string>> = {
-  postgres: (value) => `${value}::text`,
-  mysql: (value) => `HEX(${value})`,
-  sqlite: (value) => `quote(${value})`,
-};
-
-/** Whether the current row `t` is exactly an image of it; missing if the image is. */
-function isImage({ columns, key }: TrackedTable, dialect: SqlDialect, image: 'old' | 'new'): string {
-  const [{ name, [image]: imageOfKey }] = key as [Column];
-  const same = columns.map((column) => {
-    const [now, then] = [`t.${column.name}`, `u.${column[image]}`];
-    if (dialect === 'sqlite') return `${then} IS ${now}`; // the columns of images compare bytes
-    return column.isText ? `CAST(${now} AS BINARY) <=> CAST(${then} AS BINARY)` : `${now} <=> ${then}`;
-  });
-  const list = (from: string[]): string => from.join(', ');
-  const allSame =
-    dialect === 'postgres'
-      ? `record_image_eq(ROW(${list(columns.map((column) => `t.${column.name}`))}), ROW(${list(columns.map((column) => `u.${column[image]}`))}))`
-      : same.join(' AND ');
-  return `CASE WHEN u.${imageOfKey} IS NULL THEN t.${name} IS NULL ELSE t.${name} IS NOT NULL AND ${allSame} END`;
-}
-
-/** Finds out whether others changed rows of a table since the branch did. */
-async function refuseChanged(
-  query: Query,
-  dialect: SqlDialect,
-  table: TrackedTable,
-  names: BranchNames,
-): Promise<void> {
-  const { name, undo, key } = table;
-  const text = (image: 'old' | 'new'): string => {
-    const parts = key.map((column) => AS_TEXT[dialect](`u.${column[image]}`));
-    return dialect === 'mysql' ? `CONCAT_WS(',', ${parts.join(', ')})` : parts.join(` || ',' || `);
-  };
-  const isCurrent = key.map((column) => `t.${column.name} = COALESCE(u.${column.new}, u.${column.old})`).join(' AND ');
-  const rows = await statement(
-    dialect,
-    `SELECT u.seq, u.${key[0]!.old} IS NULL AS is_insert, u.${key[0]!.new} IS NULL AS is_delete, ${text('old')} AS old_row,
-       ${text('new')} AS new_row, ${isImage(table, dialect, 'old')} AS is_old, ${isImage(table, dialect, 'new')} AS is_new
-     FROM ${undo} u JOIN ${LOG} l ON l.seq = u.seq LEFT JOIN ${name} t ON ${isCurrent} WHERE ${OF_BRANCH} ORDER BY u.seq DESC`,
-  )(query, names.transaction, names.branch);
-  // The last change says what a row should be now. One that is as before the first change was restored already.
-  const found = new Map<string, { readonly isAsLeft: boolean; isAsBefore: boolean; readonly seq: unknown }>();
-  for (const row of rows) {
-    const [isInsert, isDelete] = [!!Number(row['is_insert']), !!Number(row['is_delete'])];
-    const [before, after] = [String(row['old_row']), String(row['new_row'])];
-    const id = isDelete ? before : after;
-    const [isAsLeft, isAsBefore] = [!!Number(row['is_new']), !!Number(row['is_old'])];
-    const known = found.get(id);
-    if (known === undefined) found.set(id, { isAsLeft, isAsBefore, seq: row['seq'] });
-    else known.isAsBefore = isAsBefore;
-    // The key was changed: the row with the former one is gone.
-    if (!isInsert && !isDelete && before !== after)
-      found.set(before, { isAsLeft: true, isAsBefore: false, seq: row['seq'] });
-  }
-  const changed = Array.from(found.values()).find(({ isAsLeft, isAsBefore }) => !isAsLeft && !isAsBefore);
-  if (changed === undefined) return;
-  const seq = String(changed.seq);
-  const message =
-    `${nameOf(names)} is not undone: others have changed a row of ${name} since. See row ${seq} of ${undo}: set the row as it was before or ` +
-    `after the branch, or leave it as it is, and delete row ${seq} of ${LOG}. Then try again`;
-  throw new QuorateError('row-changed', message);
-}
-
-/** Undoes one change of a row: `$1` is its number. */
-function restore({ name, undo, columns, key }: TrackedTable, dialect: SqlDialect): readonly string[] {
-  const isRow = (image: 'old' | 'new'): string =>
-    key.map((column) => `t.${column.name} = u.${column[image]}`).join(' AND ');
-  const list = (of: (column: Column) => string, from = columns): string => from.map(of).join(', ');
-  const settable = columns.filter(({ isIdentity }) => !isIdentity);
-  const wasInsert = `u.${key[0]!.old} IS NULL`;
-  const wasDelete = `u.${key[0]!.new} IS NULL`;
-  const exists = `EXISTS (SELECT 1 FROM ${undo} u WHERE u.seq = $1 AND ${wasInsert} AND ${isRow('new')})`;
-  const found = `u.seq = $1 AND ${isRow('new')} AND NOT (${wasInsert})`;
-  const overriding = dialect === 'postgres' ? 'OVERRIDING SYSTEM VALUE ' : '';
-  return [
-    dialect === 'mysql'
-      ? `DELETE t FROM ${name} t JOIN ${undo} u ON ${isRow('new')} WHERE u.seq = $1 AND ${wasInsert}`
-      : `DELETE FROM ${name} AS t WHERE ${exists}`,
-    `INSERT INTO ${name} (${list((column) => column.name)}) ${overriding}SELECT ${list((column) => `u.${column.old}`)} FROM ${undo} u
-     WHERE u.seq = $1 AND ${wasDelete} AND NOT EXISTS (SELECT 1 FROM ${name} t WHERE ${isRow('old')})`,
-    dialect === 'mysql'
-      ? `UPDATE ${name} t JOIN ${undo} u ON ${isRow('new')} SET ${list((column) => `t.${column.name} = u.${column.old}`)}
-         WHERE u.seq = $1 AND NOT (${wasInsert})`
-      : `UPDATE ${name} AS t SET ${list((column) => `${column.name} = u.${column.old}`, settable)} FROM ${undo} u WHERE ${found}`,
-  ];
-}
+import { changedByOthers, inverseOf, readChanges, repairsOf, type Change } from './changes.js';
+import {
+  isOurs,
+  isTrue,
+  read,
+  runAll,
+  type Bracket,
+  type Dialect,
+  type Restore,
+  type Side,
+  type TrackedTable,
+} from './dialect.js';
+import { hasKey } from './fragments.js';
+import { inChunks, readLog, type Logged } from './log.js';
+import type { TableName } from './names.js';
+import { describeTable } from './tracked-table.js';
+import { mayRefuse, unrecordedWrites } from './user-triggers.js';
 
 /**
- * Sets all rows that a branch has changed to what they were before it, the last change first.
- *
- * @throws QuorateError with code `row-changed`: others have changed one of them since
- * @throws QuorateError with code `undo-refused`: a rule of the database forbids it
+ * How an undo begins. `backward`: it takes each change back, the last one first. `forward`: the first one first, which suits some triggers.
+ * `unguarded`: as `backward`, without the user's triggers that only refuse changes.
  */
-export async function undoChanges(database: Database, query: Query, names: BranchNames): Promise<void> {
-  const { dialect } = database;
-  const { transaction, branch } = names;
-  const changes = statement(dialect, `SELECT l.seq, l.table_name FROM ${LOG} l WHERE ${OF_BRANCH} ORDER BY l.seq DESC`);
-  const rows = await changes(query, transaction, branch);
-  const defer = DEFER[dialect];
-  if (defer !== null) await query(defer);
-  const tables = new Map<string, ReturnType<typeof restore>>();
-  for (const name of new Set(rows.map((row) => String(row['table_name'])))) {
-    const table = await describeTable(database, query, name);
-    await refuseChanged(query, dialect, table, names);
-    tables.set(name, restore(table, dialect));
+export type Approach = 'backward' | 'forward' | 'unguarded';
+
+/** How often the changes are gone through, and how often what the user's triggers made of that is repaired. */
+const [MAX_PASSES, MAX_ROUNDS] = [3, 8];
+
+/** How many numbers of changes a message lists. */
+const MAX_LISTED = 20;
+
+/** Whether an error says nothing about the rows, so that the same undo may succeed later. */
+export const isPassing = (error: unknown): boolean =>
+  faultOf(error) === 'conflict' || faultOf(error) === 'lost' || isQuorateError(error, 'database-unavailable');
+
+/**
+ * Sets all rows that a branch has changed to what they were before it, within one transaction.
+ *
+ * The user's triggers run, and foreign keys act. So the undo is recorded as more work of the branch, and goes on until all recorded changes
+ * together amount to nothing. It succeeds only when it has seen that.
+ */
+export class Undo {
+  readonly #dialect: Dialect;
+  readonly #query: Query;
+  readonly #names: BranchNames;
+  readonly #approach: Approach;
+  /** By their names in the log, with the columns that the branch has recorded. */
+  readonly #tables = new Map<string, TrackedTable>();
+  /** What must be run before the transaction commits. */
+  readonly #ends: string[] = [];
+  /** The number of the last change that the branch itself made. */
+  #last = 0;
+  /** The error of the database for each statement that it refused when it was last tried. */
+  readonly #errors = new WeakMap<Restore, unknown>();
+
+  constructor(dialect: Dialect, query: Query, names: BranchNames, approach: Approach) {
+    this.#dialect = dialect;
+    this.#query = query;
+    this.#names = names;
+    this.#approach = approach;
   }
-  for (const { seq, table_name: name } of rows) {
-    try {
-      for (const text of tables.get(String(name))!) await statement(dialect, text)(query, seq);
-    } catch (error) {
-      if (faultOf(error) === 'conflict' || faultOf(error) === 'lost') throw error;
-      const message = `${nameOf(names)} is not undone: the database refuses to restore a row of ${String(name)}: ${fullReasonOf(error)}; see row ${String(seq)} of its undo table`;
-      throw new QuorateError('undo-refused', message, { cause: error });
+
+  /**
+   * @throws QuorateError with code `row-changed`: others have changed one of the rows since
+   * @throws QuorateError with code `undo-refused`: a rule of the database forbids it
+   */
+  async run(): Promise<void> {
+    const tables = await this.#read();
+    for (const changes of tables) await this.#refuseChanged(changes);
+    const changes = tables.flat().sort((one, other) => Number(one.seq) - Number(other.seq));
+    this.#last = Number(changes.at(-1)?.seq);
+    await this.#replay(this.#approach === 'forward' ? changes : changes.reverse());
+    await this.#repair();
+    if (this.#dialect.checkDeferred.length > 0) {
+      await runAll(this.#query, this.#dialect.checkDeferred);
+      await this.#repair(); // deferred triggers have run
     }
+    await runAll(this.#query, this.#ends);
+  }
+
+  /** The changes so far, for each table that has some. */
+  async #read(): Promise<Change[][]> {
+    const tables: Change[][] = [];
+    for (const logged of await readLog(this.#dialect, this.#query, this.#names)) {
+      const table = this.#tables.get(logged.name.text) ?? (await this.#open(logged));
+      if (table !== null) tables.push(await readChanges(this.#dialect, this.#query, table, logged.seqs));
+    }
+    return tables.filter((changes) => changes.length > 0);
+  }
+
+  /** @returns `null` if an operator has deleted all images of the branch */
+  async #open({ name, seqs }: Logged): Promise<TrackedTable | null> {
+    const [dialect, query] = [this.#dialect, this.#query];
+    let first: string | undefined;
+    for (const chunk of inChunks(seqs))
+      first ??= (await read(query, `SELECT seq FROM ${name.undo} WHERE ${chunk} ORDER BY seq LIMIT 1`)).map((row) =>
+        String(row['seq']),
+      )[0];
+    if (first === undefined) return null;
+    const { table, images } = await describeTable(dialect, query, name).catch((error: unknown) => {
+      throw error instanceof InvalidOptionError ? this.#refusal(name, seqs, `it is no longer ${error.allowed}`) : error;
+    });
+    const columns = [];
+    for (const column of table.columns) {
+      if (!images.some(({ label }) => label === column.label)) continue;
+      const wasThere = `SELECT 1 FROM ${name.undo} WHERE seq = ${first} AND ${column.had} IS NOT NULL`;
+      if (column.had === null || (await read(query, wasThere)).length > 0) columns.push(column);
+    }
+    const isKeyRecorded = columns.filter(({ isKey }) => isKey).length === table.key.length;
+    if (!isKeyRecorded || images.some((image) => !table.columns.some(({ label }) => label === image.label)))
+      throw this.#refusal(name, seqs, 'its columns have changed, and install has not been called since');
+    const recorded = { ...table, columns };
+    this.#tables.set(name.text, recorded);
+    await this.#enter(await dialect.guard(query, recorded));
+    if (this.#approach === 'unguarded') await this.#suspendGuards(recorded);
+    return recorded;
+  }
+
+  async #enter({ begin, end }: Bracket): Promise<void> {
+    await runAll(this.#query, begin);
+    this.#ends.push(...end);
+  }
+
+  /** A trigger that writes to a table which is not installed stays on: only the trigger can take that back. */
+  async #suspendGuards(table: TrackedTable): Promise<void> {
+    for (const trigger of await this.#dialect.triggers(this.#query, table)) {
+      const bracket = this.#dialect.suspend(table, trigger);
+      if (bracket === null || isOurs(trigger) || !trigger.isEnabled || !mayRefuse(trigger)) continue;
+      if ((await unrecordedWrites(this.#dialect, this.#query, trigger)).length === 0) await this.#enter(bracket);
+    }
+  }
+
+  async #refuseChanged(changes: readonly Change[]): Promise<void> {
+    const { table } = changes[0]!;
+    const keyless = changes.filter((change) => change.old === null && change.new === null).map(({ seq }) => seq);
+    if (keyless.length > 0) throw this.#refusal(table, keyless, 'its primary key is null');
+    const mayBeHidden = await this.#dialect.hidesRows(this.#query, table);
+    const seqs = changedByOthers(changes, mayBeHidden);
+    if (seqs.length === 0) return;
+    const hidden = mayBeHidden
+      ? `, or row security hides it: let a policy allow all rows when ${this.#dialect.isUndoing}`
+      : '';
+    const message =
+      `${nameOf(this.#names)} is not undone: others have changed a row of ${table.text} since${hidden}. If a later branch of this ` +
+      `transaction did, cancel that one first. Otherwise see ${rowsOf(table, seqs)}. To leave the row as it is, ${skip(table, seqs)}`;
+    throw new QuorateError('row-changed', message);
+  }
+
+  /**
+   * Takes the changes back one by one, so that the rows go through states which the keys have allowed before. A change that cannot be taken
+   * back yet waits, and so do the other changes of its row.
+   */
+  async #replay(changes: readonly Change[]): Promise<void> {
+    for (let pass = 0; pass < MAX_PASSES && changes.length > 0; pass++) {
+      const [waiting, waitingRows]: [Change[], Set<string>] = [[], new Set()];
+      for (const change of changes) {
+        const rows = [change.old, change.new].flatMap((image) =>
+          image === null ? [] : [change.table.text + image.key],
+        );
+        const mayGo = !rows.some((row) => waitingRows.has(row)) && (await this.#isReversible(change));
+        if (mayGo && (await this.#try(inverseOf(change)))) continue;
+        waiting.push(change);
+        for (const row of rows) waitingRows.add(row);
+      }
+      if (waiting.length === changes.length) return;
+      changes = waiting;
+    }
+  }
+
+  /** Whether the row of a change is there, and its former key is free. Looking first takes no lock on a missing row. */
+  async #isReversible({ table, seq, old, new: written }: Change): Promise<boolean> {
+    const exists = (side: Side): string =>
+      `EXISTS (SELECT 1 FROM ${table.own} t WHERE ${hasKey(this.#dialect, table, side)})`;
+    const [row] = await read(
+      this.#query,
+      `SELECT ${exists('old')} AS has_old, ${exists('new')} AS has_new FROM ${table.undo} u WHERE seq = ${seq}`,
+    );
+    const isFree = old === null || old.key === written?.key || !isTrue(row!['has_old']);
+    return isFree && (written === null || isTrue(row!['has_new']));
+  }
+
+  /** Restores the rows that still differ, until none does. */
+  async #repair(): Promise<void> {
+    for (let round = 0; ; round++) {
+      const repairs = (await this.#read()).flatMap((changes) => repairsOf(changes[0]!.table, changes));
+      if (repairs.length === 0) return;
+      const refused = round < MAX_ROUNDS ? await this.#tryAll(repairs) : repairs;
+      if (refused.length === repairs.length) throw await this.#refusalOf(refused);
+    }
+  }
+
+  /** Runs statements in whichever order the keys allow. @returns those that the database refuses */
+  async #tryAll(restores: readonly Restore[]): Promise<readonly Restore[]> {
+    const refused: Restore[] = [];
+    for (const restore of restores) if (!(await this.#try(restore))) refused.push(restore);
+    if (refused.length === 0) return refused;
+    // A chain of rows that refer to each other takes two passes at most, if its rows are in order.
+    if (refused.length < restores.length) return this.#tryAll(refused.reverse());
+    if (!this.#dialect.checksStatements) return refused;
+    for (const first of refused) {
+      const alike = refused.filter(({ table, kind }) => table === first.table && kind === first.kind);
+      if (alike[0] !== first || alike.length === 1) continue;
+      if (await this.#try({ ...first, seqs: alike.flatMap(({ seqs }) => seqs) }))
+        return refused.filter((each) => !alike.includes(each));
+    }
+    return refused;
+  }
+
+  /** @returns whether the database took the statement */
+  async #try(restore: Restore): Promise<boolean> {
+    await this.#query('SAVEPOINT quorate_restore');
+    let isDone = true;
+    try {
+      await runAll(this.#query, this.#dialect.restore(restore));
+    } catch (error) {
+      if (isPassing(error)) throw error;
+      await this.#query('ROLLBACK TO SAVEPOINT quorate_restore').catch(() => {
+        throw error; // it has ended the transaction
+      });
+      this.#errors.set(restore, error);
+      isDone = false;
+    }
+    await this.#query('RELEASE SAVEPOINT quorate_restore');
+    return isDone;
+  }
+
+  /** Names changes of the branch itself: those that the undo has added end with its transaction. */
+  async #refusalOf(refused: readonly Restore[]): Promise<QuorateError> {
+    const isOwn = (seq: string): boolean => Number(seq) <= this.#last;
+    const restore = refused.find(({ seqs }) => isOwn(seqs[0]!)) ?? refused[0]!;
+    const cause = this.#errors.get(restore);
+    const why = cause === undefined ? 'triggers, rules or policies keep it from being as it was' : fullReasonOf(cause);
+    const changes = (await this.#read()).flat().filter(({ table }) => table === restore.table);
+    const keysOf = (change: Change): string[] => [change.old?.key ?? [], change.new?.key ?? []].flat();
+    const keys = keysOf(changes.find(({ seq }) => seq === restore.seqs[0])!);
+    const seqs = changes
+      .filter((change) => isOwn(change.seq) && keysOf(change).some((key) => keys.includes(key)))
+      .map(({ seq }) => seq);
+    return seqs.length > 0
+      ? this.#refusal(restore.table, seqs, why, cause)
+      : undoRefused(this.#names, `restoring its rows changes a row of ${restore.table.text} for good: ${why}`, cause);
+  }
+
+  #refusal(table: TableName, seqs: readonly string[], why: string, cause?: unknown): QuorateError {
+    const message =
+      `${nameOf(this.#names)} is not undone: a row of ${table.text} cannot be restored: ${why}. See ${rowsOf(table, seqs)}, remove ` +
+      `the cause and try again; a trigger knows an undo by ${this.#dialect.isUndoing}. Or, to leave the row as it is, ${skip(table, seqs)}`;
+    return new QuorateError('undo-refused', message, { cause });
   }
 }
 
-/** Frees the rows that a branch has changed, and forgets what they were. */
-export async function forgetChanges({ dialect }: Database, query: Query, names: BranchNames): Promise<void> {
-  const run = (text: string) => statement(dialect, text)(query, names.transaction, names.branch);
-  for (const row of await run(`SELECT DISTINCT l.table_name FROM ${LOG} l WHERE ${OF_BRANCH}`)) {
-    const name = String(row['table_name']);
-    const at = name.lastIndexOf('.') + 1;
-    const [schema, bareName] = [name.slice(0, at), name.slice(at)];
-    await run(
-      `DELETE FROM ${schema}quorate_undo_${bareName} WHERE seq IN (SELECT l.seq FROM ${LOG} l WHERE ${OF_BRANCH})`,
-    );
-    await run(`DELETE FROM ${schema}quorate_lock_${bareName} WHERE transaction_id = $1 AND branch = $2`);
-  }
-  await run(`DELETE FROM ${LOG} WHERE transaction_id = $1 AND branch = $2`);
+function rowsOf({ undo }: TableName, seqs: readonly string[]): string {
+  return `${seqs.length === 1 ? 'row' : 'rows'} ${seqs.slice(-MAX_LISTED).join(', ')} of ${undo}`;
+}
+
+/** The rows of the log must stay: by them the branch finds its locks. */
+const skip = (table: TableName, seqs: readonly string[]): string =>
+  `delete ${rowsOf(table, seqs)} (by seq), and try again`;
+
+/** Says that an undo fails, where no single change of the branch is to blame. */
+export function undoRefused(names: BranchNames, why: string, cause: unknown): QuorateError {
+  const message =
+    `${nameOf(names)} is not undone: ${why}. Remove the cause and try again. Or, to leave all its rows as they are and free them, ` +
+    'call confirm of the branch, and try again';
+  return new QuorateError('undo-refused', message, { cause });
 }

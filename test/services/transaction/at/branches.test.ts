@@ -161,9 +161,10 @@ onEachDatabase('a branch that undoes itself', (here) => {
       });
       expect((await rowsOf('accounts'))[0]).toEqual([1, 55, 'Ann']);
       await expect(run('DELETE FROM accounts WHERE id = 1')).rejects.toThrow(/has not ended/);
-      await run('DELETE FROM quorate_undo'); // as the error says
+      await run('DELETE FROM quorate_undo_accounts'); // as the error says
       await credit.cancel(context);
       expect((await rowsOf('accounts'))[0]).toEqual([1, 55, 'Ann']);
+      await run('DELETE FROM accounts WHERE id = 1');
     });
 
     it('other writers, and readers that ask for the lock, wait until it has ended', async () => {
@@ -229,9 +230,10 @@ onEachDatabase('a branch that undoes itself', (here) => {
     it('keeps the triggers while a branch is open', async () => {
       const context = await start();
       await credit.run(context);
-      await expect(at.install('accounts')).rejects.toMatchObject({ code: 'table-in-use' });
-      await credit.cancel(context);
+      await expect(at.uninstall('accounts')).rejects.toMatchObject({ code: 'table-in-use' });
       await at.install('accounts');
+      await credit.cancel(context);
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 100, 'Ann']);
     });
   });
 
@@ -284,11 +286,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
       await expect(at.install('parents')).rejects.toThrow(/ON DELETE RESTRICT/);
       return;
     }
-    if (here.dialect === 'postgres') {
-      const error = (await at.install('children').catch((reason: unknown) => reason)) as Error;
-      await run(/run (ALTER TABLE children .* DEFERRABLE)/.exec(error.message)![1]!);
-    }
-    await at.install('children');
+    await at.install('parents'); // and so its children
     await run('INSERT INTO parents VALUES (1)');
     await run('INSERT INTO children VALUES (7, 1), (8, 1)');
     if (here.dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');

@@ -1,0 +1,113 @@
+import type { Query, Row } from '../../../io/sql/query.js';
+import { isTrue, read, type Dialect, type Restore, type Side, type TrackedTable } from './dialect.js';
+import { hasKey } from './fragments.js';
+import { inChunks } from './log.js';
+
+/** A row as it was before or after a change. Rows and keys are given by their fingerprints, and never leave the database. */
+export interface Image {
+  readonly seq: string;
+  readonly row: string;
+  readonly key: string;
+  /** The row that has this key now, if any. */
+  readonly now: string | null;
+}
+
+/** A change of one row. An insert has no old image, and a delete no new one. */
+export interface Change extends Readonly<Record<Side, Image | null>> {
+  readonly seq: string;
+  readonly table: TrackedTable;
+}
+
+/** Reads changes of a table. Those whose images an operator has deleted are left out. */
+export async function readChanges(
+  dialect: Dialect,
+  query: Query,
+  table: TrackedTable,
+  seqs: readonly string[],
+): Promise<Change[]> {
+  const { columns, key } = table;
+  const now = dialect.fingerprint(columns, ({ name }) => `t.${name}`);
+  const select = (side: Side): string => `
+    ${key.map((column) => `u.${column[side]} IS NOT NULL`).join(' OR ')} AS ${side}_is_there,
+    ${dialect.fingerprint(columns, (column) => `u.${column[side]}`)} AS ${side}_row,
+    ${dialect.fingerprint(key, (column) => `u.${column[side]}`)} AS ${side}_key,
+    (SELECT ${now} FROM ${table.own} t WHERE ${hasKey(dialect, table, side)} LIMIT 1) AS ${side}_now`;
+  const changes: Change[] = [];
+  for (const chunk of inChunks(seqs)) {
+    for (const row of await read(
+      query,
+      `SELECT seq, ${select('old')}, ${select('new')} FROM ${table.undo} u WHERE ${chunk} ORDER BY seq`,
+    ))
+      changes.push({ seq: String(row['seq']), table, old: imageOf(row, 'old'), new: imageOf(row, 'new') });
+  }
+  return changes;
+}
+
+function imageOf(row: Row, side: Side): Image | null {
+  if (!isTrue(row[`${side}_is_there`])) return null;
+  const text = (name: string): string => String(row[name]);
+  const now = row[`${side}_now`] === null ? null : text(`${side}_now`);
+  return { seq: text('seq'), row: text(`${side}_row`), key: text(`${side}_key`), now };
+}
+
+/**
+ * What changes of one table amount to: the rows that they have taken away, and those that they have left. An image that one change wrote and
+ * another one replaced counts for neither. This needs no order, which triggers that change their own row do not keep.
+ */
+function netEffect(changes: readonly Change[]): { readonly taken: Image[]; readonly left: Image[] } {
+  const counts = new Map<string, { count: number } & Partial<Record<Side, Image>>>();
+  for (const change of changes) {
+    for (const side of ['old', 'new'] as const) {
+      const image = change[side];
+      if (image === null) continue;
+      const entry = counts.get(image.row) ?? { count: 0 };
+      entry.count += side === 'old' ? -1 : 1;
+      entry[side] = image;
+      counts.set(image.row, entry);
+    }
+  }
+  const entries = [...counts.values()];
+  return {
+    taken: entries.flatMap((entry) => (entry.count < 0 ? [entry.old!] : [])),
+    left: entries.flatMap((entry) => (entry.count > 0 ? [entry.new!] : [])),
+  };
+}
+
+const setOf = (images: readonly Image[], part: 'row' | 'key' | 'now'): ReadonlySet<string | null> =>
+  new Set(images.map((image) => image[part]));
+
+/**
+ * Finds a row that is neither as the changes of one table left it, nor as it was before them.
+ *
+ * @param mayBeHidden - whether a row that is not found may still be there
+ * @returns the numbers of all changes of that row; none if there is no such row
+ */
+export function changedByOthers(changes: readonly Change[], mayBeHidden: boolean): string[] {
+  const { taken, left } = netEffect(changes);
+  const [known, takenKeys] = [setOf([...taken, ...left], 'row'), setOf(taken, 'key')];
+  const changed =
+    left.find(({ now, key }) => (now === null ? mayBeHidden || takenKeys.has(key) : !known.has(now))) ??
+    taken.find(({ now }) => now !== null && !known.has(now));
+  if (changed === undefined) return [];
+  return changes.filter((change) => [change.old?.key, change.new?.key].includes(changed.key)).map(({ seq }) => seq);
+}
+
+/** What is still to be done so that the rows of one table are as before its changes. */
+export function repairsOf(table: TrackedTable, changes: readonly Change[]): Restore[] {
+  const { taken, left } = netEffect(changes);
+  const overwritten = setOf(taken, 'now');
+  return [
+    ...left
+      .filter(({ now }) => now !== null && !overwritten.has(now))
+      .map(({ seq }): Restore => ({ table, kind: 'delete', at: 'new', seqs: [seq] })),
+    ...taken
+      .filter(({ now, row }) => now !== row)
+      .map(({ seq, now }): Restore => ({ table, kind: now === null ? 'insert' : 'update', at: 'old', seqs: [seq] })),
+  ];
+}
+
+/** The statement that takes one change back. */
+export function inverseOf({ table, seq, old, new: written }: Change): Restore {
+  if (written === null) return { table, kind: 'insert', at: 'old', seqs: [seq] };
+  return { table, kind: old === null ? 'delete' : 'update', at: 'new', seqs: [seq] };
+}

@@ -1,0 +1,293 @@
+import { QuorateError } from '../../../../base/core/errors.js';
+import { systemRandom } from '../../../../base/core/system.js';
+import { retryTemporary } from '../../../../base/waiting/index.js';
+import { faultOf, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
+import type { Query } from '../../../../io/sql/query.js';
+import { statement } from '../../../../io/sql/statement.js';
+import { columnTypes } from '../../../../io/sql/table.js';
+import type { BranchNames } from '../../finish.js';
+import {
+  columnOf,
+  isTrue,
+  read,
+  triggerOf,
+  type Column,
+  type Dialect,
+  type Restore,
+  type Side,
+  type TrackedTable,
+} from '../dialect.js';
+import { all, EVENTS, imagesOf, insertable, isLockOf, list, lockColumns } from '../fragments.js';
+import { digestOf, LOG, parseName, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
+
+const ask = (query: Query, text: string, ...values: unknown[]) => statement('mysql', text)(query, ...values);
+
+/** A text that means the same in each `sql_mode` and character set. */
+function literal(text: string): string {
+  const bytes = Array.from(new TextEncoder().encode(text), (byte) => byte.toString(16).padStart(2, '0'));
+  return `_utf8mb4 x'${bytes.join('')}'`;
+}
+
+/** In the catalog's statements `$1` is the schema or null, and `$2` the table. */
+const SCHEMA = 'COALESCE($1, DATABASE())';
+
+const COLUMNS = `
+  SELECT column_name AS label, COALESCE(generation_expression, '') <> '' AS is_generated, column_key = 'PRI' AS is_key,
+    CONCAT(column_type, COALESCE(CONCAT(' CHARACTER SET ', character_set_name, ' COLLATE ', collation_name), '')) AS type
+  FROM information_schema.columns WHERE table_schema = ${SCHEMA} AND table_name = $2 ORDER BY ordinal_position`;
+
+const TRIGGERS = `
+  SELECT trigger_name AS name, action_statement AS body, action_timing = 'BEFORE' AS is_before, 1 AS is_enabled,
+    event_manipulation AS event
+  FROM information_schema.triggers WHERE event_object_schema = ${SCHEMA} AND event_object_table = $2 ORDER BY action_order`;
+
+const CASCADES = `
+  SELECT constraint_name AS name, table_name AS child FROM information_schema.referential_constraints
+  WHERE (delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL'))`;
+
+const WITHOUT_TRANSACTIONS = `
+  SELECT t.engine AS name FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
+  WHERE table_schema = ${SCHEMA} AND table_name = $2 AND e.transactions <> 'YES'`;
+
+/** How often an installation tries to get its locks, and the pauses in which other writers go on. */
+const [MAX_ATTEMPTS, BACK_OFF] = [10, { backoffMs: 50, maxBackoffMs: 750 }];
+
+/** A value by its bytes: texts that differ may be equal, and a `float` as text has lost digits. */
+const exactly = ({ type }: Column, value: string): string =>
+  `CAST(${/^(float|double|bit)/.test(type) ? `${value} + 0` : value} AS BINARY)`;
+
+const isSame = (columns: readonly Column[]): string =>
+  all(columns, (column) => `${exactly(column, `OLD.${column.name}`)} <=> ${exactly(column, `NEW.${column.name}`)}`);
+
+/** Locks and records a change. Only a branch reads columns outside the key, so other writers go on when one is dropped. */
+function recorder(table: TrackedTable, log: string, sides: readonly Side[]): string {
+  const { undo, lock, columns, key } = table;
+  // A writer that only looks inserts a row too. A search for a missing row would lock the gap, and so other rows.
+  const takeLock = (row: Side): string => `
+    INSERT INTO ${lock} (${lockColumns(table)})
+      VALUES (${list(key, ({ name }) => `${row}.${name}`)}, IF(is_recorded, tx, ''), IF(is_recorded, @quorate_branch, ''))
+      ON DUPLICATE KEY UPDATE branch = branch;
+    SET holder = (SELECT transaction_id FROM ${lock} WHERE ${isLockOf(table, row)} LOCK IN SHARE MODE);
+    IF holder = '' THEN DELETE FROM ${lock} WHERE ${isLockOf(table, row)};
+    ELSEIF holder <> tx THEN SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = '${LOCKED_BY_BRANCH}'; END IF;`;
+  const isUpdate = sides.length === 2;
+  const [images, values] = imagesOf(table, sides);
+  const entry = `${encodeURIComponent(table.text).replaceAll("'", '%27')} `;
+  return `
+    DECLARE tx, holder ${columnTypes.mysql.name};
+    DECLARE is_recorded boolean DEFAULT FALSE;
+    SET tx = COALESCE(@quorate_transaction, '');
+    IF tx <> '${UNRECORDED}' THEN
+      IF tx <> '' THEN
+        SET is_recorded = ${isUpdate ? `NOT (${isSame(columns)})` : 'TRUE'};
+        IF LOCATE(' ${entry}', CAST(@quorate_tables AS BINARY)) = 0 THEN SET @quorate_tables = CONCAT(@quorate_tables, '${entry}'); END IF;
+      END IF;
+      ${takeLock(sides[0]!)}
+      ${isUpdate ? `IF NOT (${isSame(key)}) THEN ${takeLock('new')} END IF;` : ''}
+      IF is_recorded THEN
+        INSERT INTO ${log} (transaction_id, branch, table_name) VALUES (tx, @quorate_branch, ${literal(table.text)});
+        INSERT INTO ${undo} (seq, ${images}) VALUES (LAST_INSERT_ID(), ${values});
+      END IF;
+    END IF;`;
+}
+
+/** Tells the table that is being restored from those that its triggers write to. */
+const idOf = ({ table }: TableName): number => parseInt(digestOf(table), 16);
+
+/** Writes the old image over what the user's triggers made of the row that is being restored. */
+function keeper(table: TrackedTable): string {
+  const set = insertable(table).map(({ name, old, had }) => {
+    const image = (column: string): string => `(SELECT ${column} FROM ${table.undo} WHERE seq = @quorate_undoing)`;
+    const assignment = `SET NEW.${name} = ${image(old)};`;
+    return had === null ? assignment : `IF ${image(had)} THEN ${assignment} END IF;`;
+  });
+  return `IF @quorate_restoring = ${idOf(table)} THEN ${set.join(' ')} END IF;`;
+}
+
+async function createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]> {
+  const { sql, prefix, suffix, schema } = table;
+  const [row] = await read(query, 'SELECT DATABASE() AS name');
+  const log = schema === null ? LOG : `${quoted('mysql', String(row!['name']))}.${LOG}`;
+  const create = (letters: string, when: string, body: string): string =>
+    `CREATE TRIGGER ${prefix}quorate_${letters}_${suffix} ${when} ON ${sql} FOR EACH ROW BEGIN /* ${stamp} */ ${body} END`;
+  return [
+    ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recorder(table, log, sides))),
+    // Triggers run in the order of their creation, so these come last.
+    create('bi', 'BEFORE INSERT', keeper(table)),
+    create('bu', 'BEFORE UPDATE', keeper(table)),
+  ];
+}
+
+/** The images go through variables, since a trigger may not write to a table that its statement reads. */
+function restore({ table, kind, at, seqs: [seq] }: Restore): readonly string[] {
+  const { sql, undo, key } = table;
+  const columns = kind === 'delete' ? [] : insertable(table);
+  const images = [...columns.map((column) => column.old), ...key.map((column) => column[at])];
+  const variables = images.map((_, place) => `@quorate_${place}`);
+  const isRow = all(key, ({ name }, place) => `${name} = ${variables[columns.length + place]!}`);
+  const set = list(columns, ({ name }, place) => `${name} = ${variables[place]!}`);
+  const write = {
+    insert: `INSERT INTO ${sql} SET ${set}`,
+    update: `UPDATE ${sql} SET ${set} WHERE ${isRow}`,
+    delete: `DELETE FROM ${sql} WHERE ${isRow}`,
+  };
+  return [
+    `SELECT seq, ${idOf(table)}, ${images.join(', ')} INTO @quorate_undoing, @quorate_restoring, ${variables.join(', ')}
+     FROM ${undo} WHERE seq = ${seq!}`,
+    write[kind],
+    `SET ${variables.map((variable) => `${variable} = NULL`).join(', ')}`,
+  ];
+}
+
+const migrate: Dialect['migrate'] = (database, name, work) => {
+  const attempt = () =>
+    database.connection(async (query, discard) => {
+      discard(); // its settings and locks end with it
+      await query('SET SESSION lock_wait_timeout = 1, autocommit = 1');
+      const turn = `quorate_${digestOf(name.table)}`;
+      const [row] = await read(query, `SELECT GET_LOCK('${turn}', 60) AS is_taken`);
+      if (!isTrue(row!['is_taken'])) {
+        throw new QuorateError('table-in-use', `another process is installing ${name.text}; try again`);
+      }
+      try {
+        return await work(query, () => lockTables(query, name));
+      } finally {
+        for (const text of ['UNLOCK TABLES', `DO RELEASE_LOCK('${turn}')`]) await query(text).catch(() => {});
+      }
+    });
+  const mayRetry = (error: unknown, failures: number): boolean =>
+    failures < MAX_ATTEMPTS && faultOf(error) === 'conflict';
+  return retryTemporary({ ...BACK_OFF, clock: database.clock, random: systemRandom }, attempt, mayRetry);
+};
+
+/** Without this, writers would find the table between the end of one trigger and the creation of the next. */
+async function lockTables(query: Query, name: TableName): Promise<void> {
+  const isThere = (await mysql.columns(query, name, 'table')).length > 0;
+  const tables = [...(isThere ? [name.sql] : []), name.undo, name.lock];
+  await query(`LOCK TABLES ${tables.map((table) => `${table} WRITE`).join(', ')}`).catch(async (error: unknown) => {
+    // A user without this privilege can still install a table that no branch is using.
+    const isDenied = /denied/i.test(String(error));
+    if (!isDenied || (await read(query, `SELECT 1 FROM ${name.lock} LIMIT 1`)).length > 0) throw error;
+  });
+}
+
+/** The log misses a table whose rows changed only in a new column. Triggers of an earlier release write only to the log. */
+async function writtenTables(query: Query, { transaction, branch }: BranchNames): Promise<string[]> {
+  const [row] = await read(query, 'SELECT @quorate_tables AS names');
+  const names = String(row!['names']).split(' ').filter(Boolean).map(decodeURIComponent);
+  if (names.length > 0) return names;
+  const logged = `SELECT DISTINCT table_name AS name FROM ${LOG} WHERE transaction_id = $1 AND branch = $2`;
+  return (await ask(query, logged, transaction, branch)).map(({ name }) => String(name));
+}
+
+async function versions(query: Query, names: BranchNames): Promise<[string, string][]> {
+  const found: [string, string][] = [];
+  for (const name of await writtenTables(query, names)) {
+    const shown = await query(`SHOW CREATE TABLE ${parseName('mysql', name).sql}`).catch((error: unknown) => {
+      if (faultOf(error) === 'conflict' || faultOf(error) === 'lost') throw error;
+      return []; // only a trigger wrote to it, and this user may not look at it
+    });
+    found.push([name, JSON.stringify(shown).replace(/ AUTO_INCREMENT=\d+/, '')]);
+  }
+  return found;
+}
+
+const restrict = (row: Readonly<Record<string, unknown>>): string =>
+  `make ${String(row['name'])} of ${String(row['child'])} ON DELETE RESTRICT ON UPDATE RESTRICT`;
+
+const keyOf = ({ key }: TrackedTable): string => `PRIMARY KEY (${list(key, (column) => column.new)})`;
+
+/** MariaDB and MySQL. */
+export const mysql: Dialect = {
+  name: 'mysql',
+  checksStatements: false,
+  equals: '=',
+  isUndoing: '@quorate_undoing IS NOT NULL',
+  branch: {
+    begin: ["SET @quorate_transaction = $1, @quorate_branch = $2, @quorate_tables = ' '"],
+    end: ['SET @quorate_transaction = NULL, @quorate_branch = NULL, @quorate_tables = NULL'],
+  },
+  undo: {
+    // Without the mode, a row whose key is 0 would come back with a new one.
+    begin: [
+      "SET @quorate_undoing = 0, @quorate_mode = @@sql_mode, sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES'",
+    ],
+    end: ['SET @quorate_undoing = NULL, @quorate_restoring = NULL, sql_mode = @quorate_mode'],
+  },
+  checkDeferred: [],
+
+  columns: async (query, { schema, table, suffix }, of) =>
+    (await ask(query, COLUMNS, schema, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf),
+  // A row has at most 65,535 bytes, beside those of its texts and blobs.
+  imageType: ({ type, isKey }) =>
+    isKey ? type : type.replace(/^(var)?char\(\d+\)/, 'text').replace(/^varbinary\(\d+\)/, 'blob'),
+  own: (_, { sql }) => Promise.resolve(sql),
+  async triggers(query, { schema, table }) {
+    const rows = await ask(query, TRIGGERS, schema, table);
+    // One of ours that a user's trigger follows does not do its job.
+    const isFollowed = (at: number): boolean =>
+      rows.slice(at + 1).some((row) => isTrue(row['is_before']) && row['event'] === rows[at]!['event']);
+    return rows.map(triggerOf).map((each, at) => ({ ...each, isEnabled: !(each.isBefore && isFollowed(at)) }));
+  },
+  dependents: () => Promise.resolve([]),
+  async obstacle(query, { schema, table }) {
+    const here = `${CASCADES} AND constraint_schema = ${SCHEMA} AND (table_name = $2 OR referenced_table_name = $2)`;
+    const [row] = await ask(query, here, schema, table);
+    if (row === undefined) return undefined;
+    return `a table without foreign keys that cascade, since MariaDB and MySQL run no triggers for it; ${restrict(row)}`;
+  },
+  async doubts(query, { schema, table }) {
+    const elsewhere = `${CASCADES} AND constraint_schema <> ${SCHEMA} AND unique_constraint_schema = ${SCHEMA} AND referenced_table_name = $2`;
+    return [
+      ...(await ask(query, elsewhere, schema, table)).map(
+        (row) => `a foreign key in another database cascades, which runs no triggers; ${restrict(row)}`,
+      ),
+      ...(await ask(query, WITHOUT_TRANSACTIONS, schema, table)).map(
+        (row) => `its engine ${String(row['name'])} has no transactions; run ALTER TABLE ... ENGINE = InnoDB`,
+      ),
+    ];
+  },
+  hidesRows: () => Promise.resolve(false),
+  async installed(query) {
+    const text = `SELECT event_object_table AS name FROM information_schema.triggers
+      WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 10) = 'quorate_i_'`;
+    return (await read(query, text)).map((row) => tableName('mysql', null, String(row['name'])));
+  },
+  versions,
+
+  migrate,
+  createLock: (table) => [
+    `CREATE TABLE ${table.lock} (${list(table.key, (column) => `${column.new} ${column.type} NOT NULL`)},
+       transaction_id ${columnTypes.mysql.name} NOT NULL, branch ${columnTypes.mysql.name} NOT NULL,
+       ${keyOf(table)}, INDEX quorate_t_${table.suffix} (transaction_id, branch))`,
+  ],
+  rekeyLock(table, before) {
+    const index = before.some(({ isKey }) => isKey) ? 'PRIMARY KEY' : `INDEX quorate_k_${table.suffix}`;
+    const dropped = before.map(({ label }) => `DROP ${quoted('mysql', label)}`).join(', ');
+    const added = list(table.key, (column) => `ADD ${column.new} ${column.type} NOT NULL`);
+    return [`ALTER TABLE ${table.lock} DROP ${index}, ${dropped}, ${added}, ADD ${keyOf(table)}`];
+  },
+  // An insert into a unique index locks the rows beside it, unlike one into a primary key.
+  upgradeLock: (table, before) =>
+    before.some(({ isKey }) => isKey)
+      ? []
+      : [`ALTER TABLE ${table.lock} DROP INDEX quorate_k_${table.suffix}, ADD ${keyOf(table)}`],
+  retype: (table, column, type, isLock) => [
+    `ALTER TABLE ${table} MODIFY ${column} ${type} ${isLock ? 'NOT ' : ''}NULL`,
+  ],
+  createTriggers,
+  triggerCount: 5,
+  dropTrigger: ({ prefix }, trigger) => `DROP TRIGGER ${prefix}${quoted('mysql', trigger)}`,
+  dropHelpers: () => [],
+
+  fingerprint: (columns, valueOf) =>
+    `SHA2(CONCAT(${list(columns, (column) => `COALESCE(SHA2(${exactly(column, valueOf(column))}, 256), '-')`)}), 256)`,
+  guard: () => Promise.resolve({ begin: [], end: [] }),
+  suspend: () => null,
+  restore,
+  // With IN, a small table would be scanned, even with FORCE INDEX.
+  deleteChanges: (table, seqs) =>
+    `DELETE d FROM (${seqs.map((seq) => `SELECT ${seq} AS seq`).join(' UNION ALL ')}) s
+     STRAIGHT_JOIN ${table} d FORCE INDEX (PRIMARY) ON d.seq = s.seq`,
+  deleteLocks: ({ lock, suffix }) => `DELETE d FROM ${lock} d FORCE INDEX (quorate_t_${suffix})`,
+};

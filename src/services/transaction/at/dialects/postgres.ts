@@ -1,0 +1,233 @@
+import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
+import type { Query } from '../../../../io/sql/query.js';
+import { statement } from '../../../../io/sql/statement.js';
+import { columnOf, isTrue, triggerOf, type Dialect, type TrackedTable } from '../dialect.js';
+import { all, createLock, imagesOf, insertable, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
+import { LOG, parseName, quoted, UNRECORDED, type TableName } from '../names.js';
+
+const ask = (query: Query, text: string, ...values: unknown[]) => statement('postgres', text)(query, ...values);
+
+const literal = (text: string): string => `E'${text.replace(/['\\]/g, '$&$&')}'`;
+
+/** `$1` is the table, `$2` that of its images. A domain gives way to its base type, since it may forbid null. */
+const COLUMNS = `
+  SELECT attname AS label, attgenerated <> '' AS is_generated, attidentity = 'a' AS is_identity,
+    COALESCE(attnum = ANY((indkey::int2[])[0:indnkeyatts - 1]), false) AS is_key,
+    (WITH RECURSIVE base (id, modifier, depth) AS (
+      SELECT a.atttypid, a.atttypmod, 0 UNION ALL
+      SELECT typbasetype, typtypmod, depth + 1 FROM base JOIN pg_type ON oid = id AND typtype = 'd'
+    ) SELECT format_type(id, modifier) FROM base ORDER BY depth DESC LIMIT 1) ||
+      COALESCE((SELECT ' COLLATE ' || oid::regcollation FROM pg_collation WHERE oid = attcollation), '') AS type,
+    EXISTS (SELECT FROM pg_attribute d WHERE d.attrelid = a.attrelid AND d.attnum = a.attnum - 1 AND d.attisdropped
+      AND age(d.xmin) < (SELECT min(age(xmin)) FROM pg_attribute WHERE attrelid = to_regclass($2))) AS follows_drop
+  FROM pg_attribute a LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
+  WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`;
+
+const TRIGGERS = `
+  SELECT tgname AS name, prosrc AS body, tgtype & 2 <> 0 AS is_before, tgenabled = 'O' AS is_enabled
+  FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
+  WHERE tgrelid = to_regclass($1) AND NOT tgisinternal AND tgparentid = 0 ORDER BY tgname`;
+
+/** Partitions are left out: they have the triggers of their table. */
+const DEPENDENTS = `
+  SELECT oid::regclass::text AS name FROM pg_class WHERE oid IN (
+    SELECT conrelid FROM pg_constraint WHERE contype = 'f' AND confrelid = to_regclass($1) AND conparentid = 0
+      AND (confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd'))
+    UNION SELECT inhrelid FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
+      WHERE inhparent = to_regclass($1) AND NOT c.relispartition)`;
+
+const DOUBTS = `
+  SELECT 'its rule ' || rulename || ' replaces statements, also those of an undo; use a trigger instead' AS doubt
+    FROM pg_rewrite WHERE ev_class = to_regclass($1) AND is_instead AND ev_type <> '1' AND ev_enabled <> 'D'
+  UNION ALL SELECT 'row security may hide rows from an undo, which has none of the settings of the work; ' ||
+    'add a policy that allows all rows when current_setting(''quorate.undoing'', true) <> '''''
+    FROM pg_class c WHERE oid = to_regclass($1) AND relrowsecurity AND NOT EXISTS (
+      SELECT FROM pg_policy WHERE polrelid = c.oid AND pg_get_expr(polqual, polrelid) LIKE '%quorate.undoing%')
+  UNION ALL SELECT 'it is unlogged, so a crash empties it; run ALTER TABLE ... SET LOGGED'
+    FROM pg_class WHERE oid = to_regclass($1) AND relpersistence = 'u'`;
+
+const VERSIONS = `
+  SELECT table_name, concat(
+    (SELECT string_agg(xmin::text, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = id AND attnum > 0), '/',
+    (SELECT string_agg(tgconstraint::text, ' ' ORDER BY tgname) FROM pg_trigger WHERE tgrelid = id), '/',
+    (SELECT count(*) FROM pg_inherits WHERE inhparent = id)) AS version
+  FROM (SELECT DISTINCT table_name, to_regclass(table_name) AS id FROM ${LOG} WHERE transaction_id = $1 AND branch = $2) l`;
+
+/** What the triggers need to be independent of the writer's `search_path`. `$1` is the table; the others are beside it. */
+const PLACES = `
+  SELECT (pg_identify_object('pg_class'::regclass, to_regclass($2), 0)).identity AS undo,
+    (pg_identify_object('pg_class'::regclass, to_regclass($3), 0)).identity AS lock,
+    (pg_identify_object('pg_class'::regclass, to_regclass('${LOG}'), 0)).identity AS log,
+    (SELECT relowner::regrole::text FROM pg_class WHERE oid = to_regclass($1)) AS owner,
+    (SELECT string_agg(DISTINCT typnamespace::regnamespace::text, ', ') FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+      WHERE attrelid = to_regclass($3) AND attnum > 0) AS operators`;
+
+const UNDOING = "current_setting('quorate.undoing', true)";
+
+/** Locks and records a change. */
+function recorder(table: TrackedTable, log: string): string {
+  const { undo, lock, key } = table;
+  const takeLock = (row: 'OLD' | 'NEW'): string => `
+    IF is_recorded THEN
+      INSERT INTO ${lock} (${lockColumns(table)})
+        VALUES (${list(key, ({ name }) => `${row}.${name}`)}, tx, current_setting('quorate.branch')) ON CONFLICT DO NOTHING;
+    END IF;
+    SELECT transaction_id INTO holder FROM ${lock} WHERE ${isLockOf(table, row)};
+    IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = TG_TABLE_NAME; END IF;`;
+  const [images, values] = imagesOf(table, ['old', 'new']);
+  return `
+    DECLARE
+      tx text := COALESCE(current_setting('quorate.transaction', true), '');
+      is_recorded boolean := tx <> '';
+      holder text;
+      number bigint;
+    BEGIN
+      IF tx = '${UNRECORDED}' THEN RETURN NULL; END IF;
+      IF TG_OP = 'TRUNCATE' THEN
+        IF is_recorded OR EXISTS (SELECT FROM ${lock}) THEN
+          RAISE EXCEPTION 'TRUNCATE cannot be undone, and distributed transactions work at %; use DELETE', TG_TABLE_NAME;
+        END IF;
+        RETURN NULL;
+      END IF;
+      IF TG_OP = 'UPDATE' AND is_recorded THEN is_recorded := NOT record_image_eq(OLD, NEW); END IF;
+      IF TG_OP <> 'INSERT' THEN ${takeLock('OLD')} END IF;
+      IF TG_OP <> 'DELETE' THEN ${takeLock('NEW')} END IF;
+      IF is_recorded THEN
+        INSERT INTO ${log} (transaction_id, branch, table_name)
+          VALUES (tx, current_setting('quorate.branch'), ${literal(table.text)}) RETURNING seq INTO number;
+        INSERT INTO ${undo} (seq, ${images}) VALUES (number, ${values});
+      END IF;
+      RETURN NULL;
+    END`;
+}
+
+/** Writes the old image over what the user's triggers made of the row that is being restored. */
+function keeper(table: TrackedTable): string {
+  const set = insertable(table).map(({ name, old, had }) => {
+    const assignment = `NEW.${name} := image.${old};`;
+    return had === null ? assignment : `IF image.${had} IS NOT NULL THEN ${assignment} END IF;`;
+  });
+  return `
+    DECLARE
+      seqs bigint[] := string_to_array(${UNDOING}, ',');
+      image record;
+    BEGIN
+      SELECT * INTO image FROM ${table.undo} u WHERE u.seq = ANY(seqs)
+        AND (pg_trigger_depth() = 1 AND cardinality(seqs) = 1 OR ${all(table.key, ({ name, old }) => `u.${old} = NEW.${name}`)});
+      IF FOUND THEN ${set.join(' ')} END IF;
+      RETURN NEW;
+    END`;
+}
+
+async function createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]> {
+  const { sql, prefix, suffix } = table;
+  const [row] = await ask(query, PLACES, sql, table.undo, table.lock);
+  const place = (name: string): string => String(row![name]);
+  const placed = { ...table, undo: place('undo'), lock: place('lock') };
+  const [record, keep] = [`${table.undo}()`, `${prefix}quorate_keep_${suffix}()`];
+  const create = (name: string, rights: string, body: string): string =>
+    `CREATE OR REPLACE FUNCTION ${name} RETURNS trigger LANGUAGE plpgsql ${rights} AS ${literal(`/* ${stamp} */${body}`)}`;
+  // Other writers need no rights on the tables beside this one.
+  const asInstaller = `SECURITY DEFINER SET search_path = pg_catalog, ${place('operators')}, pg_temp`;
+  return [
+    create(record, asInstaller, recorder(placed, place('log'))),
+    `REVOKE ALL ON FUNCTION ${record} FROM PUBLIC`,
+    `GRANT EXECUTE ON FUNCTION ${record} TO ${place('owner')}`, // to add partitions
+    create(keep, '', keeper(placed)),
+    `CREATE TRIGGER quorate_${suffix} AFTER INSERT OR UPDATE OR DELETE ON ${sql} FOR EACH ROW EXECUTE FUNCTION ${record}`,
+    `CREATE TRIGGER quorate_t_${suffix} BEFORE TRUNCATE ON ${sql} FOR EACH STATEMENT EXECUTE FUNCTION ${record}`,
+    // Triggers run in the order of their names, so this one comes last.
+    `CREATE TRIGGER "~quorate_${suffix}" BEFORE INSERT OR UPDATE ON ${sql} FOR EACH ROW WHEN (${UNDOING} <> '') EXECUTE FUNCTION ${keep}`,
+  ];
+}
+
+async function namesOf(query: Query, text: string, ...values: unknown[]): Promise<TableName[]> {
+  return (await ask(query, text, ...values)).map((row) => parseName('postgres', String(row['name'])));
+}
+
+/** PostgreSQL 13 and later. */
+export const postgres: Dialect = {
+  name: 'postgres',
+  checksStatements: true,
+  equals: '=',
+  isUndoing: `${UNDOING} <> ''`,
+  // Settings end with the transaction.
+  branch: {
+    begin: ["SELECT set_config('quorate.transaction', $1, true), set_config('quorate.branch', $2, true)"],
+    end: [],
+  },
+  undo: {
+    begin: [
+      'SET CONSTRAINTS ALL DEFERRED',
+      "SELECT set_config('quorate.undoing', '0', true), set_config('extra_float_digits', '3', true)",
+    ],
+    end: [],
+  },
+  checkDeferred: ['SET CONSTRAINTS ALL IMMEDIATE'],
+
+  columns: async (query, name, of) =>
+    (await ask(query, COLUMNS, name[of === 'table' ? 'sql' : of], name.undo)).map(columnOf),
+  imageType: ({ type }) => type,
+  async own(query, { sql }) {
+    const partitioned = await ask(query, "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'p'", sql);
+    return partitioned.length > 0 ? sql : `ONLY ${sql}`;
+  },
+  triggers: async (query, { sql }) => (await ask(query, TRIGGERS, sql)).map(triggerOf),
+  dependents: (query, { sql }) => namesOf(query, DEPENDENTS, sql),
+  obstacle: () => Promise.resolve(undefined),
+  doubts: async (query, { sql }) => (await ask(query, DOUBTS, sql)).map((row) => String(row['doubt'])),
+  async hidesRows(query, { sql }) {
+    const [row] = await ask(query, 'SELECT row_security_active(to_regclass($1)) AS hides', sql);
+    return isTrue(row!['hides']);
+  },
+  installed: (query) =>
+    namesOf(query, "SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE starts_with(tgname, 'quorate_t_')"),
+  versions: async (query, { transaction, branch }) =>
+    (await ask(query, VERSIONS, transaction, branch)).map((row) => [String(row['table_name']), String(row['version'])]),
+
+  migrate: (database, { sql, suffix }, work) =>
+    database.transaction(async (query) => {
+      await query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED'); // to see what the installation before this one did
+      await ask(query, 'SELECT 1 FROM pg_advisory_xact_lock(hashtext($1))', `quorate_undo_${suffix}`);
+      await query("SET LOCAL lock_timeout = '1s'");
+      return work(query, async () => {
+        const [row] = await ask(query, 'SELECT to_regclass($1) IS NOT NULL AS is_there', sql);
+        if (isTrue(row!['is_there'])) await query(`LOCK TABLE ${sql} IN SHARE ROW EXCLUSIVE MODE`);
+      });
+    }),
+  createLock: (table) => createLock('postgres', table),
+  rekeyLock: (table, before) => [
+    // Not a new table, which would have lost its grants.
+    ...before.map(({ label }) => `ALTER TABLE ${table.lock} DROP ${quoted('postgres', label)}`),
+    ...table.key.map((column) => `ALTER TABLE ${table.lock} ADD ${column.new} ${column.type}`),
+    createLock('postgres', table)[1]!,
+  ],
+  upgradeLock: () => [],
+  retype: (table, column, type) => [
+    // A cast to a type with a length would cut values short.
+    `ALTER TABLE ${table} ALTER ${column} TYPE ${type} USING ${column}::${/^(character|bit)/.test(type) ? widest(type) : type}`,
+  ],
+  createTriggers,
+  triggerCount: 3,
+  dropTrigger: ({ sql }, trigger) => `DROP TRIGGER ${quoted('postgres', trigger)} ON ${sql}`,
+  dropHelpers: ({ undo, prefix, suffix }) => [
+    `DROP FUNCTION IF EXISTS ${undo}(), ${prefix}quorate_keep_${suffix}() CASCADE`,
+  ],
+
+  fingerprint: (columns, valueOf) => `encode(sha256(textsend(ROW(${list(columns, valueOf)})::text)), 'base64')`,
+  guard: () => Promise.resolve({ begin: [], end: [] }),
+  suspend({ sql }, { name }) {
+    const turn = (how: string): string[] => [`ALTER TABLE ${sql} ${how} TRIGGER ${quoted('postgres', name)}`];
+    return { begin: ["SET LOCAL lock_timeout = '1s'", ...turn('DISABLE')], end: turn('ENABLE') };
+  },
+  restore: (restore) => [
+    `SET LOCAL quorate.undoing = '${restore.kind === 'delete' ? 0 : restore.seqs.join(',')}'`,
+    ...restoreFromImages(postgres, restore),
+  ],
+  deleteChanges: (table, seqs) => `DELETE FROM ${table} WHERE seq IN (${seqs.join(', ')})`,
+  deleteLocks: ({ lock }) => `DELETE FROM ${lock}`,
+};
+
+function widest(type: string): string {
+  return `${type.startsWith('bit') ? 'varbit' : 'text'}${type.includes('[]') ? '[]' : ''}`;
+}

@@ -1,0 +1,231 @@
+import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
+import type { Query } from '../../../../io/sql/query.js';
+import { statement } from '../../../../io/sql/statement.js';
+import {
+  columnOf,
+  isOurs,
+  read,
+  triggerOf,
+  type Column,
+  type Dialect,
+  type Side,
+  type TrackedTable,
+} from '../dialect.js';
+import { all, createLock, EVENTS, imagesOf, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
+import { CURRENT, LOG, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
+
+const ask = (query: Query, text: string, ...values: unknown[]) => statement('sqlite', text)(query, ...values);
+
+const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`;
+
+/** Has a row only within an undo: the number of the change that is being restored. */
+const UNDOING = 'quorate_undoing';
+const CREATE_UNDOING = `CREATE TABLE IF NOT EXISTS ${UNDOING} (seq integer)`;
+
+/** Only in a STRICT table does `ANY` keep a value as it is; in others, no type does so. */
+const COLUMNS = `
+  SELECT c.name AS label, hidden IN (2, 3) AS is_generated, pk > 0 AS is_key,
+    CASE upper(type) WHEN 'ANY' THEN CASE WHEN substr($1, 1, 8) = 'quorate_' THEN type ELSE '' END ELSE type END AS type
+  FROM pragma_table_xinfo($1, 'main') c WHERE hidden <> 1`;
+
+const TRIGGERS = `
+  SELECT name, sql AS body, 0 AS is_before, 1 AS is_enabled FROM sqlite_master
+  WHERE type = 'trigger' AND tbl_name = $1 COLLATE NOCASE ORDER BY rowid DESC`;
+
+const DEPENDENTS = `
+  SELECT DISTINCT m.name FROM sqlite_master m, pragma_foreign_key_list(m.name) f
+  WHERE m.type = 'table' AND f."table" = $1 COLLATE NOCASE
+    AND (f.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR f.on_update NOT IN ('NO ACTION', 'RESTRICT'))`;
+
+/** Also tables that a migration has built again, without their triggers. */
+const INSTALLED = `
+  SELECT tbl_name AS name FROM sqlite_master WHERE type = 'trigger' AND substr(name, 1, 10) = 'quorate_i_'
+  UNION SELECT substr(name, 14) FROM sqlite_master WHERE type = 'table' AND substr(name, 1, 13) = 'quorate_lock_'`;
+
+const UNIQUE_KEYS = `
+  SELECT i.name AS name, i.origin, m.sql, c.name AS label, c.coll FROM pragma_index_list($1) i
+  JOIN pragma_index_xinfo(i.name) c LEFT JOIN sqlite_master m ON m.name = i.name WHERE i."unique" AND c.key ORDER BY i.name, c.seqno`;
+
+const isExactly = (one: string, other: string): string =>
+  `${one} COLLATE BINARY IS ${other} AND typeof(${one}) = typeof(${other})`;
+
+/** The table that holds the rows which the running statement may replace. */
+const heldOf = ({ suffix }: TableName): string => `quorate_held_${suffix}`;
+
+/** The terms of a CREATE INDEX, and its condition. */
+function parseIndex(text: string): { readonly terms: string; readonly where: string } {
+  let [depth, start] = [0, 0];
+  for (const { 0: token, index } of text.matchAll(/'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|[()]/g)) {
+    if (token === '(' && depth++ === 0) start = index + 1;
+    if (token !== ')' || --depth > 0) continue;
+    const terms = text.slice(start, index).replace(/\s(ASC|DESC)\s*(?=,|$)/gi, '');
+    return { terms, where: text.slice(index + 1).replace(/^\s*(WHERE\b)?/i, '') || 'TRUE' };
+  }
+  return { terms: 'NULL', where: 'TRUE' };
+}
+
+/** For each unique key, the condition that finds the row which has the values of `NEW`. */
+async function conflictsOf(query: Query, { table, key }: TrackedTable): Promise<string[]> {
+  const rows = await ask(query, UNIQUE_KEYS, table);
+  const name = (row: Readonly<Record<string, unknown>>): string => quoted('sqlite', String(row['label']));
+  const asRow = (await ask(query, COLUMNS, table)).map((row) => `NEW.${name(row)} AS ${name(row)}`).join(', ');
+  const conflicts = Array.from(new Set(rows.map((row) => row['name'])), (index) => {
+    const terms = rows.filter((row) => row['name'] === index);
+    const { terms: text, where } = parseIndex(String(terms[0]!['sql']));
+    const isEqual = terms.some((row) => row['label'] === null)
+      ? `(${text}) = (SELECT ${text} FROM (SELECT ${asRow}))`
+      : terms.map((row) => `${name(row)} = NEW.${name(row)} COLLATE ${String(row['coll'])}`).join(' AND ');
+    return `${isEqual} AND (${where}\n)`;
+  });
+  return [all(key, (column) => `${column.name} = NEW.${column.name}`), ...conflicts];
+}
+
+/**
+ * Locks and records the rows that REPLACE has deleted. SQLite runs no trigger for them without `recursive_triggers`, and that setting would break
+ * the user's own triggers. So the rows in the way are held before a change, and those that are gone after it were replaced.
+ */
+function recordReplaced(table: TrackedTable, isUpdate: boolean): string {
+  const { sql, undo, lock, key } = table;
+  const hasKeyOf = (row: string): string => all(key, ({ name }) => `${row}.${name} IS h.${name}`);
+  const tookItsPlace = `${hasKeyOf('NEW')}${isUpdate ? ` AND NOT (${hasKeyOf('OLD')})` : ''}`;
+  const isGone = `(${tookItsPlace} OR NOT EXISTS (SELECT 1 FROM ${sql} t WHERE ${hasKeyOf('t')}))`;
+  const gone = `${heldOf(table)} h WHERE ${isGone}`;
+  const [images, values] = imagesOf(table, ['old'], () => 'h');
+  return `
+    SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${gone} AND EXISTS (SELECT 1 FROM ${lock} k
+      WHERE ${isLockOf(table, 'h')} AND k.transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT}));
+    INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${list(key, ({ name }) => `h.${name}`)}, b.transaction_id, b.branch
+      FROM ${CURRENT} b, ${gone} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, 'h')});
+    INSERT INTO ${LOG} (transaction_id, branch, table_name)
+      SELECT b.transaction_id, b.branch, ${literal(table.text)} FROM ${CURRENT} b, ${gone};
+    INSERT INTO ${undo} (seq, ${images})
+      SELECT (SELECT max(seq) FROM ${LOG}) + 1 - row_number() OVER (), ${values} FROM ${CURRENT} b, ${gone};
+    DELETE FROM ${heldOf(table)} ${isUpdate ? `WHERE _rowid_ IN (SELECT h._rowid_ FROM ${gone})` : ''};`;
+}
+
+/** Locks and records a change. */
+function recorder(table: TrackedTable, sides: readonly Side[]): string {
+  const { undo, lock, columns, key } = table;
+  const isSame = all(columns, ({ name }) => isExactly(`OLD.${name}`, `NEW.${name}`));
+  const isChange = sides.length === 2 ? `NOT (${isSame})` : 'TRUE';
+  const takeLock = (row: Side): string => `
+    SELECT RAISE(ABORT, '${LOCKED_BY_BRANCH}') FROM ${lock}
+      WHERE ${isLockOf(table, row)} AND transaction_id IS NOT (SELECT transaction_id FROM ${CURRENT});
+    INSERT INTO ${lock} (${lockColumns(table)}) SELECT ${list(key, ({ name }) => `${row}.${name}`)}, transaction_id, branch
+      FROM ${CURRENT} WHERE ${isChange} AND NOT EXISTS (SELECT 1 FROM ${lock} WHERE ${isLockOf(table, row)});`;
+  const release = `DELETE FROM ${heldOf(table)} WHERE ${all(columns, ({ name }) => isExactly(name, `OLD.${name}`))};`;
+  const [images, values] = imagesOf(table, sides);
+  return `
+    ${sides.includes('old') ? release : ''}
+    ${sides.includes('new') ? recordReplaced(table, sides.length === 2) : ''}
+    ${sides.map(takeLock).join('')}
+    INSERT INTO ${LOG} (transaction_id, branch, table_name) SELECT transaction_id, branch, ${literal(table.text)} FROM ${CURRENT}
+      WHERE ${isChange};
+    INSERT INTO ${undo} (seq, ${images}) SELECT last_insert_rowid(), ${values} FROM ${CURRENT} WHERE ${isChange};`;
+}
+
+async function createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]> {
+  const { sql, suffix, columns, key } = table;
+  const held = heldOf(table);
+  const conflicts = (await conflictsOf(query, table)).map((conflict) => `(${conflict})`).join(' OR ');
+  const hold = `INSERT INTO ${held} SELECT ${list(columns, ({ name }) => name)} FROM ${sql} WHERE (${conflicts})`;
+  const isOther = `NOT (${all(key, ({ name }) => `${name} IS OLD.${name}`)})`;
+  const isHeld = `EXISTS (SELECT 1 FROM ${held} h WHERE ${all(key, ({ name }) => `h.${name} IS ${sql}.${name}`)})`;
+  const create = (letters: string, when: string, body: string): string =>
+    `CREATE TRIGGER quorate_${letters}_${suffix} ${when} ON ${sql}
+     WHEN NOT EXISTS (SELECT 1 FROM ${CURRENT} WHERE transaction_id = '${UNRECORDED}') BEGIN /* ${stamp} */ ${body} END`;
+  return [
+    CREATE_UNDOING,
+    `DROP TABLE IF EXISTS ${held}`,
+    `CREATE TABLE ${held} (${list(columns, ({ name }) => name)})`,
+    create('bi', 'BEFORE INSERT', `DELETE FROM ${held}; ${hold};`),
+    create('bu', 'BEFORE UPDATE', `${hold} AND ${isOther} AND NOT ${isHeld};`),
+    ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recorder(table, sides))),
+  ];
+}
+
+const namesOf = (rows: readonly Readonly<Record<string, unknown>>[]): TableName[] =>
+  rows.map((row) => tableName('sqlite', null, String(row['name'])));
+
+const fingerprintOf = (value: string): string =>
+  `CASE typeof(${value}) WHEN 'text' THEN 't' || hex(${value}) ELSE quote(${value}) END`;
+
+/** SQLite 3.35 and later. */
+export const sqlite: Dialect = {
+  name: 'sqlite',
+  checksStatements: false,
+  equals: 'IS', // a part of a key may be null
+  isUndoing: `EXISTS (SELECT 1 FROM ${UNDOING})`,
+  branch: {
+    begin: [`INSERT INTO ${CURRENT} (transaction_id, branch) VALUES ($1, $2)`],
+    end: [`DELETE FROM ${CURRENT}`],
+  },
+  undo: {
+    begin: ['PRAGMA defer_foreign_keys = ON', CREATE_UNDOING, `INSERT INTO ${UNDOING} VALUES (0)`],
+    end: [`DELETE FROM ${UNDOING}`],
+  },
+  checkDeferred: [], // only COMMIT does
+
+  async columns(query, { schema, table, suffix }, of) {
+    if (schema !== null) return []; // triggers of an attached database cannot reach the log
+    return (await ask(query, COLUMNS, of === 'table' ? table : `quorate_${of}_${suffix}`)).map(columnOf);
+  },
+  imageType: ({ type }) => type,
+  own: (_, { sql }) => Promise.resolve(sql),
+  async triggers(query, { table }) {
+    const triggers = (await ask(query, TRIGGERS, table)).map(triggerOf);
+    // Ours must see a change before the user's triggers make the next one, and the newest trigger runs first.
+    return triggers.map((each, at) => ({ ...each, isEnabled: !isOurs(each) || triggers.slice(0, at).every(isOurs) }));
+  },
+  dependents: async (query, { table }) => namesOf(await ask(query, DEPENDENTS, table)),
+  obstacle: () => Promise.resolve(undefined),
+  doubts: () => Promise.resolve([]),
+  hidesRows: () => Promise.resolve(false),
+  installed: async (query) => namesOf(await read(query, INSTALLED)),
+  async versions(query) {
+    const rows = await read(query, `SELECT name, schema_version FROM (${INSTALLED}), pragma_schema_version`);
+    return namesOf(rows).map(({ text }, at) => [text, String(rows[at]!['schema_version'])]);
+  },
+
+  migrate: (database, _, work) => database.transaction((query) => work(query, () => Promise.resolve())),
+  createLock: (table) => createLock('sqlite', table),
+  rekeyLock: (table) => [`DROP TABLE ${table.lock}`, ...createLock('sqlite', table)],
+  upgradeLock: () => [],
+  retype(table, column, type, isLock) {
+    if (isLock) return []; // its values are only compared with those of the table, and an index holds the column
+    return [
+      `ALTER TABLE ${table} ADD retyped ${type}`,
+      `UPDATE ${table} SET retyped = ${column}`,
+      `ALTER TABLE ${table} DROP ${column}`,
+      `ALTER TABLE ${table} RENAME retyped TO ${column}`,
+    ];
+  },
+  createTriggers,
+  triggerCount: 5,
+  dropTrigger: (_, trigger) => `DROP TRIGGER ${quoted('sqlite', trigger)}`,
+  dropHelpers: (name) => [`DROP TABLE IF EXISTS ${heldOf(name)}`],
+
+  fingerprint(columns, valueOf) {
+    // In halves, since SQLite limits the depth of an expression.
+    const join = (part: readonly Column[]): string =>
+      part.length === 1
+        ? fingerprintOf(valueOf(part[0]!))
+        : `(${join(part.slice(0, part.length >> 1))} || ',' || ${join(part.slice(part.length >> 1))})`;
+    return join(columns);
+  },
+  async guard(query, table) {
+    if ((await sqlite.triggers(query, table)).every(isOurs)) return { begin: [], end: [] };
+    const name = `quorate_keep_${table.suffix}`;
+    const isRestored = all(table.columns, (column) => isExactly(`u.${column.old}`, `OLD.${column.name}`));
+    const create = `CREATE TEMP TRIGGER ${name} BEFORE UPDATE ON main.${table.sql}
+      WHEN EXISTS (SELECT 1 FROM ${UNDOING} JOIN ${table.undo} u USING (seq) WHERE ${isRestored}) BEGIN SELECT RAISE(IGNORE); END`;
+    return { begin: [create], end: [`DROP TRIGGER temp.${name}`] };
+  },
+  suspend: (name, trigger) => ({ begin: [sqlite.dropTrigger(name, trigger.name)], end: [trigger.text] }),
+  restore: (restore) => [
+    `UPDATE ${UNDOING} SET seq = ${restore.kind === 'delete' ? 0 : restore.seqs[0]!}`,
+    ...restoreFromImages(sqlite, restore),
+  ],
+  deleteChanges: (table, seqs) => `DELETE FROM ${table} WHERE seq IN (${seqs.join(', ')})`,
+  deleteLocks: ({ lock }) => `DELETE FROM ${lock}`,
+};

@@ -1,0 +1,84 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { Query } from '../../../io/sql/query.js';
+import { read, runAll, type CatalogColumn, type Column, type Dialect, type TrackedTable } from './dialect.js';
+import { list } from './fragments.js';
+import { quoted, type TableName } from './names.js';
+import { fits, matchImages, type Description } from './tracked-table.js';
+
+/** MySQL may make a timestamp NOT NULL by itself. */
+const definition = (name: string, { imageType }: Column): string => `${name} ${imageType} NULL`;
+
+/** The statement that creates the table of images. */
+export function createImages({ undo, columns }: TrackedTable): string {
+  const images = list(columns, (column) => `${definition(column.old, column)}, ${definition(column.new, column)}`);
+  return `CREATE TABLE ${undo} (seq bigint NOT NULL PRIMARY KEY, ${images})`;
+}
+
+/** Says that branches must end first. */
+export function tableInUse({ text }: TableName, what = ''): QuorateError {
+  return new QuorateError(
+    'table-in-use',
+    `${what}transactions that changed ${text} have not ended; try again when they have`,
+  );
+}
+
+/** Whether branches that have not ended have images or locks of a table. */
+export async function isInUse(query: Query, { undo, lock }: TableName): Promise<boolean> {
+  for (const table of [undo, lock]) if ((await read(query, `SELECT 1 FROM ${table} LIMIT 1`)).length > 0) return true;
+  return false;
+}
+
+/**
+ * Gives the tables of images and locks the columns that the table has now. What open branches have recorded is kept.
+ *
+ * @returns the columns that are gone, though open branches have images of them
+ * @throws QuorateError with code `table-in-use`: the primary key is another one, and branches are open
+ */
+export async function alterImages(dialect: Dialect, query: Query, description: Description): Promise<string[]> {
+  const { table, images, lockKey } = description;
+  const matches = matchImages(dialect, description);
+  const isOpen = await isInUse(query, table);
+  const lockOf = (column: Column): CatalogColumn | undefined =>
+    lockKey.find(({ label }) => label === `new_${(matches.get(column) ?? column).label}`);
+  const hasOtherKey = lockKey.length !== table.key.length || !table.key.every(lockOf);
+  if (hasOtherKey && isOpen) throw tableInUse(table, 'the primary key has changed, and ');
+
+  const stored = (await dialect.columns(query, table, 'undo')).map(({ label }) => label);
+  const partsOf = ({ label }: CatalogColumn): string[] =>
+    ['old_', 'new_', 'had_'].filter((prefix) => stored.includes(prefix + label));
+  const name = (prefix: string, { label }: CatalogColumn): string => quoted(dialect.name, prefix + label);
+  const rename = (of: string, prefix: string, from: CatalogColumn, to: Column): string[] =>
+    from.label === to.label ? [] : [`ALTER TABLE ${of} RENAME COLUMN ${name(prefix, from)} TO ${name(prefix, to)}`];
+
+  const gone = images.filter((image) => ![...matches.values()].includes(image));
+  const texts = gone.flatMap((image) =>
+    partsOf(image).map((prefix) => `ALTER TABLE ${table.undo} DROP COLUMN ${name(prefix, image)}`),
+  );
+  for (const [at, column] of table.columns.entries()) {
+    const image = matches.get(column);
+    if (image === undefined) {
+      texts.push(...addImages(dialect, table, at, isOpen));
+      continue;
+    }
+    texts.push(...partsOf(image).flatMap((prefix) => rename(table.undo, prefix, image, column)));
+    if (!fits(image, column))
+      texts.push(
+        ...[column.old, column.new].flatMap((side) => dialect.retype(table.undo, side, column.imageType, false)),
+      );
+    if (!column.isKey || hasOtherKey) continue;
+    texts.push(...rename(table.lock, 'new_', image, column));
+    if (lockOf(column)!.type !== column.type) texts.push(...dialect.retype(table.lock, column.new, column.type, true));
+  }
+  texts.push(...(hasOtherKey ? dialect.rekeyLock(table, lockKey) : dialect.upgradeLock(table, lockKey)));
+  await runAll(query, texts);
+  return isOpen ? gone.map(({ label }) => label) : [];
+}
+
+/** The images keep the order of the columns, by which a renamed column is found. */
+function addImages(dialect: Dialect, { undo, columns }: TrackedTable, at: number, isOpen: boolean): string[] {
+  const column = columns[at]!;
+  const place = dialect.name === 'mysql' ? ` AFTER ${columns[at - 1]?.new ?? 'seq'}` : '';
+  const added = [definition(column.new, column) + place, definition(column.old, column) + place];
+  if (isOpen && column.had === null) added.unshift(`${quoted(dialect.name, `had_${column.label}`)} smallint`);
+  return added.map((text) => `ALTER TABLE ${undo} ADD COLUMN ${text}`);
+}

@@ -1,0 +1,212 @@
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { warn, type LogOptions } from '../../../base/core/report.js';
+import type { Database } from '../../../io/sql/database.js';
+import { faultOf, fullReasonOf, isForbidden } from '../../../io/sql/errors.js';
+import type { Query } from '../../../io/sql/query.js';
+import { statement } from '../../../io/sql/statement.js';
+import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable } from './dialect.js';
+import { alterImages, createImages, isInUse, tableInUse } from './images.js';
+import { forgetOrphans } from './log.js';
+import { digestOf, LOG, parseName, type TableName } from './names.js';
+import { describeTable, hasOtherColumns, type Description } from './tracked-table.js';
+import { doubtsOfTriggers } from './user-triggers.js';
+
+/** Options of an {@link Installer}. */
+export interface InstallerOptions extends LogOptions {
+  readonly strict: boolean;
+}
+
+/** Stands in the triggers in place of their stamp, while that is computed. */
+const NO_STAMP = 'quorate-stamp';
+
+/** Creates, updates and removes what records the changes of tables. */
+export class Installer {
+  readonly #database: Database;
+  readonly #dialect: Dialect;
+  readonly #options: InstallerOptions;
+
+  constructor(database: Database, dialect: Dialect, options: InstallerOptions) {
+    this.#database = database;
+    this.#dialect = dialect;
+    this.#options = options;
+  }
+
+  /** The table that a user means. One whose name has capitals is also found without quotes. @throws InvalidOptionError */
+  async find(text: string): Promise<TableName> {
+    const [name, exact] = [parseName(this.#dialect.name, text), parseName(this.#dialect.name, text, true)];
+    if (name.sql === exact.sql) return name;
+    return this.#database.connection(async (query) => {
+      const isThere = async (each: TableName): Promise<boolean> =>
+        (await this.#dialect.columns(query, each, 'table')).length > 0;
+      return !(await isThere(name)) && (await isThere(exact)) ? exact : name;
+    });
+  }
+
+  /** Installs a table and those that the database changes with it, unless they are up to date. */
+  async install(name: TableName): Promise<void> {
+    const dialect = this.#dialect;
+    const tables = await this.#database.connection(async (query) => {
+      await describeTable(dialect, query, name);
+      const obstacle = await dialect.obstacle(query, name);
+      if (obstacle !== undefined) throw new InvalidOptionError('table', name.text, obstacle);
+      const { family, doubts } = await this.#survey(query, name);
+      for (const table of family) doubts.push(...(await doubtsOfTriggers(dialect, query, table)));
+      if (this.#options.strict && doubts.length > 0)
+        throw new InvalidOptionError(
+          'table',
+          name.text,
+          `a table that an undo restores exactly, but ${doubts.join('; and ')}`,
+        );
+      for (const doubt of doubts) this.doubt(name, doubt);
+      return family;
+    });
+    for (const table of tables.reverse()) await this.update(table);
+  }
+
+  /** Warns that a table might not be restored exactly. */
+  doubt({ text }: TableName, doubt: string): void {
+    const message = `an undo might not restore ${text} exactly: ${doubt}. With strict: true, AtBranches refuses such a table`;
+    warn(this.#options, 'inexact-undo', message);
+  }
+
+  /** A table with all that the database changes with it, as far as those can be installed. */
+  async #survey(query: Query, name: TableName): Promise<{ family: TableName[]; doubts: string[] }> {
+    const dialect = this.#dialect;
+    const [family, doubts]: [TableName[], string[]] = [[name], []];
+    for (const table of family) {
+      doubts.push(...(await dialect.doubts(query, table)));
+      for (const dependent of await dialect.dependents(query, table)) {
+        if (family.some(({ sql }) => sql === dependent.sql)) continue;
+        try {
+          await describeTable(dialect, query, dependent);
+          family.push(dependent);
+        } catch (error) {
+          if (!(error instanceof InvalidOptionError)) throw error;
+          doubts.push(`the database changes ${dependent.text} with it, which must be ${error.allowed}`);
+        }
+      }
+    }
+    return { family, doubts };
+  }
+
+  /** Which tables must be installed again so that changes of an installed one are recorded whole. */
+  async outdated(query: Query, name: TableName): Promise<TableName[]> {
+    const dialect = this.#dialect;
+    for (const of of ['table', 'undo'] as const) if ((await dialect.columns(query, name, of)).length === 0) return [];
+    const { family, doubts } = await this.#survey(query, name);
+    const obstacle = await dialect.obstacle(query, name);
+    for (const doubt of obstacle === undefined ? doubts : [...doubts, `it must be ${obstacle}`])
+      this.doubt(name, doubt);
+    const found: TableName[] = [];
+    for (const table of family) {
+      const description = await describeTable(dialect, query, table);
+      // On a server, triggers of an earlier release record all, and a program may have no right to see them.
+      const isOutdated =
+        dialect.name === 'sqlite' ? !(await this.#isCurrent(query, description)) : hasOtherColumns(description);
+      if (isOutdated) found.push(table);
+    }
+    return found;
+  }
+
+  /** Brings the triggers, images and locks of one table up to date. It takes no lock on a table that is. */
+  update(name: TableName): Promise<void> {
+    const dialect = this.#dialect;
+    return this.#migrate(name, async (query, lock) => {
+      const found = await describeTable(dialect, query, name);
+      if (found.images.length === 0) await query(createImages(found.table));
+      if (found.lockKey.length === 0) await runAll(query, dialect.createLock(found.table));
+      await forgetOrphans(dialect, query, name);
+      if (await this.#isCurrent(query, found)) return;
+      await lock();
+      // Only MariaDB and MySQL keep what was done before a failure, and only SQLite checks triggers when a table is altered.
+      if (dialect.name === 'sqlite') await this.#dropTriggers(query, name);
+      for (const column of await alterImages(dialect, query, await describeTable(dialect, query, name)))
+        this.doubt(name, `its column ${column} is gone, and open branches have values of it`);
+      const { table } = await describeTable(dialect, query, name);
+      const { texts } = await this.#triggersOf(query, table);
+      await this.#dropTriggers(query, name);
+      await runAll(query, texts);
+    });
+  }
+
+  /** Removes what {@link update} made, also if the table itself is gone. */
+  uninstall(name: TableName): Promise<void> {
+    const dialect = this.#dialect;
+    return this.#migrate(name, async (query, lock) => {
+      const has = async (of: 'table' | 'undo' | 'lock'): Promise<boolean> =>
+        (await dialect.columns(query, name, of)).length > 0;
+      if ((await has('undo')) && (await has('lock'))) {
+        await forgetOrphans(dialect, query, name);
+        const logged = statement(dialect.name, `SELECT seq FROM ${LOG} WHERE table_name = $1 LIMIT 1`);
+        if ((await logged(query, name.text)).length > 0) throw tableInUse(name);
+        await lock();
+        if (await isInUse(query, name)) throw tableInUse(name);
+      } else if (!(await has('table'))) {
+        throw new InvalidOptionError('table', name.text, 'the name of a table in this database');
+      }
+      await this.#dropTriggers(query, name);
+      await runAll(query, [
+        ...dialect.dropHelpers(name),
+        `DROP TABLE IF EXISTS ${name.undo}`,
+        `DROP TABLE IF EXISTS ${name.lock}`,
+      ]);
+    });
+  }
+
+  async #triggersOf(query: Query, table: TrackedTable): Promise<{ texts: string[]; stamp: string }> {
+    const texts = await this.#dialect.createTriggers(query, table, NO_STAMP);
+    const stamp = `quorate ${digestOf(texts.join())}`;
+    return { texts: texts.map((text) => text.replace(NO_STAMP, stamp)), stamp };
+  }
+
+  async #isCurrent(query: Query, description: Description): Promise<boolean> {
+    if (hasOtherColumns(description)) return false;
+    const { stamp } = await this.#triggersOf(query, description.table);
+    const triggers = (await this.#dialect.triggers(query, description.table)).filter(isOurs);
+    return (
+      triggers.length === this.#dialect.triggerCount &&
+      triggers.every(({ text, isEnabled }) => isEnabled && text.includes(stamp))
+    );
+  }
+
+  async #dropTriggers(query: Query, name: TableName): Promise<void> {
+    for (const trigger of await this.#dialect.triggers(query, name))
+      if (isOurs(trigger)) await query(this.#dialect.dropTrigger(name, trigger.name));
+  }
+
+  async #migrate(name: TableName, work: (query: Query, lock: LockTable) => Promise<void>): Promise<void> {
+    await this.#dialect.migrate(this.#database, name, work).catch((error: unknown) => {
+      throw isQuorateError(error) ? error : explained(name, error);
+    });
+  }
+}
+
+/** Says what to do about an error of the database during an installation. */
+function explained({ text }: TableName, cause: unknown): unknown {
+  const { errno } = Object(cause) as { readonly errno?: unknown };
+  const reason = fullReasonOf(cause);
+  const failure = (code: 'no-permission' | 'table-in-use', remedy: string): QuorateError =>
+    new QuorateError(code, `the triggers of ${text} cannot be changed: ${reason}; ${remedy}`, { cause });
+  if (faultOf(cause) === 'conflict')
+    return failure('table-in-use', 'try again when long transactions on it have ended');
+  if (errno === 1419) {
+    const remedy =
+      'with a binary log, run SET PERSIST log_bin_trust_function_creators = 1, or install as a user with SUPER';
+    return failure('no-permission', remedy);
+  }
+  if (isForbidden(cause) || errno === 1044 || errno === 1227)
+    return failure(
+      'no-permission',
+      'install as the owner of the table, or with CREATE, ALTER, DROP, TRIGGER and LOCK TABLES',
+    );
+  if (
+    errno === 1117 ||
+    errno === 1118 ||
+    errno === 1170 ||
+    (Object(cause) as { readonly code?: unknown }).code === '54011'
+  ) {
+    const allowed = `a table whose columns fit twice into one table, and whose key covers whole columns (${reason}); split it, or use XaBranches`;
+    return new InvalidOptionError('table', text, allowed);
+  }
+  return cause;
+}

@@ -1,0 +1,109 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import { causesOf } from '../../../base/core/reason.js';
+import type { Database } from '../../../io/sql/database.js';
+import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
+import type { Query } from '../../../io/sql/query.js';
+import type { BranchNames } from '../finish.js';
+import type { Dialect } from './dialect.js';
+import type { Installer } from './installer.js';
+import { parseName, type TableName } from './names.js';
+import { isPassing } from './undo.js';
+
+/** Rolls back the work of a branch, of which the triggers may have missed a part. */
+class OutdatedTables extends Error {
+  readonly tables: readonly TableName[];
+  /** The table that the branch wrote to, and its version. */
+  readonly seen: readonly [string, string];
+
+  constructor(tables: readonly TableName[], seen: readonly [string, string]) {
+    super(`${seen[0]} has changed since it was installed; call install for it`);
+    this.tables = tables;
+    this.seen = seen;
+  }
+}
+
+/** How many tables' versions are remembered, and how often one branch is run again for tables that have changed. */
+const [MAX_TABLES, MAX_UPDATES] = [10_000, 100];
+
+/** Whether an error may come from a trigger that no longer fits its table. */
+function mayBeOutdated(error: unknown): boolean {
+  const mentionsImages = (cause: unknown): boolean => {
+    const { message, where } = Object(cause) as { readonly message?: unknown; readonly where?: unknown };
+    return /function \S*quorate_undo_|['`](old|new)_/.test(`${String(message)} ${String(where)}`);
+  };
+  return !isPassing(error) && (faultOf(error) === 'missing' || causesOf(error).some(mentionsImages));
+}
+
+/** Notices when a migration has changed a table that a branch writes to, and installs that table again. */
+export class SchemaWatch {
+  readonly #database: Database;
+  readonly #dialect: Dialect;
+  readonly #installer: Installer;
+  readonly #isStrict: boolean;
+  /** The version of each table at which there was nothing more to do. */
+  readonly #versions = new Map<string, string>();
+
+  constructor(database: Database, dialect: Dialect, installer: Installer, isStrict: boolean) {
+    this.#database = database;
+    this.#dialect = dialect;
+    this.#installer = installer;
+    this.#isStrict = isStrict;
+  }
+
+  /** Call it after the work of a branch, in its transaction, within {@link withCurrentTables}. */
+  async check(query: Query, names: BranchNames): Promise<void> {
+    for (const seen of await this.#dialect.versions(query, names)) {
+      if (this.#versions.get(seen[0]) === seen[1]) continue;
+      const outdated = await this.#installer.outdated(query, parseName(this.#dialect.name, seen[0]));
+      if (outdated.length > 0) throw new OutdatedTables(outdated, seen);
+      this.#remember(seen);
+    }
+  }
+
+  /** Runs the transaction of a branch; again after tables had to be installed for it. */
+  async withCurrentTables<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    for (let updates = 0; ; updates++) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (updates === MAX_UPDATES) throw error;
+        if (error instanceof OutdatedTables) {
+          if (!(await this.#update(error.tables))) this.#remember(error.seen);
+          continue;
+        }
+        const outdated = mayBeOutdated(error) ? await this.#allOutdated() : [];
+        if (outdated.length === 0 || !(await this.#update(outdated))) throw error;
+      }
+    }
+  }
+
+  #allOutdated(): Promise<TableName[]> {
+    return this.#database.connection(async (query) => {
+      const found: TableName[] = [];
+      for (const name of await this.#dialect.installed(query))
+        found.push(...(await this.#installer.outdated(query, name)));
+      return found;
+    });
+  }
+
+  /** @returns whether all of them are up to date now */
+  async #update(tables: readonly TableName[]): Promise<boolean> {
+    let isDone = true;
+    for (const table of tables) {
+      await this.#installer.update(table).catch((error: unknown) => {
+        if (this.#isStrict || isPassing(error) || isQuorateError(error, 'table-in-use')) throw error;
+        this.#installer.doubt(
+          table,
+          `its triggers do not fit it; call install for it, which failed here: ${fullReasonOf(error)}`,
+        );
+        isDone = false;
+      });
+    }
+    return isDone;
+  }
+
+  #remember([table, version]: readonly [string, string]): void {
+    if (this.#versions.size === MAX_TABLES) this.#versions.clear();
+    this.#versions.set(table, version);
+  }
+}

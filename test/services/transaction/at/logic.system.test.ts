@@ -1,0 +1,398 @@
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { createPool } from 'mysql2/promise';
+import pg from 'pg';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { seededRandom } from '../../../../src/base/core/random.js';
+import * as current from '../../../../src/entries/transaction.js';
+import { budget } from '../../../budget.js';
+import { dialectsHere, onEachDatabase, type DatabasesHere } from '../databases.js';
+
+const { AtBranches } = current;
+type At = InstanceType<typeof AtBranches>;
+
+let folder: string;
+let released: typeof current;
+
+beforeAll(async () => {
+  const cache = fileURLToPath(new URL('../../../../node_modules/.cache', import.meta.url));
+  await mkdir(cache, { recursive: true });
+  folder = await mkdtemp(join(cache, 'released-'));
+  const tarball = fileURLToPath(new URL('../../../released/quorate-8ede0d96.tgz', import.meta.url));
+  await promisify(execFile)('tar', ['xzf', tarball, '-C', folder]);
+  released = (await import(join(folder, 'package/dist/transaction/index.js'))) as typeof current;
+});
+afterAll(() => rm(folder, { recursive: true }));
+
+for (const dialect of dialectsHere)
+  onEachDatabase('an undo of tables with logic', (here) => tests(here, dialect), [dialect]);
+
+function tests(here: DatabasesHere, dialect: current.SqlDialect): void {
+  let at: At;
+  let count = 0;
+  const warnings: string[] = [];
+
+  const run = (...texts: string[]) =>
+    here.database.connection(async (query) => {
+      let rows: readonly current.Row[] = [];
+      for (const text of texts) rows = await query(text);
+      return rows;
+    });
+  const dump = async (...tables: string[]): Promise<string[][]> => {
+    const all: string[][] = [];
+    for (const table of tables)
+      all.push((await run(`SELECT * FROM ${table}`)).map((row) => JSON.stringify(row)).sort());
+    return all;
+  };
+  /** Runs a branch, and leaves it open. */
+  const open = async (texts: readonly string[], by = at) => {
+    const context = { transaction: `t${++count}`, branch: 'b', signal: new AbortController().signal };
+    await by
+      .branch(async (query) => {
+        for (const text of texts) await query(text);
+      })
+      .run(context);
+    return {
+      cancel: async (other = by) => other.branch(() => {}).cancel(context),
+      confirm: async (other = by) => other.branch(() => {}).confirm(context),
+    };
+  };
+  const expectUndone = async (tables: string[], texts: string[], by = at): Promise<void> => {
+    const before = await dump(...tables);
+    const branch = await open(texts, by);
+    expect(await dump(...tables)).not.toEqual(before);
+    await branch.cancel();
+    expect(await dump(...tables)).toEqual(before);
+  };
+  const trigger = async (name: string, when: string, body: string): Promise<void> => {
+    if (dialect !== 'postgres')
+      return void (await run(`CREATE TRIGGER ${name} ${when} FOR EACH ROW BEGIN ${body}; END`));
+    await run(
+      `CREATE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; RETURN NEW; END $$`,
+      `CREATE TRIGGER ${name} ${when} FOR EACH ROW EXECUTE FUNCTION ${name}()`,
+    );
+  };
+  const countVersions = (table: string): Promise<void> =>
+    dialect === 'sqlite'
+      ? trigger(
+          `count_${table}`,
+          `AFTER UPDATE ON ${table}`,
+          `UPDATE ${table} SET version = version + 1 WHERE id = NEW.id`,
+        )
+      : trigger(
+          `count_${table}`,
+          `BEFORE UPDATE ON ${table}`,
+          `${dialect === 'mysql' ? 'SET ' : ''}NEW.version = OLD.version + 1`,
+        );
+  const quote = (name: string): string => (dialect === 'mysql' ? `\`${name}\`` : `"${name}"`);
+  /** Does what an error advises for leaving a row as it is. */
+  const follow = async (error: unknown): Promise<void> => {
+    const [, seqs, table] = /delete rows? ([\d, ]+) of (\S+)/.exec((error as Error).message)!;
+    await run(`DELETE FROM ${table!} WHERE seq IN (${seqs!})`);
+  };
+
+  beforeAll(async () => {
+    at = new AtBranches(here.database, { log: (_: string, message: string) => void warnings.push(message) });
+    if (dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
+  });
+
+  it('restores a dump after random statements', async () => {
+    const cascade = dialect === 'mysql' ? '' : 'ON DELETE CASCADE ON UPDATE CASCADE';
+    await run(
+      'CREATE TABLE purses (id int PRIMARY KEY, money int CHECK (money >= 0), code int UNIQUE, version int DEFAULT 1)',
+      `CREATE TABLE entries (id int PRIMARY KEY, purse int, amount int, FOREIGN KEY (purse) REFERENCES purses (id) ${cascade})`,
+      'CREATE TABLE nodes (id int PRIMARY KEY, parent int, version int DEFAULT 1, FOREIGN KEY (parent) REFERENCES nodes (id))',
+      'CREATE TABLE totals (id int PRIMARY KEY, changes int)',
+      'INSERT INTO totals VALUES (1, 0)',
+    );
+    await countVersions('purses');
+    await trigger(
+      'z_book',
+      'AFTER INSERT ON entries',
+      'UPDATE purses SET money = money + NEW.amount WHERE id = NEW.purse',
+    );
+    await trigger(
+      'a_unbook',
+      'AFTER DELETE ON entries',
+      'UPDATE purses SET money = money - OLD.amount WHERE id = OLD.purse',
+    );
+    const tables = ['totals', 'purses', 'entries', 'nodes'];
+    for (const table of tables) await at.install(table);
+    await countVersions('nodes');
+    await trigger('tally', 'AFTER UPDATE ON purses', 'UPDATE totals SET changes = changes + 1');
+    let undone = 0;
+    for (let seed = 1; seed <= budget(40, 400); seed++) {
+      const random = seededRandom(seed);
+      const n = (below = 6): number => Math.floor(random() * below);
+      const kinds = [
+        () => `INSERT INTO purses (id, money, code) VALUES (${n()}, ${n(50)}, ${n(9)})`,
+        () => `UPDATE purses SET code = ${n(9)} WHERE id = ${n()}`,
+        () => `UPDATE purses SET id = ${n()} WHERE id = ${n()}`,
+        () => `UPDATE purses SET money = money + 1 WHERE id > ${n()}`,
+        () => `DELETE FROM purses WHERE id = ${n()}`,
+        () => `INSERT INTO entries VALUES (${n(12)}, ${n()}, ${n(90) - 20})`,
+        () => `DELETE FROM entries WHERE purse = ${n()}`,
+        () => `INSERT INTO nodes (id, parent) SELECT ${n(9)}, max(id) FROM nodes WHERE id < ${n(9)}`,
+        () => `UPDATE nodes SET parent = ${n(9)} WHERE id = ${n(9)}`,
+        () => `DELETE FROM nodes WHERE id >= ${n(9)}`,
+        () => (dialect === 'postgres' ? 'SELECT 1' : `REPLACE INTO purses VALUES (${n()}, 7, ${n(9)}, 1)`),
+      ];
+      const texts = Array.from({ length: 12 }, () => kinds[n(kinds.length)]!());
+      const branch = at.branch(async (query) => {
+        for (const text of texts) {
+          await query('SAVEPOINT one');
+          await query(text).catch(() => query('ROLLBACK TO SAVEPOINT one'));
+        }
+      });
+      const context = { transaction: `seed ${seed}`, branch: 'b', signal: new AbortController().signal };
+      const before = await dump(...tables);
+      await branch.run(context);
+      if (seed % 3 === 1) {
+        await branch.confirm(context);
+        continue;
+      }
+      if (JSON.stringify(await dump(...tables)) !== JSON.stringify(before)) undone++;
+      await branch.cancel(context);
+      expect(await dump(...tables), `seed ${seed}`).toEqual(before);
+    }
+    expect(undone).toBeGreaterThan(15);
+    expect((await dump('quorate_undo', ...tables.map((table) => `quorate_lock_${table}`))).flat()).toEqual([]);
+  });
+
+  const migrations: [string, string, object][] = [
+    ['added', 'ADD COLUMN c int DEFAULT 9', { a: 1, b: 2, c: 9 }],
+    ['renamed', 'RENAME COLUMN b TO c', { a: 1, c: 2 }],
+    // SQLite refuses these two.
+    ['dropped', 'DROP COLUMN b', { a: 1 }],
+    ['retyped', 'b varchar(9)', { a: 1, b: '2' }],
+  ];
+  it.each(migrations.slice(0, dialect === 'sqlite' ? 2 : 4))(
+    'restores rows after a column was %s while the branch was open',
+    async (how, change, row) => {
+      await run(
+        `CREATE TABLE ${how} (id int PRIMARY KEY, a int, b int)`,
+        `INSERT INTO ${how} VALUES (1, 1, 2), (2, 1, 2)`,
+      );
+      await at.install(how);
+      const branch = await open([`UPDATE ${how} SET a = 5, b = 6`, `DELETE FROM ${how} WHERE id = 2`]);
+      const retype = dialect === 'mysql' ? `MODIFY ${change}` : 'ALTER b TYPE varchar(9)';
+      await run(`ALTER TABLE ${how} ${how === 'retyped' ? retype : change}`);
+      await run(`INSERT INTO ${how} (id) VALUES (3)`, `UPDATE ${how} SET a = 1 WHERE id = 3`); // other writers go on
+      await expectUndone([how], [`UPDATE ${how} SET ${Object.keys(row).at(-1)!} = 7 WHERE id = 3`]);
+      await branch.cancel();
+      expect(await run(`SELECT * FROM ${how} WHERE id < 3 ORDER BY id`)).toEqual([1, 2].map((id) => ({ id, ...row })));
+    },
+  );
+
+  it.each(['Account', 'order', "it's ? $1", 'long'.repeat(15)])('takes a table called %s', async (name) => {
+    const [table, column] = [quote(name), quote('over_$100 ?')];
+    await run(
+      `CREATE TABLE ${table} (id int PRIMARY KEY, ${column} int)`,
+      `INSERT INTO ${table} VALUES (1, 1), (2, 2)`,
+    );
+    await at.install(/^\w+$/.test(name) ? name : table);
+    await expectUndone([table], [`UPDATE ${table} SET ${column} = 3`, `DELETE FROM ${table} WHERE id = 2`]);
+  });
+
+  it('restores more rows than one statement names', async () => {
+    const rows = Array.from({ length: 501 }, (_, id) => `(${id})`);
+    await run('CREATE TABLE many (id int PRIMARY KEY)', `INSERT INTO many VALUES ${rows.join(', ')}`);
+    await at.install('many');
+    await expectUndone(['many', 'quorate_undo_many', 'quorate_lock_many'], ['DELETE FROM many']);
+  });
+
+  it('takes a wide table', async () => {
+    const columns = Array.from({ length: 60 }, (_, place) => `c${place} varchar(255)`);
+    await run(
+      `CREATE TABLE wide (id int PRIMARY KEY, ${columns.join(', ')})${dialect === 'mysql' ? ' CHARSET utf8mb4' : ''}`,
+      "INSERT INTO wide (id, c7) VALUES (1, 'a ')",
+    );
+    await at.install('wide');
+    await expectUndone(['wide'], ['DELETE FROM wide']);
+  });
+
+  it('restores odd types and keys', async () => {
+    const [texts, change] = {
+      postgres: [
+        [
+          'CREATE DOMAIN amount AS int NOT NULL',
+          'CREATE TABLE odd (id int, a int, b amount, c json, d point, PRIMARY KEY (id) INCLUDE (a) DEFERRABLE)',
+          `INSERT INTO odd VALUES (1, NULL, 1, '{ "a": 1 }', '(1,2)'), (2, NULL, 2, NULL, NULL), (3, 3, 3, NULL, NULL)`,
+        ],
+        'UPDATE odd SET id = id + 1',
+      ],
+      mysql: [
+        [
+          "CREATE TABLE odd (id bit(9) PRIMARY KEY, a float, b json, c enum('2', '1'), d point, e bigint unsigned, f binary(3), g timestamp(3) NULL, h year, i set('a', 'b'))",
+          `INSERT INTO odd VALUES (257, 1.2345678, '{"a": 1.0}', '1', POINT(1, 2), 18446744073709551615, x'ff', NOW(3), 2001, 'a,b')`,
+        ],
+        'UPDATE odd SET a = 1.2345679, id = 3',
+      ],
+      sqlite: [
+        [
+          'CREATE TABLE odd (id integer PRIMARY KEY, a ANY, b text) STRICT',
+          'CREATE UNIQUE INDEX odd_b ON odd (lower(b))',
+          "INSERT INTO odd VALUES (1, '007', 'Ann')",
+        ],
+        "REPLACE INTO odd VALUES (2, 7, 'ANN')",
+      ],
+    }[dialect] as [string[], string];
+    await run(...texts);
+    await at.install('odd');
+    await expectUndone(['odd'], [change]);
+    await expectUndone(['odd'], ['DELETE FROM odd']);
+  });
+
+  it('frees the rows after the advice of undo-refused was followed', async () => {
+    await run('CREATE TABLE users (id int PRIMARY KEY, mail int UNIQUE)', 'INSERT INTO users VALUES (1, 1), (2, 2)');
+    await at.install('users');
+    const branch = await open(['UPDATE users SET mail = mail + 10', 'UPDATE users SET mail = mail + 10']);
+    await run('INSERT INTO users VALUES (3, 1)');
+    const error = await branch.cancel().catch((reason: unknown) => reason);
+    expect(error).toMatchObject({ code: 'undo-refused' });
+    await follow(error);
+    await branch.cancel();
+    expect(await run('SELECT mail FROM users ORDER BY id')).toEqual([{ mail: 21 }, { mail: 2 }, { mail: 1 }]);
+    await run('DELETE FROM users');
+  });
+
+  it('undoes an insert though a trigger forbids deletes, or warns of that trigger', async () => {
+    await run('CREATE TABLE ledger (id int PRIMARY KEY)');
+    const refuse = {
+      postgres: "RAISE 'only inserts'",
+      mysql: "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'only inserts'",
+      sqlite: "SELECT RAISE(ABORT, 'only inserts')",
+    };
+    await trigger('no_deletes', 'BEFORE DELETE ON ledger', refuse[dialect]);
+    await at.install('ledger');
+    if (dialect === 'mysql') {
+      expect(warnings.at(-1)).toMatch(/no_deletes may refuse an undo/);
+      await expect(new AtBranches(here.database, { strict: true }).install('ledger')).rejects.toThrow(/no_deletes/);
+      return;
+    }
+    await expectUndone(['ledger'], ['INSERT INTO ledger VALUES (1)']);
+    await expect(run('INSERT INTO ledger VALUES (1)', 'DELETE FROM ledger')).rejects.toThrow('only inserts');
+  });
+
+  it('ends branches side by side with the release 8ede0d96, before and after it installs again', async () => {
+    const old = new released.AtBranches(here.open(released));
+    await run(
+      'CREATE TABLE stock (id int PRIMARY KEY, name varchar(9))',
+      "INSERT INTO stock VALUES (1, 'a'), (2, 'b'), (3, 'c')",
+    );
+    await old.install('stock');
+    const before = await dump('stock');
+    const change = (id: number, by: At) =>
+      open([`UPDATE stock SET name = 'x' WHERE id = ${id}`, `DELETE FROM stock WHERE id = ${id}`], by);
+    const crosswise = async (): Promise<void> => {
+      await (await change(1, old)).cancel(at);
+      await (await change(1, at)).cancel(old);
+    };
+    const [second, third] = [await change(2, old), await change(3, old)];
+    await crosswise();
+    await at.install('stock');
+    await crosswise();
+    await second.cancel(at);
+    await third.cancel(old);
+    await old.install('stock');
+    await crosswise();
+    expect(await dump('stock', 'quorate_lock_stock')).toEqual([...before, []]);
+    await old.uninstall('stock');
+    await run("UPDATE stock SET name = 'y'", "INSERT INTO stock VALUES (4, 'd')");
+  });
+
+  if (dialect === 'sqlite') return;
+
+  it('does not wait for an open transaction that has written to another row', async () => {
+    await run('CREATE TABLE seats (id int PRIMARY KEY, price int)', 'INSERT INTO seats VALUES (1, 1), (2, 2), (3, 3)');
+    await at.install('seats');
+    const unfinished = await open(['UPDATE seats SET price = 0 WHERE id = 3']);
+    await here.database.transaction(async (query) => {
+      await query('UPDATE seats SET price = 0 WHERE id = 1');
+      const [image] = await query('SELECT seq FROM quorate_undo_seats');
+      await query(`SELECT seq FROM quorate_undo_seats WHERE seq = ${String(image!['seq'])} FOR UPDATE`);
+      await at.install('seats');
+      await expectUndone(['seats'], ['DELETE FROM seats WHERE id = 2']);
+      await (await open(['UPDATE seats SET price = 0 WHERE id = 2'])).confirm();
+    });
+    await unfinished.cancel();
+  });
+
+  it('needs only the privileges that the guide lists', async () => {
+    const place = { host: '127.0.0.1', port: here.server!.port };
+    const as = (user: string): current.Database => {
+      const pool =
+        dialect === 'mysql'
+          ? createPool({ ...place, user, database: 'test' })
+          : new pg.Pool({ ...place, user, database: 'postgres' });
+      onTestFinished(() => pool.end());
+      return pool instanceof pg.Pool ? current.postgresDatabase(pool) : current.mysqlDatabase(pool);
+    };
+    await at.createTables();
+    const rows = 'SELECT, INSERT, UPDATE, DELETE';
+    await run('CREATE USER migrator', 'CREATE USER program', 'CREATE USER writer');
+    if (dialect === 'mysql')
+      await run(`GRANT ${rows}, CREATE, ALTER, DROP, TRIGGER, LOCK TABLES ON test.* TO migrator`);
+    else await run('GRANT CREATE ON SCHEMA public TO migrator', `GRANT ${rows} ON quorate_undo TO migrator`);
+    const migrator = as('migrator');
+    await migrator.connection((query) => query('CREATE TABLE goods (id int PRIMARY KEY, price int)'));
+    if (here.name === 'mysql') {
+      await expect(new AtBranches(migrator).install('goods')).rejects.toThrow(/log_bin_trust_function_creators = 1/);
+      await run('DROP TABLE quorate_undo_goods, quorate_lock_goods');
+      await run('SET GLOBAL log_bin_trust_function_creators = 1, GLOBAL sql_require_primary_key = 1');
+    }
+    await new AtBranches(migrator).install('goods');
+    for (const table of ['goods', 'quorate_fence', 'quorate_undo', 'quorate_undo_goods', 'quorate_lock_goods'])
+      await run(`GRANT ${rows} ON ${table} TO program`);
+    await run('GRANT INSERT ON goods TO writer');
+    await as('writer').connection((query) => query('INSERT INTO goods VALUES (1, 1), (2, 2)'));
+    const changes = ['UPDATE goods SET price = 5', 'DELETE FROM goods WHERE id = 1', 'INSERT INTO goods VALUES (3, 3)'];
+    await expectUndone(['goods'], changes, new AtBranches(as('program')));
+  });
+
+  if (dialect === 'mysql') return;
+
+  it('restores partitions, heirs, rows that refer to each other, and a table of only an identity', async () => {
+    await run(
+      'CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY RANGE (id)',
+      'CREATE TABLE low PARTITION OF parts FOR VALUES FROM (0) TO (10)',
+      'CREATE TABLE high PARTITION OF parts FOR VALUES FROM (10) TO (20)',
+      'CREATE TABLE cities (id int PRIMARY KEY)',
+      'CREATE TABLE capitals (PRIMARY KEY (id)) INHERITS (cities)',
+      'CREATE TABLE pairs (id int PRIMARY KEY, other int NOT NULL REFERENCES pairs)',
+      'CREATE TABLE tickets (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY)',
+      'INSERT INTO parts VALUES (1); INSERT INTO cities VALUES (1); INSERT INTO capitals VALUES (1)',
+      'INSERT INTO pairs VALUES (1, 2), (2, 1); INSERT INTO tickets DEFAULT VALUES',
+    );
+    const tables = ['parts', 'cities', 'pairs', 'tickets'];
+    for (const table of tables) await at.install(table);
+    const changes = [
+      'UPDATE parts SET id = 11',
+      'DELETE FROM cities',
+      'DELETE FROM pairs',
+      'UPDATE tickets SET id = DEFAULT',
+    ];
+    await expectUndone([...tables, 'capitals'], changes);
+  });
+
+  it('does not take a row that row security hides for one that is gone', async () => {
+    await run(
+      'CREATE TABLE secrets (id int PRIMARY KEY); ALTER TABLE secrets ENABLE ROW LEVEL SECURITY',
+      "CREATE POLICY mine ON secrets USING (current_setting('shop.tenant', true) = 'ann')",
+    );
+    await at.install('secrets');
+    expect(warnings.at(-1)).toMatch(/row security/);
+    await run('CREATE USER tenant; GRANT ALL ON ALL TABLES IN SCHEMA public TO tenant');
+    const pool = new pg.Pool({ host: '127.0.0.1', port: here.server!.port, user: 'tenant', database: 'postgres' });
+    onTestFinished(() => pool.end());
+    const limited = new AtBranches(current.postgresDatabase(pool), { log() {} });
+    const branch = await open(["SET LOCAL shop.tenant = 'ann'", 'INSERT INTO secrets VALUES (1)'], limited);
+    await expect(branch.cancel()).rejects.toThrow(/row security hides it/);
+    await run("CREATE POLICY undo ON secrets USING (current_setting('quorate.undoing', true) <> '')");
+    await branch.cancel();
+    expect(await dump('secrets')).toEqual([[]]);
+  });
+}
