@@ -99,7 +99,17 @@ function importsOnly(allowed) {
 }
 
 export default defineConfig(
-  { ignores: ['dist', 'docs/{api,site}', 'coverage', '.mutants', '**/node_modules', 'test/released/**/*.{js,mjs}'] },
+  {
+    ignores: [
+      'dist',
+      'docs/{api,site}',
+      'coverage',
+      '.mutants',
+      '**/node_modules',
+      'test/orms',
+      'test/released/**/*.{js,mjs}',
+    ],
+  },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   tseslint.configs.recommendedTypeChecked,
   { languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } } },

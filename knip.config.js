@@ -9,6 +9,7 @@ export default {
         'scripts/{build-when-needed,count-tests,site-plugin}.js',
         'examples/*/main.ts',
         'test/**/*.test.ts',
+        'test/orms/install.ts',
         'test/house/tables/*.ts',
         'test/commands/*.ts',
         'test/browser/page.ts',
@@ -25,6 +26,8 @@ export default {
       ignoreDependencies: ['quorate'],
     },
   },
+  // A package of its own, which only its tests install.
+  ignore: ['test/orms/**'],
   // A deprecated name is a second export of the same value.
   exclude: ['duplicates'],
   ignoreExportsUsedInFile: { interface: true, type: true },

@@ -1,5 +1,4 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { sep } from 'node:path';
 
 /**
  * Which tests run. `quick` is `npm test`: it sees no server, so it does the same on every machine. `system` is the rest: real
@@ -23,10 +22,15 @@ export function suiteOf(name = 'quick'): Suite {
 
 /** The test files of a suite, relative to the project. */
 export function filesOf(suite: Suite): string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .map((file) => file.replaceAll(sep, '/'))
+  return filesIn('')
     .filter((file) => file.endsWith('.test.ts') && isIn(suite, file))
     .map((file) => `test/${file}`);
+}
+
+function filesIn(path: string): string[] {
+  return readdirSync(new URL(`./${path}`, folder), { withFileTypes: true })
+    .filter(({ name }) => name !== 'node_modules')
+    .flatMap((entry) => (entry.isDirectory() ? filesIn(`${path}${entry.name}/`) : [`${path}${entry.name}`]));
 }
 
 function isIn(suite: Suite, file: string): boolean {

@@ -21,8 +21,9 @@ export async function resolve(specifier, context, next) {
   const { parentURL = '' } = context;
   if (parentURL.includes('/node_modules/')) return next(specifier, context);
   const url = /^(\.{0,2}\/|file:)/.test(specifier) ? new URL(specifier, parentURL).href : sources.get(specifier);
-  // Elsewhere, as in bench, the same name may be another package.
-  if (url === undefined && !ownFolders.some((folder) => parentURL.startsWith(folder))) return next(specifier, context);
+  // Elsewhere, as in bench and test/orms, the same name may be another package.
+  const isOwn = ownFolders.some((folder) => parentURL.startsWith(folder)) && !parentURL.includes('/test/orms/');
+  if (url === undefined && !isOwn) return next(specifier, context);
   const key = url ?? specifier;
   const result = resolved.get(key) ?? (await next(url === undefined ? specifier : typed(url), context));
   resolved.set(key, result);

@@ -15,12 +15,14 @@ function read<T>(file: string): T {
   return JSON.parse(readFileSync(file, 'utf8')) as T;
 }
 
-describe.each(['', 'bench/'])('the lockfile of ./%s', (folder) => {
+describe.each(['', 'bench/', 'test/orms/'])('the lockfile of ./%s', (folder) => {
   const { packages } = read<Lockfile>(`${folder}package-lock.json`);
 
   it('names no registry: whoever installs uses their own', () => {
     expect(Object.values(packages).filter(({ resolved }) => resolved !== undefined)).toEqual([]);
   });
+
+  if (folder === 'test/orms/') return; // the command line of Prisma has one, which it does not load to generate a client
 
   it('has no package that says it needs a newer major version of Node than 20', () => {
     const needsNewer = ({ engines }: Lockfile['packages'][string]): boolean =>

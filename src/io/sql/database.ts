@@ -15,6 +15,8 @@ export type SqlDialect = 'postgres' | 'mysql' | 'sqlite';
 /** A connection that one transaction has for itself. */
 export interface SqlConnection {
   readonly query: DriverQuery;
+  /** The driver's own object for it, which `connectionOf` gives to ORMs. @defaultValue none */
+  readonly driver?: unknown;
   /**
    * Gives the connection back.
    *

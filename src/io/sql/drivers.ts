@@ -2,6 +2,7 @@ import { InvalidOptionError } from '../../base/core/errors.js';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.js';
 import { deferred } from '../../base/waiting/index.js';
 import { Database, SETTINGS, type DatabaseOptions, type SqlConnection, type SqlDialect } from './database.js';
+import { escaperOf, warnOfOldPostgres } from './old-drivers.js';
 import type { DriverQuery } from './query.js';
 
 /** Options that all databases share. */
@@ -50,9 +51,11 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
   let connect: () => Promise<SqlConnection>;
   const { reserve } = Object(pool) as Partial<PostgresPool>;
   if (typeof reserve === 'function') {
+    warnOfOldPostgres(pool);
     connect = async () => {
       const connection = await (pool as PostgresPool).reserve();
       return {
+        driver: connection,
         query: (text, values) => connection.unsafe(text, values as never[]),
         release: () => connection.release(),
       };
@@ -67,6 +70,7 @@ export function postgresDatabase(pool: PgPool | PostgresPool, settings: Database
       const client = await pgPool.connect();
       client.on?.('error', ignore);
       return {
+        driver: client,
         query: (text, values) => client.query(text, values),
         release(isBroken) {
           client.off?.('error', ignore);
@@ -100,8 +104,13 @@ export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}):
   checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
   const connect = async (): Promise<SqlConnection> => {
     const connection = await pool.getConnection();
+    const escape = await escaperOf(connection).catch((error: unknown) => {
+      connection.destroy();
+      throw error;
+    });
     return {
-      query: (text, values) => connection.query(text, values),
+      driver: connection,
+      query: (text, values) => connection.query(text, escape(values)),
       release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
     };
   };
@@ -151,7 +160,7 @@ export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings 
     const [before, released] = [last, deferred()];
     last = released.promise;
     await before;
-    return { query, release: () => released.resolve() };
+    return { driver: handle, query, release: () => released.resolve() };
   };
   return databaseOf('sqlite', connect, settings);
 }

@@ -83,7 +83,18 @@ export const LOCKED_BY_BRANCH = 'a distributed transaction has changed this row,
 function layersOf(error: unknown): readonly DriverError[] {
   const causes = causesOf(error);
   const own = causes.findIndex((cause) => isQuorateError(cause));
-  return causes.length === 0 ? [Object(error) as DriverError] : causes.slice(0, own + 1 || undefined);
+  const layers = causes.length === 0 ? [Object(error) as DriverError] : causes.slice(0, own + 1 || undefined);
+  return layers.flatMap((layer) => [layer, ...behindPrisma(layer)]);
+}
+
+/** Prisma keeps only the code and the words of the driver's error, in `cause` of the error of its adapter. */
+function behindPrisma(error: object): DriverError[] {
+  const { meta } = error as { readonly meta?: { readonly driverAdapterError?: unknown } };
+  const { cause } = Object(meta?.driverAdapterError ?? error) as { readonly cause?: unknown };
+  const { originalCode: code, originalMessage } = Object(cause) as Readonly<Record<string, unknown>>;
+  if (typeof code !== 'string') return [];
+  const marks = /^\d{4}$/.test(code) ? { errno: Number(code) } : { code };
+  return [Object.assign(new Error(String(originalMessage)), marks)];
 }
 
 /** How many characters of a wrapping error are kept: an ORM quotes the whole statement. */

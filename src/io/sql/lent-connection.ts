@@ -13,6 +13,10 @@ export class LentConnection {
     this.#connection = connection;
   }
 
+  get driver(): unknown {
+    return this.#connection.driver;
+  }
+
   readonly query: Query = async (text, values = []) =>
     rowsOf(await this.call(() => this.#connection.query(text, [...values])));
 

@@ -10,7 +10,7 @@ export type Query = (text: string, values?: readonly unknown[]) => Promise<reado
  */
 export type DriverQuery = (text: string, values: unknown[]) => unknown;
 
-/** How many rows a statement changed, by the empty list of its rows, where the driver says so. */
+/** How many rows a statement changed, by the list of its rows, where the driver says so. */
 const changes = new WeakMap<readonly Row[], number>();
 
 /** What PostgreSQL says that it did, by the empty list of rows that `pg` gives. */
@@ -25,8 +25,9 @@ const [IN_TRANSACTION, AUTOCOMMIT] = [1, 2];
 /** The rows in what a driver resolved with. */
 export function rowsOf(result: unknown): readonly Row[] {
   if (!Array.isArray(result)) {
-    const { rows, command } = Object(result) as { readonly rows?: unknown; readonly command?: unknown };
+    const { rows, command, rowCount } = Object(result) as Row;
     if (!Array.isArray(rows)) return noRows(result);
+    if (typeof rowCount === 'number' && command !== 'SELECT') changes.set(rows as Row[], rowCount);
     if (rows.length === 0) commands.set(rows as Row[], command);
     return rows as Row[];
   }
@@ -38,7 +39,7 @@ export function rowsOf(result: unknown): readonly Row[] {
 
 function noRows(summary: unknown): readonly Row[] {
   const rows: readonly Row[] = [];
-  const { affectedRows, changes: changed = affectedRows, serverStatus } = Object(summary) as Row;
+  const { affectedRows: affected, changes: changed = affected, serverStatus } = Object(summary) as Row;
   if (typeof changed === 'number') changes.set(rows, changed);
   if ((Number(serverStatus) & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT) committed.add(rows);
   return rows;
@@ -61,6 +62,17 @@ export function hasCommitted(rows: readonly Row[]): boolean {
 export function commandOf(rows: readonly Row[]): string {
   const command = commands.get(rows) ?? (rows as { readonly command?: unknown }).command; // the package postgres has it on the list
   return typeof command === 'string' ? command : '';
+}
+
+/**
+ * How many rows an INSERT, UPDATE or DELETE has affected, as its driver counts them.
+ *
+ * @param rows - the very list that the query resolved with
+ * @returns `undefined` if the driver does not say it: for `node:sqlite`, and for RETURNING in SQLite and MariaDB
+ */
+export function affectedRows(rows: readonly Row[]): number | undefined {
+  const { count, command } = rows as unknown as Row; // the package postgres has them on the list
+  return changes.get(rows) ?? (typeof count === 'number' && command !== 'SELECT' ? count : undefined);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../base/core/errors.js';
+import { checkFunction } from '../../base/core/options.js';
 import { causesOf, reasonOf } from '../../base/core/reason.js';
 import type { SqlDialect } from './database.js';
 import { faultOf, fullReasonOf, isForbidden } from './errors.js';
@@ -29,6 +30,32 @@ export function statement(dialect: SqlDialect, text: string): Statement {
     } catch (error) {
       throw explained(error);
     }
+  };
+}
+
+const ANY_PARAMETER_OR_QUOTED = new RegExp(`${PARAMETER_OR_QUOTED.source}|\\?`, 'g');
+
+/**
+ * Makes a query for `Outbox.add`, `Inbox.enter` and `BranchFence.enter` of a function that runs SQL templates, as the
+ * transactions of most ORMs have one. It is meant for the statements of this package, in which each `$1` and `?`
+ * outside of quotes is a parameter.
+ *
+ * @param run - gets the parts of a statement and the values between them, as a tag of a template does
+ * @throws InvalidOptionError
+ */
+export function templateQuery(run: (parts: TemplateStringsArray, ...values: never[]) => unknown): DriverQuery {
+  checkFunction('run', run);
+  return (text, values) => {
+    const [parts, ordered] = [[] as string[], [] as unknown[]];
+    let from = 0;
+    for (const { 0: found, 1: number, index } of text.matchAll(ANY_PARAMETER_OR_QUOTED)) {
+      if (number === undefined && found !== '?') continue;
+      ordered.push(values[number === undefined ? parts.length : Number(number) - 1]);
+      parts.push(text.slice(from, index));
+      from = index + found.length;
+    }
+    parts.push(text.slice(from));
+    return run(Object.assign(parts, { raw: [...parts] }), ...(ordered as never[]));
   };
 }
 

@@ -15,6 +15,9 @@ export function afterCommit(query: DriverQuery, listener: () => void): void {
   transactions.get(query)?.listeners.add(listener);
 }
 
+/** The transaction whose work got a query. */
+export const statementsOf = (query: DriverQuery): Statements | undefined => transactions.get(query);
+
 const DIVIDED =
   'a statement of the work has ended its transaction; leave out BEGIN, COMMIT and ROLLBACK, and in MariaDB and MySQL ' +
   'run statements that commit, such as CREATE, TRUNCATE and LOCK TABLES, by database.connection()';
@@ -31,8 +34,8 @@ export class Statements {
   readonly listeners = new Set<() => void>();
   /** Whether the work itself has ended a transaction, so that a part of it may be committed. */
   isDivided = false;
+  readonly dialect: SqlDialect;
   readonly #connection: LentConnection;
-  readonly #dialect: SqlDialect;
   readonly #bounds: TransactionBounds;
   /** In the order in which they run. */
   readonly #running = new Set<Promise<unknown>>();
@@ -42,21 +45,33 @@ export class Statements {
   /** The last error of a statement, and whether it has ended the transaction. */
   #failure: { readonly error: unknown; readonly isFinal: boolean } | null = null;
   #isOver = false;
+  /** Whether others have the connection, so that a statement may have failed unseen. */
+  #isLent = false;
 
   constructor(connection: LentConnection, dialect: SqlDialect, bounds: TransactionBounds) {
     this.#connection = connection;
-    this.#dialect = dialect;
+    this.dialect = dialect;
     this.#bounds = bounds;
     transactions.set(this.run, this);
   }
 
   readonly run: Query = async (text, values = []) => {
     const given = [...values];
-    return this.send(text, () => this.#connection.query(text, given));
+    return this.#send(text, () => this.#connection.query(text, given));
   };
 
+  /** The driver's own connection, if it is known. */
+  lendDriver(): unknown {
+    this.#isLent = true;
+    return this.#connection.driver;
+  }
+
   /** Runs a statement in its turn. `call` gives it to the driver. */
-  async send<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
+  sendByDriver(text: string, call: () => unknown): Promise<unknown> {
+    return this.#send(text, () => this.#connection.call(call));
+  }
+
+  async #send<Result>(text: string, call: () => Promise<Result>): Promise<Result> {
     this.checkOpen();
     const run = (): Promise<Result> => this.#runNow(text, call);
     const running = this.#running.size === 0 ? run() : this.#last.then(run, run);
@@ -100,7 +115,7 @@ export class Statements {
       await this.#afterFailure(text, error).catch(() => this.fail(error)); // what is not known to be open has ended
       throw error;
     }
-    if (this.#state !== 'open' || mayEnd(this.#dialect, text)) {
+    if (this.#state !== 'open' || mayEnd(this.dialect, text)) {
       await this.#afterSuccess(text).catch((error: unknown) => this.fail(error));
       this.#checkAlive();
     }
@@ -109,8 +124,8 @@ export class Statements {
 
   async #afterSuccess(text: string): Promise<void> {
     const control = controlOf(text);
-    const isStillOpen = await isOpen(this.#dialect, this.#connection.query);
-    const isAnother = control !== undefined && (control !== 'begin' || this.#dialect === 'mysql');
+    const isStillOpen = await isOpen(this.dialect, this.#connection.query);
+    const isAnother = control !== undefined && (control !== 'begin' || this.dialect === 'mysql');
     if (!isStillOpen || isAnother) this.#divide(text);
     if (isStillOpen) this.#state = 'open';
   }
@@ -118,7 +133,7 @@ export class Statements {
   async #afterFailure(text: string, error: unknown): Promise<void> {
     if (isQuorateError(error, 'database-unavailable')) return this.fail(error); // some drivers would connect again
     if (this.#state !== 'open' || hasCode(error, IN_FAILED_TRANSACTION)) return;
-    const dialect = this.#dialect;
+    const dialect = this.dialect;
     this.#failure = { error, isFinal: false };
     const isEnded = controlOf(text) === 'commit' ? undefined : endsTransaction(dialect, error);
     if (!(isEnded ?? !(await isOpen(dialect, this.#connection.query)))) return;
@@ -130,7 +145,7 @@ export class Statements {
     this.isDivided = true;
     if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', DIVIDED);
     warn({}, 'transaction-divided', `a transaction is not all or nothing: ${DIVIDED}`);
-    if (this.#dialect === 'mysql' && locksTables(text)) this.#state = 'locked';
+    if (this.dialect === 'mysql' && locksTables(text)) this.#state = 'locked';
     else if (this.#state === 'open') this.#state = 'closed';
   }
 
@@ -143,11 +158,10 @@ export class Statements {
     this.#isOver = true;
     await Promise.all(this.#running);
     const failure = this.#failure;
-    if (failure === null) return;
-    if (failure.isFinal) throw failure.error;
-    if (this.#dialect !== 'postgres') return;
-    await this.#connection.query('SELECT 1').catch(() => {
-      throw failure.error;
+    if (failure?.isFinal === true) throw failure.error;
+    if (this.dialect !== 'postgres' || (failure === null && !this.#isLent)) return;
+    await this.#connection.query('SELECT 1').catch((error: unknown) => {
+      throw failure?.error ?? error;
     });
   }
 

@@ -1,0 +1,44 @@
+import { warn } from '../../base/core/report.js';
+import { rowsOf, type DriverQuery } from './query.js';
+
+/** Warns of version 3 of the package `postgres`, which throws where nobody can catch it. */
+export function warnOfOldPostgres(sql: object): void {
+  if (!('file' in sql) || 'identifier' in sql) return;
+  const message = 'this version of the package postgres can end the process when the server closes a connection';
+  warn({}, 'old-driver', `${message}; use postgres 4.3 or later, or pg`);
+}
+
+type Escaper = (values: unknown[]) => unknown[];
+
+const asTheyAre: Escaper = (values) => values;
+
+/** What `mysql2` would write with a backslash. */
+const SPECIAL = /['"\\\p{Cc}]/u;
+
+const withoutBackslashes: Escaper = (values) =>
+  values.map((value) => {
+    if (Array.isArray(value)) return withoutBackslashes(value);
+    if (typeof value !== 'string' || !SPECIAL.test(value)) return value;
+    return { toSqlString: () => `'${value.replaceAll("'", "''")}'`, toString: () => value };
+  });
+
+/** By the inner connection of `mysql2`, which stays the same while the pool has it. */
+const misread = new WeakMap<object, boolean>();
+
+/**
+ * How values must be given to a connection of MariaDB or MySQL. Older versions of `mysql2` escape with backslashes even
+ * under `NO_BACKSLASH_ESCAPES`, where a quote in a value would then be read as SQL. One statement for each new connection tells.
+ */
+export async function escaperOf(connection: { query: DriverQuery; connection?: object }): Promise<Escaper> {
+  const inner = connection.connection;
+  if (inner === undefined) return asTheyAre;
+  if (!misread.has(inner)) {
+    const [row] = rowsOf(await connection.query('SELECT LENGTH(?)', ['\\']));
+    misread.set(inner, Number(Object.values(row ?? {})[0]) === 2);
+  }
+  if (misread.get(inner) !== true) return asTheyAre;
+  const message =
+    'this version of mysql2 ignores NO_BACKSLASH_ESCAPES, so only texts given to query() are escaped safely';
+  warn({}, 'old-driver', `${message}, not objects or the values of an ORM; use mysql2 3.27 or later`);
+  return withoutBackslashes;
+}

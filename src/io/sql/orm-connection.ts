@@ -1,0 +1,174 @@
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { controlOf } from './ending.js';
+import type { DriverQuery } from './query.js';
+import { statementsOf, type Statements } from './statements.js';
+
+type Method = (...given: unknown[]) => unknown;
+type Members = Record<string | symbol, unknown>;
+
+const guarded = new WeakMap<Statements, unknown>();
+
+/**
+ * The driver's own connection of a transaction, for an ORM: a client of `pg`, a reserved connection of `postgres`, a
+ * connection of `mysql2/promise` or `mariadb`, or the handle of SQLite. Its statements take turns with those of
+ * `query`, and are refused once the transaction has ended. Its `release` does nothing. On a server, a transaction that
+ * the ORM begins on it becomes a savepoint.
+ *
+ * @typeParam Connection - its type in the driver, such as `pg.PoolClient`; not checked
+ * @param query - what the work of a transaction, a step or an inbox got; not a function that wraps it
+ * @throws InvalidOptionError for another function, or if the `connect` of the `Database` gives no `driver`
+ */
+export function connectionOf<Connection = unknown>(query: DriverQuery): Connection {
+  const statements = statementsOf(query);
+  const driver = statements?.lendDriver();
+  if (statements === undefined || driver === undefined) {
+    const allowed =
+      'the very function that the work of a transaction got, from a Database whose connections have a driver';
+    throw new InvalidOptionError('query', query, allowed);
+  }
+  if (!guarded.has(statements)) {
+    const guard = statements.dialect === 'sqlite' ? guardSqlite : typeof driver === 'function' ? guardTag : guardClient;
+    guarded.set(statements, guard(driver as Members, statements));
+  }
+  return guarded.get(statements) as Connection;
+}
+
+/** An object that is as `target`, but for the members that `replacements` makes of the original ones. */
+function overlay(
+  target: Members,
+  replacements: Readonly<Record<string, (original: Method) => unknown>>,
+  traps: ProxyHandler<Members> = {},
+): Members {
+  const proxy: Members = new Proxy(target, {
+    ...traps,
+    get(_, name) {
+      const member = target[name];
+      const isMethod = typeof member === 'function' && name !== 'constructor';
+      // Private fields and native methods need the target itself.
+      const call: Method = (...given) => {
+        const result: unknown = Reflect.apply(member as Method, target, given);
+        return result === target ? proxy : result;
+      };
+      const original = isMethod ? call : member;
+      const isReplaced = member !== undefined && Object.hasOwn(replacements, name);
+      return isReplaced ? replacements[name as string]!(original as Method) : original;
+    },
+  });
+  return proxy;
+}
+
+const doNothing = (): Method => () => {};
+
+/** For what runs outside of the turns, such as a stream: it is checked only when it starts. */
+const checking =
+  (statements: Statements) =>
+  (original: Method): Method =>
+  (...given) => (statements.checkOpen(), original(...given));
+
+const SAVEPOINTS = {
+  begin: 'SAVEPOINT quorate_orm',
+  commit: 'RELEASE SAVEPOINT quorate_orm',
+  rollback: 'ROLLBACK TO SAVEPOINT quorate_orm',
+} as const;
+
+type Send = (text: string, call: (text: string) => unknown) => Promise<unknown>;
+
+/** Sends the statements of an ORM, with a savepoint in place of its own transaction. */
+function sender(statements: Statements): Send {
+  let isNested = false;
+  return async (text, call) => {
+    const control = controlOf(text);
+    if (control === undefined) return statements.sendByDriver(text, () => call(text));
+    statements.checkOpen();
+    if (isNested === (control === 'begin') || !/^\s*\w+(\s+(transaction|work))?[\s;]*$/i.test(text)) {
+      const remedy = 'run transactions of the ORM one after another and without options, or leave them out';
+      const error = new QuorateError('transaction-over', `"${text}" cannot run inside this transaction; ${remedy}`);
+      statements.fail(error);
+      throw error;
+    }
+    isNested = true;
+    const result = await statements.sendByDriver(SAVEPOINTS[control], () => call(SAVEPOINTS[control]));
+    isNested = control === 'begin';
+    return result;
+  };
+}
+
+/** A connection of `pg`, `mysql2` or `mariadb`, with promises or callbacks. */
+function guardClient(client: Members, statements: Statements, send = sender(statements), hasPromises = true): Members {
+  const inTurn =
+    (original: Method): Method =>
+    (first, ...rest) => {
+      const { text, sql = text, submit } = Object(first) as Members;
+      const given = String(typeof first === 'string' ? first : sql);
+      const callback = typeof rest.at(-1) === 'function' ? (rest.pop() as Method) : undefined;
+      const isStream = submit !== undefined || (!hasPromises && callback === undefined);
+      if (isStream) return checking(statements)(original)(first, ...rest, ...(callback ? [callback] : []));
+      const call = (sent: string, ...more: unknown[]): unknown =>
+        sent === given ? original(first, ...rest, ...more) : original(sent, ...more);
+      if (callback === undefined) return send(given, call);
+      const byCallback = (sent: string): Promise<unknown[]> =>
+        new Promise((resolve, reject) => {
+          call(sent, (error: Error | null, ...results: unknown[]) => (error ? reject(error) : resolve(results)));
+        });
+      return void send(given, byCallback).then((results) => callback(null, ...(results as unknown[])), callback);
+    };
+  const sending = (text: string) => () => (proxy['query'] as Method).bind(null, text);
+  const proxy = overlay(client, {
+    query: inTurn,
+    execute: inTurn,
+    batch: inTurn,
+    prepare: checking(statements),
+    queryStream: checking(statements),
+    beginTransaction: sending('BEGIN'),
+    commit: sending('COMMIT'),
+    rollback: sending('ROLLBACK'),
+    release: doNothing,
+    // That of mysql2 with callbacks, which Kysely and Knex use.
+    connection: (inner) =>
+      'query' in inner ? guardClient(inner as unknown as Members, statements, send, false) : inner,
+  });
+  return proxy;
+}
+
+/** A connection of the package `postgres`. Its queries run when they are first awaited, and never if they are parts of others. */
+function guardTag(sql: Members, statements: Statements): Members {
+  const inTurn =
+    (original: Method): Method =>
+    (...given) => {
+      const query = original(...given);
+      if (!(query instanceof Promise)) return query;
+      statements.checkOpen();
+      const [then, text] = [query.then.bind(query), [given[0]].flat().join(' ')];
+      let sent: Promise<unknown> | undefined;
+      const start = (): Promise<unknown> => new Promise((resolve, reject) => void then(resolve, reject));
+      query.then = (...handlers) => (sent ??= statements.sendByDriver(text, start)).then(...handlers);
+      return query;
+    };
+  const apply = (_: unknown, __: unknown, given: unknown[]): unknown => inTurn(sql as unknown as Method)(...given);
+  return overlay(sql, { unsafe: inTurn, file: checking(statements), release: doNothing }, { apply });
+}
+
+/** A handle of SQLite. Its statements run at once. */
+function guardSqlite(handle: Members, statements: Statements): Members {
+  const hasEnded = (): boolean => (handle['inTransaction'] ?? handle['isTransaction']) === false;
+  const atOnce =
+    (original: Method): Method =>
+    (...given) => {
+      statements.checkOpen();
+      let failure: unknown;
+      try {
+        return original(...given);
+      } catch (error) {
+        throw (failure = error);
+      } finally {
+        const message = 'a statement of the ORM has ended the transaction; leave out COMMIT and ROLLBACK';
+        if (hasEnded()) statements.fail(failure ?? new QuorateError('transaction-over', message));
+      }
+    };
+  const runs = { run: atOnce, all: atOnce, get: atOnce, iterate: atOnce };
+  const prepare =
+    (original: Method): Method =>
+    (...given) =>
+      overlay(original(...given) as Members, runs);
+  return overlay(handle, { prepare, exec: atOnce });
+}

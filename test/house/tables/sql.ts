@@ -1,0 +1,19 @@
+import Sqlite from 'libsql';
+import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.js';
+import type { Tables } from '../table.js';
+
+const fail = (): never => {
+  throw new Error('it is down');
+};
+
+export default {
+  'quorate/sql': {
+    plain: 'affectedRows connectionOf templateQuery',
+    rows: {
+      Database: { make: (more) => new Database({ dialect: 'sqlite', connect: fail, ...more }) },
+      mysqlDatabase: { make: (more) => mysqlDatabase({ getConnection: fail }, more) },
+      postgresDatabase: { make: (more) => postgresDatabase({ connect: fail }, more) },
+      sqliteDatabase: { make: (more) => sqliteDatabase(new Sqlite(':memory:'), more) },
+    },
+  },
+} satisfies Tables;

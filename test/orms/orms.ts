@@ -1,0 +1,139 @@
+import { PrismaPg } from '@prisma/adapter-pg';
+import { PrismaClient } from '@prisma/client';
+import { eq, sql } from 'drizzle-orm';
+import * as mysqlCore from 'drizzle-orm/mysql-core';
+import { drizzle as drizzleOfMysql } from 'drizzle-orm/mysql2';
+import { drizzle as drizzleOfPg } from 'drizzle-orm/node-postgres';
+import * as pgCore from 'drizzle-orm/pg-core';
+import knex, { type Knex } from 'knex';
+import { Kysely, MysqlDialect, PostgresDialect, type MysqlPool } from 'kysely';
+import { createPool } from 'mysql2/promise';
+import pg from 'pg';
+import type { DriverQuery, Query } from 'quorate/sql';
+import * as drizzle from './recipes/drizzle.js';
+import * as knexRecipe from './recipes/knex.js';
+import * as kysely from './recipes/kysely.js';
+import * as mysql from './recipes/mysql.js';
+import * as prisma from './recipes/prisma.js';
+
+/** Adds money to an account, and resolves with the number of changed rows. */
+export type Pay = (id: number, amount: number) => Promise<number>;
+
+/** An ORM, used by its recipes. */
+export interface Orm {
+  /** Joins a transaction of a `Database`. */
+  payIn(query: Query): Pay;
+  /** The same inside a transaction of the ORM. */
+  nested(query: Query, work: (pay: Pay) => Promise<unknown>): Promise<unknown>;
+  /** Runs a transaction of its own. */
+  transaction(work: (query: DriverQuery, pay: Pay) => Promise<unknown>): Promise<unknown>;
+  close(): Promise<unknown>;
+}
+
+interface Tables {
+  accounts: { id: number; money: number };
+}
+
+const payByKysely =
+  (db: Kysely<Tables>): Pay =>
+  async (id, amount) => {
+    const update = db.updateTable('accounts').set((row) => ({ money: row('money', '+', amount) }));
+    return Number((await update.where('id', '=', id).executeTakeFirstOrThrow()).numUpdatedRows);
+  };
+
+function byKysely(db: Kysely<Tables>, join: (query: Query) => Kysely<Tables>): Orm {
+  return {
+    payIn: (query) => payByKysely(join(query)),
+    nested: (query, work) =>
+      join(query)
+        .transaction()
+        .execute((tx) => work(payByKysely(tx))),
+    transaction: (work) => db.transaction().execute((tx) => work(kysely.queryOf(tx), payByKysely(tx))),
+    close: () => db.destroy(),
+  };
+}
+
+function byKnex(db: Knex, join: typeof knexRecipe.withKnex): Orm {
+  const payBy =
+    (tx: Knex): Pay =>
+    async (id, amount) =>
+      await tx('accounts').where({ id }).increment('money', amount);
+  return {
+    payIn: (query) => (id, amount) => join(db, query, (tx) => payBy(tx)(id, amount)),
+    nested: (query, work) => join(db, query, (tx) => work(payBy(tx))),
+    transaction: (work) => db.transaction((tx) => work(knexRecipe.queryOf(tx), payBy(tx))),
+    close: () => db.destroy(),
+  };
+}
+
+function drizzleWithPg(url: string): Orm {
+  const db = drizzleOfPg(new pg.Pool({ connectionString: url }));
+  const accounts = pgCore.pgTable('accounts', { id: pgCore.integer(), money: pgCore.integer() });
+  const payBy =
+    (tx: Pick<typeof db, 'update'>): Pay =>
+    async (id, amount) => {
+      const update = tx.update(accounts).set({ money: sql`money + ${amount}` });
+      return (await update.where(eq(accounts.id, id))).rowCount!;
+    };
+  return {
+    payIn: (query) => payBy(drizzle.drizzleIn(query)),
+    nested: (query, work) => drizzle.drizzleIn(query).transaction((tx) => work(payBy(tx))),
+    transaction: (work) => db.transaction((tx) => work(drizzle.queryOf(tx), payBy(tx))),
+    close: () => db.$client.end(),
+  };
+}
+
+function drizzleWithMysql(url: string): Orm {
+  const db = drizzleOfMysql(createPool(url));
+  const accounts = mysqlCore.mysqlTable('accounts', { id: mysqlCore.int(), money: mysqlCore.int() });
+  const payBy =
+    (tx: Pick<typeof db, 'update'>): Pay =>
+    async (id, amount) => {
+      const update = tx.update(accounts).set({ money: sql`money + ${amount}` });
+      return (await update.where(eq(accounts.id, id)))[0].affectedRows;
+    };
+  return {
+    payIn: (query) => payBy(mysql.drizzleIn(query)),
+    nested: (query, work) => mysql.drizzleIn(query).transaction((tx) => work(payBy(tx))),
+    transaction: (work) => db.transaction((tx) => work(drizzle.queryOf(tx), payBy(tx))),
+    close: () => db.$client.end(),
+  };
+}
+
+function prismaWithPg(url: string): Orm {
+  const db = new PrismaClient({ adapter: new PrismaPg(url) });
+  const payBy =
+    (tx: Pick<typeof db, 'account'>): Pay =>
+    async (id, increment) =>
+      (await tx.account.updateMany({ where: { id }, data: { money: { increment } } })).count;
+  return {
+    payIn: (query) => payBy(prisma.prismaIn(query)),
+    nested: (query, work) => prisma.prismaIn(query).$transaction((tx) => work(payBy(tx)), PATIENT),
+    transaction: (work) => db.$transaction((tx) => work(prisma.queryOf(tx), payBy(tx)), PATIENT),
+    close: () => db.$disconnect(),
+  };
+}
+
+/** Prisma gives up after seconds, which a busy machine may need. */
+const PATIENT = { maxWait: 60_000, timeout: 60_000 };
+
+/** By dialect and name. */
+export const orms: Readonly<Record<string, Readonly<Record<string, (url: string) => Orm>>>> = {
+  postgres: {
+    Drizzle: drizzleWithPg,
+    Kysely(url) {
+      const dialect = new PostgresDialect({ pool: new pg.Pool({ connectionString: url }) });
+      return byKysely(new Kysely({ dialect }), kysely.kyselyIn);
+    },
+    Knex: (url) => byKnex(knex({ client: 'pg', connection: url }), knexRecipe.withKnex),
+    Prisma: prismaWithPg,
+  },
+  mysql: {
+    Drizzle: drizzleWithMysql,
+    Kysely(url) {
+      const dialect = new MysqlDialect({ pool: createPool(url).pool as unknown as MysqlPool });
+      return byKysely(new Kysely({ dialect }), mysql.kyselyIn);
+    },
+    Knex: (url) => byKnex(knex({ client: 'mysql2', connection: url }), mysql.withKnex),
+  },
+};
