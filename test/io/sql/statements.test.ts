@@ -1,5 +1,5 @@
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { Database, HeldBranches, type Query } from '../../../src/entries/transaction.js';
+import { Database, HeldBranches, XaBranches, type Query } from '../../../src/entries/transaction.js';
 import { controlOf, mayEnd } from '../../../src/io/sql/ending.js';
 import { onEachDatabase } from '../../services/transaction/databases.js';
 import { cut } from '../../services/transaction/intercept.js';
@@ -141,6 +141,19 @@ onEachDatabase('the statements of a transaction', (here) => {
   });
 
   if (here.dialect !== 'mysql') return;
+
+  it('go on in a branch of XA after a procedure, and after an error that leaves it open', async () => {
+    await run('CREATE PROCEDURE note() INSERT INTO notes VALUES (1)');
+    const xa = new XaBranches(here.database, { coordinator: 'the-only-coordinator' });
+    await xa.createTable();
+    const branch = xa.branch((query) =>
+      Promise.allSettled([query('CALL note()'), note(query, -1), note(query, 2)]).then(ignore),
+    );
+    const context = { transaction: 't2', branch: 'a', signal: new AbortController().signal };
+    await branch.run(context);
+    await branch.confirm(context);
+    expect(await notes()).toEqual([1, 2]);
+  });
 
   it('are refused after a procedure that has rolled back', async () => {
     await run("CREATE PROCEDURE refuse() BEGIN ROLLBACK; SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'refused'; END");
