@@ -12,19 +12,32 @@ describe('an error of Consul', () => {
     ['no token', 403, 'Permission denied', 'unauthorized', 'failed'],
     ['no leader', 500, 'No cluster leader', 'unavailable', 'unknown'],
     ['a large value', 413, 'Value exceeds 524288 byte limit', 'too-large', 'failed'],
+    ['a rate limit', 429, 'RPC rate limit exceeded', 'unavailable', 'failed'],
+    ['too many connections', 429, 'Your IP is issuing too many concurrent connections', 'unavailable', 'failed'],
+    ['an agent without servers', 500, 'No known Consul servers', 'unavailable', 'failed'],
+    ['a refusal that a server passes on', 500, 'rpc error making call: Permission denied', 'unauthorized', 'failed'],
+    ['a status that nobody has sorted', 408, 'Request Timeout', 'unavailable', 'unknown'],
+    ['a port for TLS', 400, 'Client sent an HTTP request to an HTTPS server.', 'wrong-server', 'failed'],
     ['a refused key', 400, 'invalid key name', 'not-supported', 'failed'],
     ['a page of another server', 200, '<html></html>', 'wrong-server', 'failed'],
     ['an answer without an index', 200, '[]', 'wrong-server', 'failed'],
     ['another missing page', 404, 'not found', 'wrong-server', 'failed'],
-  ])('has a code and an outcome: %s', async (_, status, body, code, outcome) => {
-    expect(await errorOf(status, body)).toMatchObject({ code, outcome });
+  ])('has a code, an outcome and the words of the server: %s', async (_, status, body, code, outcome) => {
+    expect(await errorOf(status, body)).toMatchObject({
+      code,
+      outcome,
+      message: expect.stringContaining(body) as string,
+    });
   });
 });
 
 it.each([
   ['endpoints', { endpoints: [] }],
   ['token', { token: 5 }],
+  ['token', { token: 'two\nlines' }],
   ['prefix', { prefix: 5 }],
+  ['prefix', { prefix: 'a/../', encodePrefix: false }],
+  ['encodePrefix', { encodePrefix: 'no' }],
   ['callTimeoutMs', { callTimeoutMs: 0 }],
   ['minTtlMs', { minTtlMs: 0 }],
   ['fetch', { fetch: 'fetch' }],

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { deferred } from '../../../../src/base/waiting/index.js';
+import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
+import { TimeoutError } from '../../../../src/entries/core.js';
+import { Lane, MOST_QUEUED } from '../../../../src/services/coordination/consul/lane.js';
+import { MOST_BLOCKING } from '../../../../src/services/coordination/consul/waits.js';
+import { VirtualTime } from '../../../virtual-time.js';
+
+const never = (): Promise<never> => new Promise(() => {});
+
+describe('a lane', () => {
+  it('refuses a request when its queue is full', async () => {
+    const lane = new Lane(1);
+    for (let count = 0; count <= MOST_QUEUED; count++) void lane.run(undefined, never);
+    await expect(lane.run(undefined, never)).rejects.toMatchObject({ code: 'overloaded' });
+  });
+
+  it('fails the requests that wait when one before them has no answer', async () => {
+    const lane = new Lane(1);
+    lane.run(undefined, () => Promise.reject(new TimeoutError('Consul', 1))).catch(() => {});
+    await expect(lane.run(undefined, never)).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+  });
+
+  it('passes over a request that was given up', async () => {
+    const [lane, first, stop] = [new Lane(1), deferred(), new AbortController()];
+    void lane.run(undefined, () => first.promise);
+    lane.run(stop.signal, never).catch(() => {});
+    const last = lane.run(undefined, async () => 'done');
+    first.resolve();
+    stop.abort();
+    expect(await last).toBe('done');
+  });
+});
+
+describe('a store on Consul', () => {
+  /** Each key is there, and no transaction finds one. Blocking queries and writes get no answer. */
+  async function open() {
+    const seen = { blocking: 0, polls: 0 };
+    const fetch: Fetch = async (url, { body, signal }) => {
+      if (url.includes('txn?consistent')) return (seen.polls++, Response.json({}));
+      if (url.includes('&index=')) seen.blocking++;
+      if (url.includes('&index=') || (typeof body === 'string' && body.includes('"set"')))
+        return new Promise((_, reject) => signal!.addEventListener('abort', () => reject(signal!.reason)));
+      const pairs = [{ Key: 'a', Value: null, ModifyIndex: 5 }];
+      return Response.json(url.includes('/kv/') ? pairs : { ID: 'id' }, { headers: { 'x-consul-index': '5' } });
+    };
+    const time = new VirtualTime();
+    return { seen, time, store: await connectConsul({ fetch, clock: time.clock }) };
+  }
+
+  it('polls for the waits beyond its blocking queries', async () => {
+    const { seen, time, store } = await open();
+    for (let count = 0; count < MOST_BLOCKING; count++) store.untilGone(`${count}`).catch(() => {});
+    await expect.poll(() => seen.blocking).toBe(MOST_BLOCKING);
+    await time.settled(store.untilGone('further'));
+    expect(seen).toEqual({ blocking: MOST_BLOCKING, polls: 1 });
+    await store.close();
+  });
+
+  it('counts a blocking query that was given up, since the agent holds its connection', async () => {
+    const { seen, time, store } = await open();
+    const stop = new AbortController();
+    const waits = Array.from({ length: MOST_BLOCKING }, () => store.untilGone('a', { signal: stop.signal }));
+    await expect.poll(() => seen.blocking).toBe(MOST_BLOCKING);
+    stop.abort();
+    await Promise.allSettled(waits);
+    await time.settled(store.untilGone('further'));
+    expect(seen.blocking).toBe(MOST_BLOCKING);
+    await store.close();
+  });
+
+  it('deletes while its writes wait in line', async () => {
+    const { store } = await open();
+    for (let count = 0; count < 40; count++) store.put('a', '').catch(() => {});
+    expect(await store.delete('a')).toBe(true);
+    await store.close();
+  });
+});

@@ -1,0 +1,156 @@
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Mutex } from '../../../../src/entries/coordination.js';
+import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/entries/coordination/consul.js';
+import type { Clock } from '../../../../src/entries/core.js';
+import { productionCases, type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.js';
+import { runCommand } from '../../../../src/tools/cli/run.js';
+import { ACL, ADMIN, createToken, MIN_TTL_MS, startConsul, startConsulCluster } from '../../../engines/consul.js';
+import type { Consul, ConsulCluster } from '../../../engines/consul.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { Authority } from '../../../io/transport/certificates.js';
+import { freePorts } from '../../../process/free-ports.js';
+import { runCases } from '../../../tools/testing/conformance/run-cases.js';
+
+/** The policy that the guide lists. */
+const leastRules = (prefix: string): string => `
+  key_prefix "${prefix}" { policy = "write" }
+  node "quorate-sessions" { policy = "write" }
+  session "quorate-sessions" { policy = "write" }`;
+
+let places = 0;
+
+/** Connects clients to the same new keys. */
+function opener(options: ConsulOptions, prefix = `place-${++places}/`) {
+  const common = { prefix, minTtlMs: MIN_TTL_MS, onError: () => {}, ...options };
+  return (clock?: Clock, more?: ConsulOptions) => connectConsul({ ...common, ...(clock && { clock }), ...more });
+}
+
+describe.runIf(isInstalled('consul'))('Consul', { timeout: 1_800_000 }, () => {
+  let cluster: ConsulCluster;
+  /** Has ACLs and TLS, and grants no TTL below 2.5 s. */
+  let strict: Consul;
+  let securePort: number;
+  let tls: { readonly ca: string; readonly cert: string; readonly key: string; readonly servername: string };
+
+  beforeAll(async () => {
+    const { ca, cert, key } = await (await Authority.create('test')).identity('consul');
+    [securePort] = (await freePorts(1)) as [number];
+    tls = { ca, cert, key, servername: 'consul' };
+    const secure = {
+      ca_file: 'FOLDER/ca',
+      cert_file: 'FOLDER/cert',
+      key_file: 'FOLDER/key',
+      verify_incoming_https: true,
+    };
+    const settings = { ...ACL, ...secure, session_ttl_min: '2500ms' };
+    strict = await startConsul({ settings, ports: { https: securePort }, files: { ca, cert, key, token: ADMIN } });
+    cluster = await startConsulCluster();
+  }, 120_000);
+  afterAll(() => Promise.all([cluster.stop(), strict.stop()]));
+
+  async function cutFollower(): Promise<DisruptedPlace> {
+    const leader = await cluster.leader();
+    const follower = (leader + 1) % 3;
+    const open = opener({ endpoints: cluster.servers[leader]!.url });
+    return {
+      open,
+      openExposed: () => open(undefined, { endpoints: cluster.servers[follower]!.url }),
+      disrupt: () => cluster.cutOff(follower),
+      heal: () => cluster.cutOff(null),
+    };
+  }
+
+  async function killedLeader(): Promise<DisruptedPlace> {
+    const open = opener({ endpoints: cluster.servers.map(({ url }) => url) });
+    return { open, disrupt: async () => void cluster.servers[await cluster.leader()]!.process.kill('SIGKILL') };
+  }
+
+  async function leavingAgent(): Promise<DisruptedPlace> {
+    const retry_join = [`127.0.0.1:${strict.gossipPort}`];
+    const settings = { ...ACL, server: false, bootstrap: false, node_name: 'app', retry_join };
+    let agent = await startConsul({ settings });
+    const open = opener({ endpoints: strict.url, token: ADMIN });
+    return {
+      open,
+      openExposed: () => open(undefined, { endpoints: agent.url }),
+      disrupt: () => agent.stop(),
+      heal: async () => void (agent = await startConsul({ settings, ports: { http: agent.port } })),
+      remove: () => (agent.process.kill('SIGKILL'), agent.stop()),
+    };
+  }
+
+  async function lostData(): Promise<DisruptedPlace> {
+    let server = await startConsul();
+    const disrupt = async (): Promise<void> => {
+      server.process.kill('SIGKILL');
+      await server.stop();
+      server = await startConsul({ ports: { http: server.port } });
+    };
+    return { open: opener({ endpoints: server.url }), disrupt, remove: () => server.stop() };
+  }
+
+  async function leastRights() {
+    return {
+      open: opener({ endpoints: strict.url, token: await createToken(strict, leastRules('least/')) }, 'least/'),
+    };
+  }
+
+  const operatorSettings = () => ({ open: opener({ endpoints: `127.0.0.1:${securePort}`, token: ADMIN, tls }) });
+
+  function load(): CountedPlace {
+    let requests = 0;
+    const counting: Fetch = (url, init) => (requests++, fetch(url, init));
+    return { open: opener({ endpoints: strict.url, token: ADMIN, fetch: counting }), requests: () => requests };
+  }
+
+  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 250, tasks: 200 };
+  const conditions = { cutFollower, killedLeader, leavingAgent, lostData, leastRights, operatorSettings, load };
+  runCases(productionCases({ ...conditions, ttlMs: 2000, maxExpiryDelayMs: 4000, ...sizes }));
+
+  const withRules = async (rules: string, options?: ConsulOptions) =>
+    connectConsul({ endpoints: strict.url, token: await createToken(strict, rules), ...options });
+
+  it('keeps its TTL with the least rights', async () => {
+    await using store = await withRules(leastRules(''));
+    await store.openSession();
+    expect(store.caps.keepsTtl).toBe(true);
+  });
+
+  it('says that it does not keep its TTL when sessions may belong only to the agent', async () => {
+    const onError = vi.fn();
+    await using store = await withRules('key_prefix "" { policy = "write" } session "test" { policy = "write" }', {
+      onError,
+    });
+    await new Mutex(store, 'job').run(() => {});
+    expect(store.caps.keepsTtl).toBe(false);
+    expect(String(onError.mock.calls)).toContain('node:write');
+  });
+
+  it('calls a write without the right unauthorized, whatever its conditions are', async () => {
+    await using store = await withRules('key_prefix "" { policy = "read" }');
+    for (const write of [store.put('a', '', { ifRevision: 0n }), store.put('a', ''), store.delete('a')].map((each) =>
+      each.catch((error: unknown) => error),
+    ))
+      expect(await write).toMatchObject({ code: 'unauthorized' });
+  });
+
+  it.each([
+    ['all keys', leastRules(''), 'a.example/', 'a.2eexample/x.2ey', 0],
+    ['the prefix as it reads', leastRules('b.example/'), 'b.example/', 'b.example/x.2ey', 1],
+    ['the prefix, and to read all', `${leastRules('c d/')} key_prefix "" { policy = "read" }`, 'c d/', 'c d/x.2ey', 1],
+  ])('stores a prefix where a token for %s may write', async (_, rules, prefix, stored, warnings) => {
+    const onError = vi.fn();
+    await using store = await withRules(rules, { prefix, onError });
+    await store.put('x.y', '');
+    expect(await strict.ask(`kv/${stored}?keys`)).toEqual([stored]);
+    expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['x.y']);
+    expect(onError).toHaveBeenCalledTimes(warnings);
+  });
+
+  it('runs a command under a lock, with TLS and a token in --store', async () => {
+    const files = ['ca', 'cert', 'key', 'token'].map((name) => `${name}-file=${strict.folder}/${name}`).join('&');
+    const url = `consul://127.0.0.1:${securePort}?servername=consul&prefix=cli.example/&encode-prefix=false&${files}`;
+    const streams = { out: vi.fn(), error: vi.fn() };
+    expect(await runCommand(['lock', '--store', url, 'job', '--', 'sh', '-c', 'exit 3'], streams)).toBe(3);
+  });
+});
