@@ -78,7 +78,9 @@ function changesBetween(before: Listing, after: Listing): StoreChange[] {
   const old = new Map(before.entries.map((entry) => [entry.key, entry]));
   const puts: StoreChange[] = [];
   for (const entry of after.entries) {
-    if (old.get(entry.key)?.revision !== entry.revision) puts.push({ type: 'put', entry });
+    const known = old.get(entry.key);
+    // Servers that have lost their data give the same revisions again.
+    if (known?.revision !== entry.revision || known.text !== entry.text) puts.push({ type: 'put', entry });
     old.delete(entry.key);
   }
   const deletes = Array.from(old.keys(), (key): StoreChange => ({ type: 'delete', key, revision: after.revision }));

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
-import { Mutex, type CoordinationStore, type Grant, type WatchEvent } from '../../../src/entries/coordination.js';
+import { Mutex, type CoordinationStore, type WatchEvent } from '../../../src/entries/coordination.js';
 import type { Clock } from '../../../src/entries/core.js';
 import { layCable } from '../../engines/cable.js';
 import { until } from '../../engines/until.js';
@@ -47,10 +47,8 @@ export function testFaults({ port, open, program }: FaultSetup): void {
   it.concurrent('gives a lock to the next when its owner is dead', async () => {
     await using store = await open(port());
     const dead = await open(port(), { clock: { now: () => 0, wall: () => 0, after: () => () => {} } });
-    const lock = (of: CoordinationStore): Promise<Grant> =>
-      new Mutex(of, 'faults', { ttlMs: 1000, unsafe: true }).lock();
-    const first = await lock(dead);
-    const next = await lock(store);
+    const first = await new Mutex(dead, 'faults', { ttlMs: 1000, unsafe: true }).lock();
+    const next = await new Mutex(store, 'faults', { ttlMs: 60_000, unsafe: true }).lock(); // outlives a busy machine
     expect(next.token).toBeGreaterThan(first.token);
     await next.release();
     await dead.close();

@@ -18,6 +18,27 @@ export const coordinationMutants: readonly Mutant[] = [
     replace: 'this.#extend(clock.now());',
   },
   {
+    name: 'counts a renewal that a follower of ZooKeeper may not have passed on',
+    suite: 'test/services/coordination/zookeeper/renewals.test.ts',
+    file: 'services/coordination/zookeeper/renewals.ts',
+    find: 'PASSED_ON_SHARE = 1 / 4',
+    replace: 'PASSED_ON_SHARE = 1 / 400',
+  },
+  {
+    name: 'forgets a blocking query that Consul still holds',
+    suite: 'test/services/coordination/consul/connections.test.ts',
+    file: 'services/coordination/consul/waits.ts',
+    find: 'query.freeAt = sentAt + MAX_WAIT_MS',
+    replace: 'query.freeAt = sentAt',
+  },
+  {
+    name: 'lets a release on Consul wait behind other calls',
+    suite: 'test/services/coordination/consul/connections.test.ts',
+    file: 'services/coordination/consul/client.ts',
+    find: '? this.#deletions : this.#common',
+    replace: '? this.#common : this.#common',
+  },
+  {
     name: 'lets the log number leases, as that of a new cluster does again',
     suite: leases,
     file: 'services/coordination/embedded/access.ts',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { deferred } from '../../../../src/base/waiting/index.js';
 import { connectConsul, type Fetch } from '../../../../src/entries/coordination/consul.js';
-import { TimeoutError } from '../../../../src/entries/core.js';
+import { QuorateError, TimeoutError } from '../../../../src/entries/core.js';
 import { Lane, MOST_QUEUED } from '../../../../src/services/coordination/consul/lane.js';
 import { MOST_BLOCKING } from '../../../../src/services/coordination/consul/waits.js';
 import { VirtualTime } from '../../../virtual-time.js';
@@ -67,6 +67,20 @@ describe('a store on Consul', () => {
     await time.settled(store.untilGone('further'));
     expect(seen.blocking).toBe(MOST_BLOCKING);
     await store.close();
+  });
+
+  it('tells a new value with the old revision, as servers give it that have lost their data', async () => {
+    let listings = 0;
+    const fetch: Fetch = async (url) => {
+      if (url.endsWith('&recurse')) listings++;
+      const pairs = [{ Key: 'a', Value: btoa(listings > 1 ? 'new' : 'old'), ModifyIndex: 5 }];
+      if (listings > 2) throw new QuorateError('closed', 'the change was missed');
+      return Response.json(pairs, { headers: { 'x-consul-index': '5' } });
+    };
+    await using store = await connectConsul({ fetch });
+    const events = store.watch('a')[Symbol.asyncIterator]();
+    await events.next();
+    expect((await events.next()).value).toMatchObject({ type: 'put', entry: { text: 'new' } });
   });
 
   it('deletes while its writes wait in line', async () => {

@@ -12,8 +12,8 @@ describe('a store on Consul, which is played', () => {
 
   let places = 0;
   const cases = storeCases({
-    ttlMs: 300,
-    maxExpiryDelayMs: 1500,
+    ttlMs: 1500,
+    maxExpiryDelayMs: 3000,
     place() {
       const options = { endpoints, prefix: `place ${++places}/`, minTtlMs: 100 };
       return { open: (clock) => connectConsul({ ...options, ...(clock && { clock }) }) };

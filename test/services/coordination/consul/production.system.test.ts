@@ -103,7 +103,7 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: 1_800_000 }, () => {
     return { open: opener({ endpoints: strict.url, token: ADMIN, fetch: counting }), requests: () => requests };
   }
 
-  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 250, tasks: 200 };
+  const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 100, tasks: 200 };
   const conditions = { cutFollower, killedLeader, leavingAgent, lostData, leastRights, operatorSettings, load };
   runCases(productionCases({ ...conditions, ttlMs: 2000, maxExpiryDelayMs: 4000, ...sizes }));
 

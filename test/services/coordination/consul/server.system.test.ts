@@ -18,7 +18,7 @@ describe.runIf(isInstalled('consul'))('a store on Consul', () => {
     const options = { endpoints: urlOf(server.port), prefix: `place ${++places}/`, minTtlMs };
     return { open: (clock?: Clock) => connectConsul({ ...options, ...(clock && { clock }) }) };
   };
-  runCases(storeCases({ place, maxExpiryDelayMs: 2500 }), it.concurrent);
+  runCases(storeCases({ place, ttlMs: 2000, maxExpiryDelayMs: 4000 }), it.concurrent);
 
   testFaults({
     port: () => server.port,

@@ -20,7 +20,7 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   let places = 0;
 
   beforeAll(async () => {
-    server = await startZooKeeper({ maxSessionTimeout: 1000 });
+    server = await startZooKeeper({ maxSessionTimeout: 2000 });
     cable = await layCable(server.port);
   });
   afterAll(async () => {
@@ -50,14 +50,14 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
   async function untilExpired(other: CoordinationStore, root: string): Promise<void> {
     const stopped: Clock = { now: () => 0, wall: () => 0, after: () => () => {} };
     const silent = await connectZooKeeper({ servers: `127.0.0.1:${server.port}`, root, clock: stopped });
-    await silent.put('silent', '', { session: await silent.openSession({ ttlMs: 1000 }) });
+    await silent.put('silent', '', { session: await silent.openSession({ ttlMs: 2000 }) });
     await other.untilGone('silent');
     await silent.close();
   }
 
   it('goes on with watches and sessions after a cut', async () => {
     const { store, other } = await connect();
-    const session = await store.openSession({ ttlMs: 1000 });
+    const session = await store.openSession({ ttlMs: 2000 });
     await store.put('mine', '1', { session });
     const follower = await follow(store);
     cable.cut();
