@@ -1,4 +1,3 @@
-import { isQuorateError } from '../../../base/core/errors.js';
 import { hostOf, type RedisAddress } from './address.js';
 import { briefly, type Dial } from './connection.js';
 import { allFailed, storeError, wordsOf } from './errors.js';
@@ -52,7 +51,7 @@ export class Cluster {
       this.#learn((await client.call('CLUSTER', 'SLOTS')) as readonly SlotRange[], host);
     } catch (error) {
       const failure = storeError(error, 'failed');
-      if (!isQuorateError(failure, 'unauthorized')) throw failure; // without that right the nodes of the url must do
+      if (failure.code !== 'unauthorized') throw failure; // without that right the nodes of the url must do
     }
     try {
       await client.get(this.#key);

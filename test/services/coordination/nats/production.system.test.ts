@@ -33,11 +33,12 @@ async function startCluster() {
   return { ...cluster, leader, without, at: (at: number) => () => openWhenUp([cluster.servers[at]!]) };
 }
 
-async function cutFollower() {
+/** @param offset - which server is cut off, counted from the leader */
+async function cutOff(offset: number) {
   const { leader, without, at, isolate, stop } = await startCluster();
-  const follower = (leader + 1) % 3;
-  const [disrupt, heal] = [() => isolate(follower, true), () => isolate(follower, false)];
-  return { open: without(follower), openExposed: at(follower), disrupt, heal, remove: stop };
+  const cut = (leader + offset) % 3;
+  const [disrupt, heal] = [() => isolate(cut, true), () => isolate(cut, false)];
+  return { open: without(cut), openExposed: at(cut), disrupt, heal, remove: stop };
 }
 
 async function killedLeader() {
@@ -85,6 +86,9 @@ async function load() {
 describe.runIf(isInstalled('nats'))('a store on NATS in production', { timeout: 1_800_000 }, () => {
   const sizes = process.env['TEST_LOAD'] === 'full' ? {} : { waiters: 100, tasks: 1500 };
   const lostData = () => startNats().then((server) => ({ ...placeOf(server), disrupt: () => server.replace() }));
-  const places = { cutFollower, killedLeader, lostData, leastRights, operatorSettings, load };
+  const places = { cutFollower: () => cutOff(1), killedLeader, lostData, leastRights, operatorSettings, load };
   runCases(productionCases({ ...places, ttlMs: 5000, ...sizes }), it.concurrent);
+
+  const [cutLeader] = productionCases({ cutFollower: () => cutOff(0), ttlMs: 5000, maxExpiryDelayMs: 15_000 });
+  it.concurrent('keeps its promises when the leader is cut off', cutLeader!.run);
 });
