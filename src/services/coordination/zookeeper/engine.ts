@@ -41,7 +41,7 @@ interface Write extends WriteConditions {
   /** Whether it only makes sense when the key is there. */
   readonly isDeletion: boolean;
   /** Adds it to a transaction, by what is there. */
-  readonly add: (transaction: Transaction, found: Stat | null) => Transaction;
+  readonly add: (transaction: Transaction, found: Found) => Transaction;
 }
 
 /** A call that waits for changes of some nodes. */
@@ -200,9 +200,11 @@ export class ZooKeeperEngine implements StoreEngine {
     const mode = owner === undefined ? PERSISTENT : EPHEMERAL;
     const path = this.#paths.value(key);
     const data = typeof value === 'string' ? Buffer.from(value) : Buffer.from(value);
-    const add = (transaction: Transaction, found: Stat | null): Transaction => {
-      if (found?.ephemeralOwner.toString('hex') === session) return transaction.setData(path, data, found.version);
-      if (found !== null) transaction.remove(path, found.version); // nodes keep their session for life
+    const add = (transaction: Transaction, [folder, found]: Found): Transaction => {
+      // The same node, so the same session. Its data may have changed: writes without a condition do not wait for each other.
+      if (found?.ephemeralOwner.toString('hex') === session)
+        return transaction.check(this.#paths.folder(key), folder!.version).setData(path, data, -1);
+      if (found !== null) transaction.remove(path, -1); // nodes keep their session for life
       return transaction
         .create(path, EMPTY, this.#access, mode)
         .setData(path, data, -1) // only the answer to this has the revision
@@ -213,19 +215,18 @@ export class ZooKeeperEngine implements StoreEngine {
   }
 
   async delete(key: string, conditions: WriteConditions, given?: AbortSignal): Promise<boolean> {
-    const add = (transaction: Transaction, found: Stat | null): Transaction =>
-      transaction.remove(this.#paths.value(key), found!.version);
+    const add = (transaction: Transaction): Transaction => transaction.remove(this.#paths.value(key), -1);
     const write = { ...conditions, key, isDeletion: true, add };
     return (await this.#run(given, (nodes) => this.#write(nodes, write))) !== null;
   }
 
   /**
-   * Writes if nothing has changed since it looked, and looks again otherwise. Refuses only by what is there at present.
+   * Writes if what it depends on has not changed since it looked, and looks again otherwise. Refuses only by what is there at present.
    *
    * @returns the revision; `null` when there was nothing to delete
    */
   async #write(nodes: Nodes, write: Write): Promise<bigint | null> {
-    const { key, guard, isDeletion, add } = write;
+    const { key, guard, ifRevision, isDeletion, add } = write;
     const { PERSISTENT } = this.#options.library.CreateMode;
     for (let isPresent = false; ; isPresent = true) {
       if (isPresent) await this.#sync(nodes);
@@ -248,8 +249,8 @@ export class ZooKeeperEngine implements StoreEngine {
         // Together with the key, since a listing may remove a folder that is empty.
         for (const path of missing) transaction.create(path, EMPTY, this.#access, PERSISTENT);
         if (lock !== null) this.#require(transaction, guard!.key, lock);
-        if (value !== null) this.#require(transaction, key, target);
-        add(transaction, value);
+        if (value !== null && ifRevision !== undefined) this.#require(transaction, key, target);
+        add(transaction, target);
       });
       if (revision === null) continue;
       if (isDeletion && folder!.numChildren === 1) await this.#removeFolders(nodes, key);

@@ -124,6 +124,14 @@ describe.runIf(isInstalled('zookeeper'))('ZooKeeper', { timeout: 1_800_000 }, ()
     }),
   );
 
+  it('takes no more requests for a write when many others write the same key', async () => {
+    await using store = await opener({ servers: addressOf(single) })();
+    await store.put('hot', '');
+    const before = await requests();
+    await Promise.all(Array.from({ length: 50 }, () => store.put('hot', '')));
+    expect((await requests()) - before).toBeLessThan(50 * 4);
+  });
+
   it('leaves no folder of a lock that is released', async () => {
     await using store = await opener({ servers: addressOf(single) }, '/released')();
     await new Mutex(store, 'job').run(() => {});
