@@ -18,13 +18,6 @@ export async function withAutocommit<Result>(query: Query, work: () => Promise<R
   }
 }
 
-/** Gives `work` a connection on which it leaves no transaction open, and sees what was committed last. */
-export function readAlone<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
-  return database.connection((query) =>
-    database.dialect === 'mysql' ? withAutocommit(query, () => work(query)) : work(query),
-  );
-}
-
 /**
  * Runs statements that need no transaction, so that a process which freezes between two of them holds no lock on a server. `work` runs
  * again after a conflict. For SQLite it is one transaction, which waits while other processes write.
@@ -33,5 +26,9 @@ export function writeAlone<Result>(database: Database, work: (query: Query) => P
   if (database.dialect === 'sqlite') return database.transaction(work);
   const mayRetry = (error: unknown, failures: number): boolean =>
     failures <= MAX_RETRIES && faultOf(error) === 'conflict';
-  return retryTemporary({ ...BACK_OFF, clock: database.clock }, () => readAlone(database, work), mayRetry);
+  const attempt = (): Promise<Result> =>
+    database.connection((query) =>
+      database.dialect === 'mysql' ? withAutocommit(query, () => work(query)) : work(query),
+    );
+  return retryTemporary({ ...BACK_OFF, clock: database.clock }, attempt, mayRetry);
 }

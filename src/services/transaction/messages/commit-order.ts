@@ -1,4 +1,3 @@
-import { readAlone } from '../../../io/sql/autocommit.js';
 import type { SqlDialect } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement, type Statement } from '../../../io/sql/statement.js';
@@ -61,7 +60,7 @@ export class CommitOrder {
       database.dialect,
       `SELECT transaction_id, inserted_by, result FROM ${table} WHERE ${which}`,
     );
-    const rows = await readAlone(database, (query) => select(query, ...ids));
+    const rows = await database.connection((query) => select(query, ...ids));
     const by = (operation: string): Map<unknown, unknown> =>
       new Map(
         rows.filter((row) => row['inserted_by'] === operation).map((row) => [row['transaction_id'], row['result']]),

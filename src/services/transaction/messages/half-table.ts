@@ -1,4 +1,3 @@
-import { readAlone } from '../../../io/sql/autocommit.js';
 import type { Query, Row } from '../../../io/sql/query.js';
 import { checkName } from '../../../io/sql/table.js';
 import { COLUMNS, MessageTable, toMessage, type NewMessage, type StoredMessage } from './message-table.js';
@@ -49,7 +48,7 @@ export class HalfTable extends MessageTable {
     let rows: readonly Row[] = [];
     do {
       const after = Number(rows.at(-1)?.['id'] ?? 0);
-      rows = await readAlone(this.database, (query) => this.run(query, text, key, after));
+      rows = await this.database.connection((query) => this.run(query, text, key, after));
       yield rows.map((row) => String(row['message_id']));
     } while (rows.length === PAGE_SIZE);
   }

@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
-import { readAlone, writeAlone } from '../../../io/sql/autocommit.js';
+import { writeAlone } from '../../../io/sql/autocommit.js';
 import { createMissing } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
 import { faultOf, fullReasonOf } from '../../../io/sql/errors.js';
@@ -186,7 +186,7 @@ export class MessageTable {
   #isNotHeldBack(mine: string): string {
     const held = `FROM ${this.name} WHERE due > 0 AND ${mine}`;
     if (this.database.dialect !== 'postgres') return `message_key NOT IN (SELECT message_key ${held})`;
-    return `(SELECT jsonb_object_agg(message_key, true) ${held}) -> message_key::text IS NULL`;
+    return `jsonb_exists((SELECT jsonb_object_agg(message_key, true) ${held}), message_key) IS NOT TRUE`;
   }
 
   /** Messages that failed, or wait for a time, the earliest first. */
@@ -199,7 +199,7 @@ export class MessageTable {
   async count(): Promise<MessageCount> {
     const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
     const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name}`;
-    const [row] = await readAlone(this.database, (query) => this.run(query, text));
+    const [row] = await this.database.connection((query) => this.run(query, text));
     const waiting = Number(row!['waiting']);
     const oldestMs = waiting === 0 ? 0 : this.database.clock.wall() - Number(row!['oldest']);
     return { waiting, failing: Number(row!['failing']), oldestMs };
@@ -279,7 +279,7 @@ export class MessageTable {
   }
 
   async #select(text: string, ...values: readonly unknown[]): Promise<readonly StoredMessage[]> {
-    return (await readAlone(this.database, (query) => this.run(query, text, ...values))).map(toMessage);
+    return (await this.database.connection((query) => this.run(query, text, ...values))).map(toMessage);
   }
 
   protected run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {

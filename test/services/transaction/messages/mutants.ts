@@ -43,6 +43,20 @@ export const messagesMutants: readonly Mutant[] = [
     replace: 'concurrency',
   },
   {
+    name: 'a slow key keeps its place until all its messages are sent',
+    suite: 'test/services/transaction/messages/relay.test.ts',
+    file: `${folder}/relay.ts`,
+    find: 'const TURN_MS = 1000;',
+    replace: 'const TURN_MS = Infinity;',
+  },
+  {
+    name: 'branches that wait for rows take all connections of a pool',
+    suite: 'test/services/transaction/xa/branches.test.ts',
+    file: 'services/transaction/xa/admission.ts',
+    find: 'this.#atWork.size + 2 <= this.#size',
+    replace: 'true',
+  },
+  {
     name: 'a relay takes the answer 503 for a success',
     suite: outbox,
     file: `${folder}/message.ts`,

@@ -306,6 +306,23 @@ onEachDatabase('an outbox', (here) => {
     }
   });
 
+  it('lets PostgreSQL read the failing keys once, and a backlog only up to the next batch', async () => {
+    if (here.dialect !== 'postgres') return;
+    const looks: string[] = [];
+    const noting = intercept(here.database, (text, run) => (text.includes('UNION') && looks.push(text), run()), clock);
+    await using relay = new Outbox(noting, { table }).relay(send);
+    await relay.idle();
+    const plan = await database.transaction(async (query) => {
+      await query(`INSERT INTO ${table} (message_id, message_key, key_range, body, added, due)
+        SELECT n, repeat('k', 60) || n, n % 16, '1', 0, n % 2 * 9e12 FROM generate_series(1, 10000) n`);
+      await query(`ANALYZE ${table}`);
+      await query("SET LOCAL work_mem = '64kB'");
+      return JSON.stringify(await query(`EXPLAIN ${looks[0]!}`));
+    });
+    expect(plan).toContain(`Index Scan using ${table}_pkey`);
+    expect(plan).not.toMatch(/SubPlan|Nested Loop/);
+  });
+
   it('sends what was added early and committed late', async () => {
     if (here.dialect === 'sqlite') return; // one transaction after another
     await using relay = outbox.relay(send);
