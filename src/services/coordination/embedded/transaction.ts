@@ -49,11 +49,11 @@ export interface TransactionResult {
 }
 
 /** As many as etcd has. */
-const MAX_OPERATIONS = 128;
+export const MAX_OPERATIONS = 128;
 
 const NO_ROW: Row = ['', 0, 0, 0, ''];
 
-/** Runs a transaction. What was read shows what its earlier steps wrote. */
+/** Runs a transaction. What is read or compared shows what its earlier steps wrote. Logs hold these, so their meaning must not change. */
 export function transact(state: WritableStore, transaction: Transaction): TransactionResult {
   const write = new Write(state);
   const result = run(state, transaction, write, new Set());
@@ -107,16 +107,19 @@ function put(
 }
 
 function holds(state: WritableStore, comparison: Comparison): boolean {
-  const { from, to, what, is, than } = comparison;
+  const { from, to } = comparison;
   const isOneKey = to === `${from}\0`;
   const rows = isOneKey
     ? [state.rows.get(from)].filter((row) => row !== undefined)
     : [...state.rows.values(comparison)];
-  if (rows.length === 0 && what === 'value') return false;
-  return (rows.length === 0 ? [NO_ROW] : rows).every((row) => {
-    const value = row[places[what]];
-    if (is === '=') return value === than;
-    if (is === '!=') return value !== than;
-    return is === '<' ? value < than : value > than;
-  });
+  return rows.length === 0 ? satisfies(undefined, comparison) : rows.every((row) => satisfies(row, comparison));
+}
+
+/** Whether a row, or a key that is not there, meets a condition. */
+export function satisfies(row: Row | undefined, { what, is, than }: Comparison): boolean {
+  if (row === undefined && what === 'value') return false;
+  const value = (row ?? NO_ROW)[places[what]];
+  if (is === '=') return value === than;
+  if (is === '!=') return value !== than;
+  return is === '<' ? value < than : value > than;
 }

@@ -1,11 +1,14 @@
 import { readBody } from '../../../base/core/body.js';
 import { meaningOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { linkAbort } from '../../../base/waiting/index.js';
 import { accessOf, type StoreAccess } from '../embedded/access.js';
+import { FIRST_REVISION } from '../embedded/rows.js';
 import type { Operation, OperationResult } from '../embedded/transaction.js';
 import { encoder } from '../entry.js';
 import type { CoordinationStore } from '../store.js';
-import { compact, Fields, headerOf } from './json.js';
+import { MAX_REQUEST_BYTES } from './checks.js';
+import { compact, Fields, headerOf, parseObjects } from './json.js';
 import {
   fromDelete,
   fromPut,
@@ -16,13 +19,17 @@ import {
   toRangeRequest,
   toTransaction,
 } from './requests.js';
-import { answerWatch } from './watch.js';
+import { checkReadable, compactedOf, runTransaction } from './transactions.js';
+import { answerWatches, toWatchRequests } from './watch.js';
 
 /** Answers a request of an HTTP server. */
 export type GatewayHandler = (request: Request) => Promise<Response>;
 
-/** The largest request, in bytes: as in etcd. */
-const MAX_REQUEST_BYTES = 1.5 * 1024 * 1024;
+/** The largest body, in bytes: base64 and JSON add to a request. */
+const MAX_BODY_BYTES = 2 * MAX_REQUEST_BYTES;
+
+/** The longest TTL of a lease, in seconds: as in etcd. */
+const MAX_TTL = 9_000_000_000;
 
 /**
  * Answers etcd's JSON gateway (`/v3/kv`, `/v3/lease`, `/v3/watch`) from an embedded store, so that programs in other languages use it. It
@@ -47,14 +54,23 @@ async function answer(store: CoordinationStore, access: StoreAccess, request: Re
   if (request.method === 'GET') return answerGet(access, path);
   if (request.method !== 'POST') return Response.json({ error: 'Method Not Allowed', code: 12 }, { status: 501 });
   const method = methods[path];
-  if (method === undefined && path !== '/v3/watch') return notFound('POST', path);
-  const text = new TextDecoder().decode(await readBody(request.body, MAX_REQUEST_BYTES, 'send less at once'));
-  const fields = new Fields(parseJson(text));
-  if (method !== undefined) return Response.json(await method(access, fields, request.signal));
-  return new Response(lines(answerWatch(store, fields.object('create_request'), request.signal)), {
-    headers: { 'content-type': 'application/json' },
-  });
+  if (method === undefined && !STREAMS.includes(path)) return notFound('POST', path);
+  const text = new TextDecoder().decode(await readBody(request.body, MAX_BODY_BYTES, 'send less at once'));
+  const objects = parseObjects(text);
+  const { signal } = request;
+  if (method !== undefined) return Response.json(await method(access, objects[0] ?? new Fields({}), signal, store));
+  if (path === '/v3/watch') {
+    const requests = toWatchRequests(objects);
+    return lines((over) => answerWatches(store, requests, over), signal);
+  }
+  const renewals = await keepAlive(access, objects, signal);
+  return new Response(renewals.map((renewal) => `${JSON.stringify(renewal)}\n`).join(''), { headers: JSON_TYPE });
 }
+
+const JSON_TYPE = { 'content-type': 'application/json' };
+
+/** The paths that take several requests in one body. */
+const STREAMS = ['/v3/lease/keepalive', '/v3/watch'];
 
 async function answerGet(access: StoreAccess, path: string): Promise<Response> {
   if (path === '/version') return Response.json({ etcdserver: '3.4.0', etcdcluster: '3.4.0' });
@@ -64,53 +80,47 @@ async function answerGet(access: StoreAccess, path: string): Promise<Response> {
 }
 
 function notFound(method: string, path: string): Response {
-  const known = `POST ${[...Object.keys(methods), '/v3/watch'].join(', ')}, and GET /version, /health`;
+  const known = `POST ${[...Object.keys(methods), ...STREAMS].join(', ')}, and GET /version, /health`;
   const message = `this gateway does not have ${method} ${path}; it has ${known}`;
   return Response.json({ error: message, message, code: 5 }, { status: 404 });
 }
 
-function parseJson(text: string): unknown {
-  try {
-    return text === '' ? {} : JSON.parse(text);
-  } catch (cause) {
-    throw new QuorateError('malformed', 'the request is not JSON', { cause });
-  }
-}
-
-type Method = (access: StoreAccess, fields: Fields, signal: AbortSignal) => Promise<object>;
+type Method = (access: StoreAccess, fields: Fields, signal: AbortSignal, store: CoordinationStore) => Promise<object>;
 
 const methods: Readonly<Record<string, Method | undefined>> = {
   '/v3/kv/range': async (access, fields, signal) => {
     const reads = fields.flag('serializable') ? 'local' : 'linearizable';
-    const result = await access.with({ signal, reads }).range(toRangeRequest(fields));
+    const [calls, request] = [access.with({ signal, reads }), toRangeRequest(fields)];
+    if (request.revision !== undefined) checkReadable(await calls.head(), request.revision);
+    const result = await calls.range(request);
     return { header: headerOf(result.revision), ...fromRange(result) };
   },
-  '/v3/kv/put': async (access, fields) => {
-    const [result, header] = await runAlone(access, toPut(fields));
+  '/v3/kv/put': async (_, fields, __, store) => {
+    const [result, header] = await runAlone(store, toPut(fields));
     return { header, ...fromPut(result as Extract<OperationResult, { type: 'put' }>) };
   },
-  '/v3/kv/deleterange': async (access, fields) => {
-    const [result, header] = await runAlone(access, toDelete(fields));
+  '/v3/kv/deleterange': async (_, fields, __, store) => {
+    const [result, header] = await runAlone(store, toDelete(fields));
     return { header, ...fromDelete(result as Extract<OperationResult, { type: 'delete' }>) };
   },
-  '/v3/kv/txn': async (access, fields) => {
-    const result = await access.with({}).transact(toTransaction(fields));
+  '/v3/kv/txn': async (_, fields, __, store) => {
+    const result = await runTransaction(store, toTransaction(fields));
     return { header: headerOf(result.revision), ...fromTransaction(result) };
   },
   '/v3/kv/compaction': async (access, fields) => {
-    await access.with({}).compact(fields.number('revision'));
+    const [calls, revision] = [access.with({}), fields.number('revision')];
+    const head = await calls.head();
+    if (revision === compactedOf(head) && revision > 0) throw new QuorateError('compacted', 'it is compacted already');
+    checkReadable(head, revision);
+    if (revision - 1 > FIRST_REVISION) await calls.compact(revision - 1); // a watch can still begin at it
     return headed(access);
   },
   '/v3/lease/grant': async (access, fields) => {
     const ttl = Math.max(fields.number('TTL'), 1);
+    if (ttl > MAX_TTL) throw new EtcdRefusal('etcdserver: too large lease TTL', 11);
     const wanted = fields.id('ID');
     const id = await (wanted === '' ? access.grant(ttl * 1000) : access.with({}).grant(ttl * 1000, wanted));
     return { ...(await headed(access)), ID: id, TTL: String(ttl) };
-  },
-  '/v3/lease/keepalive': async (access, fields, signal) => {
-    const id = fields.id('ID');
-    const [ttlMs] = await access.renew([id], signal);
-    return { result: compact({ ...(await headed(access)), ID: id, TTL: String(Math.floor(ttlMs! / 1000)) }) };
   },
   '/v3/lease/revoke': revokeLease,
   '/v3/kv/lease/revoke': revokeLease,
@@ -119,6 +129,13 @@ const methods: Readonly<Record<string, Method | undefined>> = {
   '/v3/lease/leases': listLeases,
   '/v3/kv/lease/leases': listLeases,
 };
+
+async function keepAlive(access: StoreAccess, requests: readonly Fields[], signal: AbortSignal): Promise<object[]> {
+  const ids = requests.map((fields) => fields.id('ID'));
+  const ttlsMs = await access.renew(ids, signal);
+  const header = await headed(access);
+  return ids.map((ID, at) => ({ result: compact({ ...header, ID, TTL: String(Math.floor(ttlsMs[at]! / 1000)) }) }));
+}
 
 async function listLeases(access: StoreAccess, _: Fields, signal: AbortSignal): Promise<object> {
   const calls = access.with({ signal });
@@ -139,14 +156,14 @@ async function timeToLive(access: StoreAccess, fields: Fields, signal: AbortSign
   const id = fields.id('ID');
   const calls = access.with({ signal });
   const [[left], [ttlMs]] = await Promise.all([access.left([id]), calls.ttls([id])]);
-  if (ttlMs === 0 || left! < 0) return { ...(await headed(access)), ID: id, TTL: '-1' };
+  if (ttlMs === 0 || left! < 0) return compact({ ...(await headed(access)), ID: id, TTL: '-1' });
   const keys = fields.flag('keys') ? (await calls.leaseKeys(id)).map((key) => btoa(key)) : [];
   const [ttl, granted] = [left!, ttlMs!].map((ms) => String(Math.floor(ms / 1000)));
   return { ...(await headed(access)), ...compact({ ID: id, TTL: ttl, grantedTTL: granted, keys }) };
 }
 
-async function runAlone(access: StoreAccess, operation: Operation): Promise<[OperationResult, object]> {
-  const { results, revision } = await access.with({}).transact({ compare: [], success: [operation], failure: [] });
+async function runAlone(store: CoordinationStore, operation: Operation): Promise<[OperationResult, object]> {
+  const { results, revision } = await runTransaction(store, { compare: [], success: [operation], failure: [] });
   return [results[0]!, headerOf(revision)];
 }
 
@@ -170,24 +187,41 @@ const etcdTexts: Readonly<Record<string, string | undefined>> = {
 /** The HTTP status that etcd gives to a code of gRPC. @defaultValue 400 */
 const statuses: Readonly<Record<number, number | undefined>> = { 5: 404, 8: 429, 9: 412, 13: 500, 14: 503 };
 
+/** What only etcd refuses, with its code of gRPC. */
+class EtcdRefusal extends Error {
+  readonly grpc: number;
+
+  constructor(message: string, grpc: number) {
+    super(message);
+    this.grpc = grpc;
+  }
+}
+
 function refuse(error: unknown): Response {
   const { code: name = '', message = String(error) } = Object(error) as Partial<QuorateError>;
   const text = etcdTexts[name] ?? message;
   const isEtcds = name in etcdTexts || name === 'malformed';
-  const code = isEtcds ? meaningOf(error).grpc : isQuorateError(error) ? 14 : 13;
+  const ours = isEtcds ? meaningOf(error).grpc : isQuorateError(error) ? 14 : 13;
+  const code = error instanceof EtcdRefusal ? error.grpc : ours;
   return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
 }
 
-/** A body of one JSON object for each line. */
-function lines(objects: AsyncGenerator<object>): ReadableStream<Uint8Array> {
-  return new ReadableStream({
+/** An answer of one JSON object for each line. Their signal aborts when it is no longer read. */
+function lines(open: (signal: AbortSignal) => AsyncGenerator<object>, signal: AbortSignal): Response {
+  const over = new AbortController();
+  const unlink = linkAbort(over, [signal]);
+  const objects = open(over.signal);
+  const body = new ReadableStream<Uint8Array>({
     async pull(controller) {
       const next = await objects.next();
       if (next.done === true) controller.close();
       else controller.enqueue(encoder.encode(`${JSON.stringify(next.value)}\n`));
     },
     async cancel() {
+      unlink();
+      over.abort();
       await objects.return(undefined);
     },
   });
+  return new Response(body, { headers: JSON_TYPE });
 }

@@ -28,20 +28,23 @@ export class Fields {
     }
   }
 
-  /** A number, which may come as a text. */
+  /** A number of 64 bits, which may come as a text. Beyond 2^53 it is taken for that: no revision or count gets so far. */
   number(name: string): number {
-    const value = this.get(name) ?? 0;
-    const number = typeof value === 'string' && /^-?\d+$/.test(value) ? Number(value) : value;
-    if (typeof number === 'number' && Number.isSafeInteger(number)) return number;
-    throw malformed(`${name} must be a whole number that is exact, up to 2^53 - 1`);
+    return Math.min(Math.max(Number(this.integer(name)), Number.MIN_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
   }
 
   /** The id of a lease: a number of 64 bits; `''` for 0 or none. */
   id(name: string): string {
+    const id = this.integer(name);
+    return id === 0n ? '' : `${id}`;
+  }
+
+  integer(name: string): bigint {
     const value = this.get(name) ?? 0;
-    const text = typeof value === 'number' ? String(value) : value;
-    if (typeof text !== 'string' || !/^-?\d{1,19}$/.test(text)) throw malformed(`${name} must be a whole number`);
-    return text === '0' ? '' : text;
+    const isWhole = typeof value === 'string' ? /^-?\d{1,19}$/.test(value) : Number.isSafeInteger(value);
+    const integer = isWhole ? BigInt(value as string | number) : null;
+    if (integer !== null && BigInt.asIntN(64, integer) === integer) return integer;
+    throw malformed(`${name} must be a whole number of 64 bits`);
   }
 
   flag(name: string): boolean {
@@ -71,6 +74,34 @@ export class Fields {
 
   has(name: string): boolean {
     return this.get(name) !== undefined;
+  }
+}
+
+/** Texts, numbers and braces. */
+const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*(?:"|\\?$)|-?\d[\d.eE+-]*|[{}]/gs;
+
+/**
+ * The objects of a body, which follow each other. Long whole numbers become texts, since `JSON.parse` would round them.
+ *
+ * @throws QuorateError with code `malformed`
+ */
+export function parseObjects(body: string): Fields[] {
+  const exact = body.replace(TOKENS, (token) => (/^-?\d{16,}$/.test(token) ? `"${token}"` : token));
+  const texts: string[] = [];
+  let [begin, depth] = [0, 0];
+  for (const { 0: token, index } of exact.matchAll(TOKENS)) {
+    if (token === '{') depth++;
+    else if (token === '}' && --depth === 0) texts.push(exact.slice(begin, (begin = index + 1)));
+  }
+  if (exact.slice(begin).trim() !== '') texts.push(exact.slice(begin));
+  return texts.map((text) => new Fields(parseJson(text)));
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new QuorateError('malformed', 'the request is not JSON', { cause });
   }
 }
 

@@ -1,10 +1,11 @@
 import type { KeyRange, RangeRequest, RangeResult } from '../embedded/read.js';
-import type {
-  Comparison,
-  Operation,
-  OperationResult,
-  Transaction,
-  TransactionResult,
+import {
+  MAX_OPERATIONS,
+  type Comparison,
+  type Operation,
+  type OperationResult,
+  type Transaction,
+  type TransactionResult,
 } from '../embedded/transaction.js';
 import { compact, Fields, headerOf, keyValue, malformed } from './json.js';
 
@@ -49,8 +50,11 @@ export function fromRange({ rows, count, more }: RangeResult): Record<string, un
 
 export function toPut(fields: Fields): Operation {
   const key = keyOf(fields);
-  const value = fields.flag('ignore_value') ? null : fields.bytes('value');
-  const lease = fields.flag('ignore_lease') ? null : fields.id('lease');
+  const [given, leaseId] = [fields.bytes('value'), fields.id('lease')];
+  const value = fields.flag('ignore_value') ? null : given;
+  const lease = fields.flag('ignore_lease') ? null : leaseId;
+  if (value === null && given !== '') throw malformed('value is provided');
+  if (lease === null && leaseId !== '') throw malformed('lease is provided');
   return { type: 'put', key, value, lease, withPrevious: fields.flag('prev_kv') };
 }
 
@@ -58,21 +62,22 @@ export function toDelete(fields: Fields): Operation {
   return { type: 'delete', range: toRange(fields), withPrevious: fields.flag('prev_kv') };
 }
 
-export function toTransaction(fields: Fields): Transaction {
+export function toTransaction(fields: Fields, depth = 0): Transaction {
+  if (depth > MAX_OPERATIONS) throw malformed('too many operations in txn request');
   return {
     compare: fields.list('compare').map(toComparison),
-    success: fields.list('success').map(toOperation),
-    failure: fields.list('failure').map(toOperation),
+    success: fields.list('success').map((step) => toOperation(step, depth)),
+    failure: fields.list('failure').map((step) => toOperation(step, depth)),
   };
 }
 
-function toOperation(value: unknown): Operation {
+function toOperation(value: unknown, depth: number): Operation {
   const fields = new Fields(value);
   if (fields.has('request_range')) return { type: 'range', request: toRangeRequest(fields.object('request_range')) };
   if (fields.has('request_put')) return toPut(fields.object('request_put'));
   if (fields.has('request_delete_range')) return toDelete(fields.object('request_delete_range'));
   if (fields.has('request_txn'))
-    return { type: 'transaction', transaction: toTransaction(fields.object('request_txn')) };
+    return { type: 'transaction', transaction: toTransaction(fields.object('request_txn'), depth + 1) };
   throw malformed('a step of a transaction is none that is known');
 }
 

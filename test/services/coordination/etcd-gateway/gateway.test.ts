@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { memoryStore, type CoordinationStore } from '../../../../src/entries/coordination.js';
+import type { StoreMember } from '../../../../src/entries/coordination/embedded.js';
 import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
 import type { StorePlace } from '../../../../src/entries/testing.js';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.js';
 import { embeddedPlace } from '../embedded/place.js';
-
-const base64 = (text: string): string => Buffer.from(text).toString('base64');
+import { linesOf } from './lines.js';
+import { base64 } from './requests.js';
 
 describe('the gateway for clients of etcd', () => {
   let place: StorePlace;
@@ -33,7 +34,7 @@ describe('the gateway for clients of etcd', () => {
 
   it.each<[string, string, object | string, number, number]>([
     ['no JSON', 'kv/put', '{', 400, 3],
-    ['too many bytes', 'kv/put', `{"key":"YQ==","more":"${'é'.repeat(800_000)}"}`, 400, 3],
+    ['too many bytes', 'kv/put', `{"key":"YQ==","more":"${'é'.repeat(1_600_000)}"}`, 400, 3],
     ['a deletion from an empty key on', 'kv/deleterange', { key: '', range_end: 'AA==' }, 400, 3],
     ['a key that is not there', 'kv/put', { key: base64('none'), ignore_value: true }, 400, 3],
     ['a lease that is not there', 'kv/put', { key: base64('a'), lease: '404' }, 404, 5],
@@ -60,6 +61,39 @@ describe('the gateway for clients of etcd', () => {
       expect(nested).toHaveProperty('responses.0.response_txn.header');
       expect(nested).not.toHaveProperty('responses.0.response_txn.succeeded');
     }
+  });
+
+  it('compares what was there before a transaction, also in a nested one after a put', async () => {
+    const key = base64('nested');
+    const isNew = { compare: [{ key, target: 'VERSION', result: 'EQUAL', version: 0 }] };
+    const result = await answer('kv/txn', { success: [{ request_put: { key } }, { request_txn: isNew }] });
+    expect(result).toHaveProperty('responses.1.response_txn.succeeded', true);
+  });
+
+  it('lets one of several such transactions take the branch for a new key', async () => {
+    const key = base64('raced');
+    const compare = [{ key, target: 'VERSION', result: 'EQUAL', version: 0 }];
+    const success = [
+      { request_put: { key: base64('seen') } },
+      { request_txn: { compare, success: [{ request_put: { key } }] } },
+    ];
+    await Promise.all([1, 2, 3].map(() => answer('kv/txn', { success })));
+    expect(await answer('kv/range', { key })).toHaveProperty('kvs.0.version', '1');
+    expect(await answer('kv/range', { key: base64('seen') })).toHaveProperty('kvs.0.version', '3');
+  });
+
+  it('refuses more than 1000 watches in one body', async () => {
+    expect((await ask('/v3/watch', '{"create_request":{}}'.repeat(1001))).status).toBe(400);
+  });
+
+  it('ends the watches of an answer that is no longer read', async () => {
+    const watches = (): number => (store as StoreMember).contents().watches;
+    const { body } = await ask('/v3/watch', '{"create_request":{}}'.repeat(2));
+    const reader = body!.getReader();
+    for (const _ of [1, 2]) await reader.read();
+    await expect.poll(watches).toBe(2);
+    await reader.cancel();
+    await expect.poll(watches).toBe(0);
   });
 
   it('tells how long a lease lives and what it has, and that it is over', async () => {
@@ -129,7 +163,7 @@ describe('the gateway for clients of etcd', () => {
       (await ask('/v3/watch', { create_request: { key: base64('old'), start_revision: 1 } })).body!,
     );
     await lines.next();
-    expect(await lines.next()).toMatchObject({ result: { canceled: true, compact_revision: String(revision + 1n) } });
+    expect(await lines.next()).toMatchObject({ result: { canceled: true, compact_revision: String(revision) } });
   });
 
   it.each([
@@ -162,18 +196,3 @@ describe('the gateway for clients of etcd', () => {
     expect(() => etcdGateway(memoryStore())).toThrow(expect.objectContaining({ code: 'not-supported' }));
   });
 });
-
-/** The JSON objects of a body, one for each line. */
-function linesOf(body: ReadableStream<Uint8Array>): { next(): Promise<unknown> } {
-  const reader = body.pipeThrough(new TextDecoderStream() as ReadableWritablePair<string, Uint8Array>).getReader();
-  let text = '';
-  return {
-    async next() {
-      while (!text.includes('\n')) text += (await reader.read()).value ?? '\n';
-      const end = text.indexOf('\n');
-      const line = text.slice(0, end);
-      text = text.slice(end + 1);
-      return JSON.parse(line) as unknown;
-    },
-  };
-}

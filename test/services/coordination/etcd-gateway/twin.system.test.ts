@@ -1,38 +1,130 @@
-import { describe, expect, it } from 'vitest';
-import { etcdGateway } from '../../../../src/entries/coordination/etcd-gateway.js';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { etcdGateway, type GatewayHandler } from '../../../../src/entries/coordination/etcd-gateway.js';
+import { seededRandom } from '../../../../src/entries/core.js';
+import { budget } from '../../../budget.js';
 import { startEtcd } from '../../../engines/etcd.js';
 import { isInstalled } from '../../../engines/installed.js';
 import { embeddedPlace } from '../embedded/place.js';
-import { calls } from './requests.js';
+import { linesOf } from './lines.js';
+import { LEASES, RandomRequests } from './random-requests.js';
+import { base64, calls, edgeCalls, type GatewayCall } from './requests.js';
 
 /** What differs between any two servers. */
-const own = ['cluster_id', 'member_id', 'raft_term'];
+const OWN = ['cluster_id', 'member_id', 'raft_term'];
 
-async function shown(response: Response): Promise<unknown> {
-  const text = await response.text();
-  const body: unknown = text.startsWith('{')
-    ? JSON.parse(text, (name, value: unknown) => (own.includes(name) ? undefined : value))
-    : text;
-  return { status: response.status, body };
+/** Without the headers of the steps of a transaction, and without what the reviver drops besides. */
+function parse(text: string, dropped: readonly string[] = []): unknown {
+  return JSON.parse(text, (name, value: unknown) => {
+    if (OWN.includes(name) || dropped.includes(name)) return undefined;
+    return name.startsWith('response_') ? { ...(value as object), header: undefined } : value;
+  });
+}
+
+/** Starts both servers for the tests of a suite, and returns what asks both: etcd first. */
+function useTwins(): (call: GatewayCall, signal?: AbortSignal) => Promise<[Response, Response]> {
+  let port: number;
+  let gateway: GatewayHandler;
+  let stop: () => Promise<unknown>;
+  beforeAll(async () => {
+    const [etcd, place] = await Promise.all([startEtcd(), embeddedPlace(['a'])]);
+    stop = () => Promise.all([etcd.stop(), place.remove!()]);
+    [port, gateway] = [etcd.port, etcdGateway(await place.open())];
+  });
+  afterAll(() => stop());
+  return ([path, given], signal) => {
+    const body = typeof given === 'string' ? given : JSON.stringify(given);
+    const request = (): Request =>
+      new Request(`http://127.0.0.1:${port}/v3/${path}`, { method: 'POST', body, ...(signal && { signal }) });
+    return Promise.all([fetch(request()), gateway(request())]);
+  };
+}
+
+/** Compares the answers to a request, and resolves with the revision in them. */
+async function same(ask: ReturnType<typeof useTwins>, call: GatewayCall, dropped?: readonly string[]): Promise<number> {
+  const request = JSON.stringify(call).slice(0, 2000);
+  const shown = async (response: Response) => {
+    const lines = (await response.text()).trim().split('\n');
+    return { request, status: response.status, lines: lines.map((line) => parse(line, dropped)) };
+  };
+  const [expected, found] = await Promise.all((await ask(call)).map(shown));
+  expect(found).toEqual(expected);
+  return Number((expected!.lines[0] as { header?: { revision: string } }).header?.revision ?? 0);
 }
 
 describe.runIf(isInstalled('etcd'))('the gateway of an embedded store', () => {
-  it('answers as etcd does', async () => {
-    const [etcd, place] = await Promise.all([startEtcd(), embeddedPlace(['a'])]);
-    try {
-      const gateway = etcdGateway(await place.open());
-      for (const [path, body] of calls) {
-        const request = (): Request =>
-          new Request(`http://127.0.0.1:${etcd.port}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
-        const expected = await shown(await fetch(request()));
-        expect({ path, body, ...((await shown(await gateway(request()))) as object) }).toEqual({
-          path,
-          body,
-          ...(expected as object),
-        });
+  describe('with chosen requests', () => {
+    const ask = useTwins();
+
+    it('answers as etcd does', async () => {
+      for (const call of [...calls, ...edgeCalls]) await same(ask, call);
+    });
+
+    it.each([
+      ['kv/put', '{"key":"YQ==","lease":9223372036854775808}'],
+      ['kv/put', '{"key":"YQ==","lease":1.5}'],
+      ['kv/range', '{"key":"YQ=="'],
+    ])('refuses %s %s as etcd does, in other words', async (...call) => {
+      await same(ask, call, ['error', 'message']);
+    });
+  });
+
+  describe('with random requests', () => {
+    const ask = useTwins();
+
+    it('answers as etcd does', async () => {
+      for (const ID of LEASES) await same(ask, ['lease/grant', { ID, TTL: 3600 }]);
+      const requests = new RandomRequests(seededRandom(1));
+      for (let left = budget(1000, 10_000); left > 0; left--) {
+        requests.revision = (await same(ask, requests.next())) || requests.revision;
       }
-    } finally {
-      await Promise.all([etcd.stop(), place.remove!()]);
+    });
+  });
+
+  describe('with watches', () => {
+    const ask = useTwins();
+    const [a, b] = [base64('a'), base64('b')];
+    const create = (request: object): string => JSON.stringify({ create_request: request });
+    beforeAll(async () => {
+      for (const key of [a, b, a, b]) await same(ask, ['kv/put', { key, value: key }]);
+      await same(ask, ['kv/deleterange', { key: a }]);
+    });
+
+    /** Compares the first lines, but for the order among watches. */
+    async function sameLines(body: string, count: number): Promise<void> {
+      const stop = new AbortController();
+      const read = async ({ body: stream }: Response): Promise<unknown[]> => {
+        const lines = linesOf(stream!);
+        const found: { result: { watch_id?: string; compact_revision?: string } }[] = [];
+        while (found.length < count) found.push((await lines.next()) as never);
+        found.sort((one, other) => Number(one.result.watch_id ?? 0) - Number(other.result.watch_id ?? 0));
+        return found.map((line) => parse(JSON.stringify(line), line.result.compact_revision ? ['header'] : []));
+      };
+      const [expected, found] = await Promise.all((await ask(['watch', body], stop.signal)).map(read));
+      stop.abort();
+      expect(found).toEqual(expected);
     }
+
+    it.each<[string, string, number]>([
+      ['from the first revision', create({ key: a, start_revision: 1, prev_kv: true }), 2],
+      ['with a filter', create({ key: a, start_revision: 2, filters: ['NOPUT'] }), 2],
+      ['without a key', create({}), 1],
+      ['of all keys', create({ range_end: base64('\0'), start_revision: 2 }), 2],
+      ['of an empty range', create({ key: b, range_end: a }), 1],
+      ['with an id', create({ key: a, start_revision: 2, watch_id: 7 }), 2],
+      ['beside another', `${create({ key: a, start_revision: 2 })}\n${create({ key: b, start_revision: 2 })}`, 4],
+      ['with an id that is taken', create({ key: a, watch_id: 1 }).repeat(2) + create({ key: a }).repeat(2), 4],
+      ['that is cancelled', `${create({ key: a, watch_id: 3 })}{"cancel_request":{"watch_id":3}}`, 2],
+      ['with a request for progress', `${create({ key: a })}{"progress_request":{}}`, 2],
+    ])('answers a watch %s as etcd does', (_, body, count) => sameLines(body, count));
+
+    it('refuses a watch with a key that is not base64', async () => {
+      const [expected, found] = await ask(['watch', create({ key: '!' })]);
+      expect([expected.ok, found.status]).toEqual([false, 400]);
+    });
+
+    it.each([3, 4, 5])('answers a watch from %i after a compaction at 4 as etcd does', async (start) => {
+      await same(ask, ['kv/compaction', { revision: 4 }]);
+      await sameLines(create({ key: a, start_revision: start }), 2);
+    });
   });
 });

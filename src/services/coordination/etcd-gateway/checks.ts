@@ -1,0 +1,64 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { isIn, type KeyRange } from '../embedded/read.js';
+import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.js';
+import { malformed } from './json.js';
+
+/** What the keys and values of a request may take, in bytes: as in etcd. */
+export const MAX_REQUEST_BYTES = 1.5 * 1024 * 1024;
+
+/** Refuses what etcd refuses before it runs a transaction: also in the branches that are not taken. */
+export function checkTransaction(transaction: Transaction): void {
+  checkLength(transaction, MAX_OPERATIONS);
+  writesOf(transaction.success);
+  writesOf(transaction.failure);
+  if (bytesOf(transaction) > MAX_REQUEST_BYTES) throw new QuorateError('too-large', 'send less at once');
+}
+
+/** A nested transaction may have as many steps as those around it leave. */
+function checkLength({ compare, success, failure }: Transaction, allowed: number): void {
+  const length = Math.max(compare.length, success.length, failure.length);
+  if (length > allowed) throw malformed('too many operations in txn request');
+  for (const step of [...success, ...failure]) {
+    if (step.type === 'transaction') checkLength(step.transaction, allowed - length);
+  }
+}
+
+/** The keys that steps may put, and the ranges that they may delete. */
+interface Writes {
+  readonly puts: ReadonlySet<string>;
+  readonly deletes: readonly KeyRange[];
+}
+
+/** As in etcd, a range without an end collides with nothing, and nested deletions do not collide with earlier nested puts. */
+function writesOf(steps: readonly Operation[]): Writes {
+  const puts = new Set<string>();
+  const deletes = steps.flatMap((step) => (step.type === 'delete' && step.range.to !== undefined ? [step.range] : []));
+  const add = (key: string): void => {
+    if (puts.has(key) || deletes.some((range) => isIn(range, key)))
+      throw new QuorateError('duplicate-key', 'write a key once');
+    puts.add(key);
+  };
+  for (const step of steps) {
+    if (step.type !== 'transaction') continue;
+    const [then, otherwise] = [writesOf(step.transaction.success), writesOf(step.transaction.failure)];
+    for (const key of new Set([...then.puts, ...otherwise.puts])) add(key);
+    deletes.push(...then.deletes, ...otherwise.deletes);
+  }
+  for (const step of steps) if (step.type === 'put') add(step.key);
+  return { puts, deletes };
+}
+
+function bytesOf({ compare, success, failure }: Transaction): number {
+  let bytes = 0;
+  for (const comparison of compare) bytes += rangeBytes(comparison) + `${comparison.than}`.length;
+  for (const step of [...success, ...failure]) {
+    if (step.type === 'transaction') bytes += bytesOf(step.transaction);
+    else if (step.type === 'put') bytes += step.key.length + (step.value?.length ?? 0);
+    else bytes += rangeBytes(step.type === 'range' ? step.request : step.range);
+  }
+  return bytes;
+}
+
+function rangeBytes({ from, to = '' }: KeyRange): number {
+  return from.length + (to === `${from}\0` ? 0 : to.length);
+}

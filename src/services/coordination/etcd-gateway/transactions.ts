@@ -1,0 +1,161 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import { accessOf, type StoreAccess } from '../embedded/access.js';
+import type { KeyRow } from '../embedded/read.js';
+import { FIRST_REVISION, type Head } from '../embedded/rows.js';
+import {
+  MAX_OPERATIONS,
+  satisfies,
+  type Comparison,
+  type Operation,
+  type OperationResult,
+  type Transaction,
+  type TransactionResult,
+} from '../embedded/transaction.js';
+import { unavailableError } from '../errors.js';
+import type { CoordinationStore } from '../store.js';
+import { pauseAfter } from '../waits.js';
+import { checkTransaction } from './checks.js';
+
+/*
+ * The store's log differs from etcd in three ways, and members of all versions must apply it alike. Nested comparisons, and reads at a
+ * revision, see the earlier writes of their transaction. Leases are ordered as texts. So the gateway finds the path of such a transaction by
+ * reads, and sends its steps on the condition that the path is still the same.
+ */
+
+/** How often the path is looked for while other clients change it. */
+const MAX_ATTEMPTS = 20;
+
+/** Runs a transaction as etcd does. */
+export async function runTransaction(store: CoordinationStore, transaction: Transaction): Promise<TransactionResult> {
+  checkTransaction(transaction);
+  const access = accessOf(store);
+  if (isPlain(transaction)) return access.with({}).transact(transaction);
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
+    const conditions: Comparison[] = [];
+    const result = await follow(access, await pathOf(access, transaction, conditions), conditions);
+    if (result !== null) return result;
+    await pauseAfter(store, attempt, undefined);
+  }
+  const why = `the keys that the transaction compares changed ${MAX_ATTEMPTS} times while it ran; send it again`;
+  throw unavailableError(store.engine, why, { outcome: 'failed' });
+}
+
+/**
+ * The revision that etcd would call compacted. It can still be read and watched, so the store has forgotten only the changes before it.
+ */
+export function compactedOf({ compacted }: Head): number {
+  return compacted === FIRST_REVISION ? 0 : compacted + 1;
+}
+
+/** @throws QuorateError with code `compacted` or `future-revision` */
+export function checkReadable(head: Head, revision: number): void {
+  if (revision > head.revision) throw new QuorateError('future-revision', `the last revision is ${head.revision}`);
+  if (revision < compactedOf(head)) throw new QuorateError('compacted', `revision ${revision} is compacted`);
+}
+
+function ordersLeases({ what, is }: Comparison): boolean {
+  return what === 'lease' && (is === '<' || is === '>');
+}
+
+function revisionOf(step: Operation): number | undefined {
+  return step.type === 'range' ? step.request.revision : undefined;
+}
+
+/** Whether the log means the same by it as etcd. */
+function isPlain({ compare, success, failure }: Transaction, isAfterWrite = false): boolean {
+  if (compare.some((comparison) => isAfterWrite || ordersLeases(comparison))) return false;
+  return [success, failure].every((steps) =>
+    steps.every((step, at) => {
+      if (step.type !== 'transaction') return revisionOf(step) === undefined;
+      return isPlain(step.transaction, isAfterWrite || steps.slice(0, at).some(({ type }) => type !== 'range'));
+    }),
+  );
+}
+
+/** The branches that a transaction takes. */
+interface Path {
+  readonly succeeded: boolean;
+  readonly steps: readonly (Operation | Path)[];
+}
+
+/** @param conditions - gets comparisons under which the path stays the same */
+async function pathOf(access: StoreAccess, transaction: Transaction, conditions: Comparison[]): Promise<Path> {
+  let succeeded = true;
+  for (const comparison of transaction.compare) succeeded &&= await holds(access, comparison, conditions);
+  const steps: (Operation | Path)[] = [];
+  for (const step of succeeded ? transaction.success : transaction.failure) {
+    steps.push(step.type === 'transaction' ? await pathOf(access, step.transaction, conditions) : step);
+  }
+  return { succeeded, steps };
+}
+
+async function holds(access: StoreAccess, comparison: Comparison, conditions: Comparison[]): Promise<boolean> {
+  const { from, to, what } = comparison;
+  const range = { from, ...(to !== undefined && { to }) };
+  const { rows, revision } = await access.with({}).range({ ...range, keysOnly: what !== 'value' });
+  const isMet = (row: KeyRow[1] | undefined): boolean => {
+    if (!ordersLeases(comparison)) return satisfies(row, comparison);
+    const [lease, than] = [BigInt(row?.[4] ?? ''), BigInt(comparison.than)];
+    return comparison.is === '<' ? lease < than : lease > than;
+  };
+  const unchanged = ([key, row]: KeyRow): Comparison => ({
+    from: key,
+    to: `${key}\0`,
+    what: 'modified',
+    is: '=',
+    than: row[2],
+  });
+  if (rows.length === 0) {
+    conditions.push({ ...range, what: 'version', is: '=', than: 0 });
+    return isMet(undefined);
+  }
+  const against = rows.find(([, row]) => !isMet(row));
+  if (against !== undefined) conditions.push(unchanged(against));
+  else if (!ordersLeases(comparison)) conditions.push(comparison);
+  else conditions.push(unchanged(rows[0]!), { ...range, what: 'modified', is: '<', than: revision + 1 });
+  return against === undefined;
+}
+
+/** Runs the steps of a path, first those that read at a revision. `null` when a condition does not hold: then nothing has happened. */
+async function follow(access: StoreAccess, path: Path, conditions: Comparison[]): Promise<TransactionResult | null> {
+  const all = stepsOf(path);
+  const past = all.filter((step) => revisionOf(step) !== undefined);
+  if (past.length > 0) {
+    const head = await access.with({}).head();
+    for (const step of past) checkReadable(head, revisionOf(step)!);
+  }
+  const steps = [...past, ...all.filter((step) => revisionOf(step) === undefined)];
+  const answer = await access.with({}).transact(guarded(conditions, steps));
+  const results = resultsOf(answer);
+  if (results === null) return null;
+  const byStep = new Map(steps.map((step, at) => [step, results[at]!]));
+  const resultOf = ({ succeeded, steps: taken }: Path): TransactionResult => ({
+    succeeded,
+    results: taken.map((step) =>
+      'steps' in step ? { type: 'transaction', result: resultOf(step) } : byStep.get(step)!,
+    ),
+    revision: answer.revision,
+  });
+  return resultOf(path);
+}
+
+function stepsOf({ steps }: Path): Operation[] {
+  return steps.flatMap((step) => ('steps' in step ? stepsOf(step) : [step]));
+}
+
+/** Nests what is too long for one transaction. All conditions come before all steps. */
+function guarded(conditions: readonly Comparison[], steps: readonly Operation[]): Transaction {
+  const [compare, later] = [conditions.slice(0, MAX_OPERATIONS), conditions.slice(MAX_OPERATIONS)];
+  if (later.length === 0 && steps.length <= MAX_OPERATIONS) return { compare, success: steps, failure: [] };
+  const size = later.length > 0 ? 0 : MAX_OPERATIONS - 1;
+  const rest = { type: 'transaction', transaction: guarded(later, steps.slice(size)) } as const;
+  return { compare, success: [...steps.slice(0, size), rest], failure: [] };
+}
+
+function resultsOf({ succeeded, results }: TransactionResult): readonly OperationResult[] | null {
+  if (!succeeded) return null;
+  const last = results.at(-1);
+  if (last?.type !== 'transaction') return results;
+  const rest = resultsOf(last.result);
+  return rest && [...results.slice(0, -1), ...rest];
+}
