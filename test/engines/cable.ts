@@ -15,8 +15,15 @@ export interface Cable extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Lays a cable to a port of this machine. */
-export async function layCable(port: number): Promise<Cable> {
+/**
+ * Lays a cable to a port of this machine.
+ *
+ * @param filter - makes for each connection what sees its data, of both directions, and says whether that gets through
+ */
+export async function layCable(
+  port: number,
+  filter: () => (data: Buffer) => boolean = () => () => true,
+): Promise<Cable> {
   const sockets = new Set<Socket>();
   let isSilent = false;
   const add = (socket: Socket): void => {
@@ -26,8 +33,9 @@ export async function layCable(port: number): Promise<Cable> {
   };
   const server = createServer((socket) => {
     const target = connect(port, '127.0.0.1');
+    const passes = filter();
     for (const [from, to] of [[socket, target] as const, [target, socket] as const]) {
-      from.on('data', (data) => void to.write(data)).on('close', () => to.destroy());
+      from.on('data', (data) => void (passes(data) && to.write(data))).on('close', () => to.destroy());
       add(from);
     }
   });

@@ -29,6 +29,10 @@ describe('a server that is not etcd', () => {
     throw new TypeError('fetch failed', { cause: { code: 'HPE_INVALID_CONSTANT' } });
   };
 
+  it('has its words in the error', async () => {
+    expect(await errorOf(400, 'not\nhere')).toMatchObject({ message: expect.stringContaining('400: not here') });
+  });
+
   it('is named when it does not speak HTTP', async () => {
     const refused = { code: 'wrong-server', message: expect.stringContaining('http://127.0.0.1:22 ') };
     await expect(connectEtcd({ endpoints: '127.0.0.1:22', fetch })).rejects.toMatchObject(refused);
@@ -50,6 +54,17 @@ describe('an error of etcd', () => {
     ['no space', 429, failure(8, 'etcdserver: mvcc: database space exceeded'), 'unavailable', 'failed'],
     ['a large request', 400, failure(3, 'etcdserver: request is too large'), 'too-large', 'failed'],
     ['a proxy without servers', 502, '<html></html>', 'unavailable', 'unknown'],
+    ['a proxy that limits the rate', 429, 'slow down', 'unavailable', 'failed'],
+    ['a proxy that wants a login', 401, '<html></html>', 'unauthorized', 'failed'],
+    ['a proxy that limits the size', 413, '', 'too-large', 'failed'],
+    ['an old token', 500, failure(2, 'auth: revision in header is old'), 'unauthorized', 'failed'],
+    [
+      'a compaction between two pages',
+      400,
+      failure(11, 'required revision has been compacted'),
+      'unavailable',
+      'failed',
+    ],
     ['the form of etcd 3.7', 403, '{"code":7,"message":"permission denied","details":[]}', 'unauthorized', 'failed'],
     ['the form of streams', 503, '{"error":{"grpc_code":14,"message":"no leader"}}', 'unavailable', 'unknown'],
   ])('has a code and an outcome: %s', async (_, status, body, code, outcome) => {
@@ -104,4 +119,29 @@ it('a listing of many entries comes in pages, all as of the same revision', asyn
     { key: 'p/', revision: '0' },
     { key: 'p/b\0', revision: '9' },
   ]);
+});
+
+describe('when etcd is replaced', () => {
+  async function open() {
+    const [header, reported] = [{ cluster_id: '1', revision: '9' }, [] as unknown[]];
+    const store = await connectEtcd({
+      fetch: async () => Response.json({ header }),
+      onError: (error) => reported.push(error),
+    });
+    return { header, reported, store };
+  }
+
+  it('the store takes the id of the new cluster', async () => {
+    const { header, store } = await open();
+    header.cluster_id = '2';
+    await store.get('a');
+    expect(store.cluster).toBe('2');
+  });
+
+  it('the store reports that revisions went back, also under the same id', async () => {
+    const { header, reported, store } = await open();
+    header.revision = '3';
+    await store.get('a');
+    expect(reported).toMatchObject([{ code: 'went-back' }]);
+  });
 });

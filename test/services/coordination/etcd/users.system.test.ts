@@ -1,7 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.js';
-import { startEtcd } from '../../../engines/etcd.js';
+import { enableUsers, ETCD_USER as user, startEtcd } from '../../../engines/etcd.js';
 import { isInstalled } from '../../../engines/installed.js';
+import { until } from '../../../engines/until.js';
+import { Authority } from '../../../io/transport/certificates.js';
+import { putByCommand } from '../put-by-command.js';
 
 describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
   let server: Awaited<ReturnType<typeof startEtcd>>;
@@ -10,24 +13,9 @@ describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
   beforeAll(async () => {
     server = await startEtcd();
     endpoints = `http://127.0.0.1:${server.port}`;
-    const keys = { key: btoa('mine/'), range_end: btoa('mine0') };
-    await ask('user/add', { name: 'root', password: 'secret' });
-    await ask('user/add', { name: 'app', password: 'secret' });
-    await ask('role/add', { name: 'root' });
-    await ask('role/add', { name: 'app' });
-    await ask('role/grant', { name: 'app', perm: { permType: 'READWRITE', ...keys } });
-    await ask('user/grant', { user: 'root', role: 'root' });
-    await ask('user/grant', { user: 'app', role: 'app' });
-    await ask('enable', {});
+    await enableUsers(server);
   });
   afterAll(() => server.stop());
-
-  async function ask(path: string, body: object): Promise<void> {
-    const response = await fetch(`${endpoints}/v3/auth/${path}`, { method: 'POST', body: JSON.stringify(body) });
-    expect(await response.json()).toHaveProperty('header');
-  }
-
-  const user = { username: 'app', password: 'secret', prefix: 'mine/' };
 
   it('refuses those without a user, with a wrong password, and without a role for the keys', async () => {
     for (const options of [{}, { ...user, password: 'wrong' }, { ...user, prefix: 'yours/' }]) {
@@ -54,5 +42,36 @@ describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
     await Promise.all([store.put('a', '1'), store.put('b', '2')]);
     expect(tokens.size).toBe(2);
     await store.close();
+  });
+
+  it('logs in again when the server was built anew, and waits with the old token', async () => {
+    for (let n = 0; n < 50; n++) await server.post('auth/authenticate', { name: 'app', password: 'secret' }); // a long log
+    await using store = await connectEtcd({ endpoints, ...user, callTimeoutMs: 1000, onError: () => {} });
+    await server.stop();
+    server = await startEtcd({ ports: server.ports });
+    await enableUsers(server);
+    await until(async () => (await store.get('a')) === null);
+  });
+});
+
+describe.runIf(isInstalled('etcd'))('etcd with TLS and users', async () => {
+  const authority = await Authority.create('etcd');
+  const nameless = await authority.issue('etcd', { commonName: '', names: [{ type: 'ip', value: '127.0.0.1' }] });
+  let server: Awaited<ReturnType<typeof startEtcd>>;
+  beforeAll(async () => enableUsers((server = await startEtcd({ tls: nameless }))));
+  afterAll(() => server.stop());
+
+  it('is written by the command line, and watched', async () => {
+    await using store = await connectEtcd({ endpoints: server.url, tls: nameless, ...user });
+    const events = store.watch('')[Symbol.asyncIterator]();
+    await events.next();
+    await putByCommand(`etcd://app@127.0.0.1:${server.port}?prefix=mine/`, { ...nameless, password: 'secret' });
+    expect((await events.next()).value).toMatchObject({ entry: { key: 'greeting' } });
+  });
+
+  it('says why it refuses a certificate with a common name', async () => {
+    const connecting = connectEtcd({ endpoints: server.url, tls: await authority.identity('app'), ...user });
+    await expect(connecting).rejects.toMatchObject({ code: 'unauthorized' });
+    await expect(connecting).rejects.toThrow(/CommonName.*without a common name/);
   });
 });

@@ -1,0 +1,118 @@
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { connectPostgres, type PostgresOptions } from '../../../../src/entries/coordination/postgres.js';
+import { isQuorateError } from '../../../../src/entries/core.js';
+import { postgresDatabase } from '../../../../src/entries/transaction.js';
+import { layCable } from '../../../engines/cable.js';
+import { isInstalled } from '../../../engines/installed.js';
+import { administer, postgresUrl, startReplicated } from '../../../engines/postgres.js';
+import { until } from '../../../engines/until.js';
+
+const WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'";
+
+describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with a synchronous standby', () => {
+  let servers: Awaited<ReturnType<typeof startReplicated>>;
+  beforeAll(async () => void (servers = await startReplicated('sync')), 60_000);
+  afterAll(() => servers.stop());
+
+  const url = (): string => postgresUrl(servers.primary.port);
+  const open = (options: PostgresOptions) => connectPostgres({ callTimeoutMs: 1000, log: () => {}, ...options });
+  const countWaiting = async (): Promise<number> =>
+    (await administer(servers.primary.port, `SELECT ${WAITING}`)).length;
+
+  function onPool(): PostgresOptions {
+    const pool = new pg.Pool({ connectionString: url() });
+    onTestFinished(() => pool.end());
+    return { database: postgresDatabase(pool) };
+  }
+
+  async function takeStandbyAway(): Promise<void> {
+    await servers.setAway(true);
+    onTestFinished(async () => {
+      await servers.setAway(false);
+      await until(async () => (await countWaiting()) === 0);
+    });
+  }
+
+  it.each([
+    ['a url', () => ({ url: url() })],
+    ['a pool of its own', onPool],
+  ])('stops sending writes while it is away, as do processes that start meanwhile: on %s', async (_, optionsOf) => {
+    const options = optionsOf();
+    await using store = await open(options);
+    await takeStandbyAway();
+    await until(() =>
+      store.openSession().then(
+        () => false,
+        (error: Error) => error.message.includes('synchronous standby'),
+      ),
+    );
+    const waiting = await countWaiting();
+    await using later = await open(options);
+    for (const each of [store, later, store])
+      await expect(each.openSession()).rejects.toMatchObject({ code: 'unavailable', outcome: 'failed' });
+    expect(await countWaiting()).toBe(waiting);
+  });
+
+  it('does not show a write that was given up before the standby has it', async () => {
+    await using store = await open({ url: url() });
+    await takeStandbyAway();
+    await expect(store.put('given up', '')).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
+    await until(() =>
+      store.put('next', '').then(
+        () => false,
+        (error) => isQuorateError(error, 'unavailable'),
+      ),
+    );
+    expect(await store.get('given up')).toBeNull();
+  });
+
+  it('does not take a commit for done whose wait an operator has cancelled', async () => {
+    await using store = await open({ url: url(), callTimeoutMs: 60_000 });
+    await takeStandbyAway();
+    const writing = store.put('cancelled', '').catch((error: unknown) => error);
+    await until(
+      async () => (await administer(servers.primary.port, `SELECT pg_cancel_backend(pid) ${WAITING}`)).length > 0,
+    );
+    expect(await writing).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  });
+
+  it('leaves a host that has fallen silent for the next one', async () => {
+    await using cable = await layCable(servers.primary.port);
+    await using store = await open({ url: postgresUrl([cable.port, servers.standby.port, servers.primary.port]) });
+    cable.silence(true);
+    await until(async () => (await store.put('moved', '')) > 0n);
+  });
+
+  it('does not know the outcome when a connection of a Database breaks', async () => {
+    await using store = await open({ ...onPool(), callTimeoutMs: 60_000 });
+    await takeStandbyAway();
+    const writing = store.put('ended', '').catch((error: unknown) => error);
+    await until(
+      async () => (await administer(servers.primary.port, `SELECT pg_terminate_backend(pid) ${WAITING}`)).length > 0,
+    );
+    expect(await writing).toMatchObject({ code: 'unavailable', outcome: 'unknown' });
+  });
+});
+
+describe.runIf(isInstalled('postgres'))('a store on PostgreSQL with an asynchronous standby', () => {
+  it('warns of it, and keeps revisions rising when it takes over without the last writes', async () => {
+    const servers = await startReplicated('async');
+    onTestFinished(servers.stop);
+    const [warnings, reported]: [string[], unknown[]] = [[], []];
+    await using store = await connectPostgres({
+      url: postgresUrl([servers.primary.port, servers.standby.port]),
+      log: (_, message) => void warnings.push(message),
+      onError: (error) => reported.push(error),
+    });
+    expect(warnings).toEqual([expect.stringContaining('fsync'), expect.stringContaining('asynchronous')]);
+    await until(async () => (await administer(servers.standby.port, 'SELECT FROM quorate.store')).length === 1);
+    await servers.setAway(true);
+    const lost = await store.put('lost', '');
+    await servers.failOver();
+    let next = 0n;
+    await until(async () => (next = await store.put('next', '', { ifRevision: 0n })) > 0n);
+    expect(next).toBeGreaterThan(lost);
+    expect(reported).toMatchObject([{ code: 'went-back' }]);
+  });
+});

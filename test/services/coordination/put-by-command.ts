@@ -1,0 +1,24 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { runCommand } from '../../../src/tools/cli/run.js';
+import { temporaryDirectory } from '../../io/storage/temporary-place.js';
+
+/**
+ * Puts the key `greeting` by the command line.
+ *
+ * @param url - of `--store`, with a query
+ * @param secrets - each is written to a file, which the url gets as `NAME-file`
+ */
+export async function putByCommand(
+  url: string,
+  secrets: Record<'ca' | 'cert' | 'key' | 'password', string>,
+): Promise<void> {
+  const folder = await temporaryDirectory();
+  for (const [name, text] of Object.entries(secrets)) await writeFile(join(folder, name), text);
+  const store = [url, ...Object.keys(secrets).map((name) => `${name}-file=${join(folder, name)}`)].join('&');
+  let said = '';
+  const say = (text: string): void => void (said += text);
+  const code = await runCommand(['kv', '--store', store, 'put', 'greeting', 'hello'], { out: say, error: say });
+  expect(code, said).toBe(0);
+}
