@@ -16,6 +16,7 @@ export type {
   AnySaga,
   FunctionStepOptions,
   Saga,
+  SagaErrorOptions,
   SagaOptions,
   Step,
   StepContext,

@@ -27,7 +27,7 @@ export interface Branch<Result> {
   cancel?(context: BranchContext): unknown;
 }
 
-/** A branch that keeps the result of `run` itself, and gives it again when `run` is repeated: the coordinator then stores nothing. */
+/** A branch that keeps the result of `run` itself, and gives it again when `run` is repeated. */
 export interface RecallingBranch<Result> extends Branch<Result> {
   /** Resolves with the result in a list if `run` took effect; otherwise with `null`, and then it never will. */
   recall(context: BranchContext): Promise<readonly [Result] | null>;
@@ -41,6 +41,9 @@ export type BranchWork<Result> = (query: Query, context: BranchContext) => Resul
  * may do something else.
  */
 export const preparedBranches = new WeakSet<object>();
+
+/** The contexts of calls of `run` of which the coordinator knows that no earlier one had an effect. */
+export const firstCalls = new WeakSet<BranchContext>();
 
 /** Work of a step in one transaction of a database. What the coordinator writes there can be part of it. */
 export interface JointWork {

@@ -1,7 +1,8 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import type { TransactionState } from './store/store.js';
+import { BEGIN } from './records.js';
+import type { TransactionHistory, TransactionState } from './store/store.js';
 
-/** Where the coordinator keeps its decisions, such as its `TransactionStore`. */
+/** Where the coordinator keeps its decisions, such as its `TransactionStore`. Pass on all that its `get` gives: the steps tell which branches failed. */
 export interface DecisionStore {
   /** Resolves with `null` for a transaction that it does not know: it was aborted, or has ended everywhere. */
   get(transaction: string): Promise<{ readonly state: TransactionState } | null>;
@@ -10,12 +11,18 @@ export interface DecisionStore {
 /** What was decided about a transaction. `open`: nothing yet. */
 export type Decision = 'commit' | 'abort' | 'open';
 
-/** Asks for the decision about a transaction. */
-export async function decisionOf(store: DecisionStore, transaction: string): Promise<Decision> {
+/** Asks for the decision about a branch. That is the decision about its transaction, unless its step failed and the function went on. */
+export async function decisionOf(store: DecisionStore, transaction: string, branch: string): Promise<Decision> {
   const found = await store.get(transaction);
   if (found === null) return 'abort';
   if (found.state === 'open') return 'open';
-  return found.state === 'committing' || found.state === 'committed' ? 'commit' : 'abort';
+  if (found.state !== 'committing' && found.state !== 'committed') return 'abort';
+  const { steps } = found as Partial<TransactionHistory>;
+  const recordOf = (name: string): string | undefined =>
+    Array.isArray(steps) ? (steps as TransactionHistory['steps']).find((step) => step.name === name)?.value : undefined;
+  const outcome = recordOf(branch);
+  if (outcome !== undefined) return outcome.startsWith('{"error":') ? 'abort' : 'commit';
+  return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit'; // it may still fail
 }
 
 /** @throws InvalidOptionError */

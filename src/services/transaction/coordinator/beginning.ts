@@ -13,10 +13,17 @@ export class Beginning {
   /** Whether this process has it; `null` while that is not known. */
   #isOurs: boolean | null = null;
   #creation: Promise<boolean> | null = null;
+  /** How often the store was asked to add it. */
+  #calls = 0;
 
   constructor(transaction: NewTransaction, store: LocalStore) {
     this.#transaction = transaction;
     this.#store = store;
+  }
+
+  /** Whether it is stored, and this process had it then. */
+  get isOurs(): boolean {
+    return this.#isOurs === true;
   }
 
   /**
@@ -31,6 +38,7 @@ export class Beginning {
 
   async #create(cause: unknown): Promise<boolean> {
     if (this.#isOurs !== null) return this.#isOurs;
+    this.#calls++;
     try {
       return this.#found(await this.#store.create(this.#transaction));
     } catch (error) {
@@ -46,6 +54,7 @@ export class Beginning {
    */
   async createIn(query: Query): Promise<boolean> {
     if (this.#isOurs !== null) return this.#isOurs;
+    this.#calls++;
     const existing = await this.#store.createIn(query, this.#transaction);
     return existing === null || this.#found(existing);
   }
@@ -53,6 +62,7 @@ export class Beginning {
   /** Stores it while its first step is under way, so that operators see it. */
   async show(): Promise<void> {
     if (this.#isOurs !== null || this.#creation !== null) return;
+    this.#calls++;
     const isNew = await this.#store.create(this.#transaction).then(
       (existing) => existing === null,
       () => false, // the step will find out
@@ -67,8 +77,8 @@ export class Beginning {
 
   #found(existing: TransactionRecord | null): boolean {
     const { owner } = this.#transaction;
-    // An attempt whose answer was lost may have stored it.
-    const isOurs = existing === null || (existing.owner === owner && existing.token === 1);
+    // An attempt whose answer was lost may have stored it. Without one, an earlier run of this process did.
+    const isOurs = existing === null || (this.#calls > 1 && existing.owner === owner && existing.token === 1);
     this.#stored.resolve(isOurs ? null : existing);
     return (this.#isOurs ??= isOurs);
   }

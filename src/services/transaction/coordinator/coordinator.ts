@@ -10,9 +10,9 @@ import {
   type TransactionRecord,
 } from '../store/store.js';
 import { Beginning } from './beginning.js';
-import { encodeResult } from './ledger.js';
 import { TransactionOperator, unknownTransaction } from './operator.js';
 import { checkCoordinatorOptions, type CoordinatorOptions, type CoordinatorSettings } from './options.js';
+import { encodeResult } from './results.js';
 import { Run, type RunEnd } from './run.js';
 import type { AnySaga, Saga } from './saga.js';
 import { Waiters } from './waiters.js';
@@ -63,7 +63,7 @@ export class Coordinator implements AsyncDisposable {
   readonly #options: CoordinatorSettings;
   readonly #definitions: ReadonlyMap<string, AnySaga>;
   readonly #owner: string;
-  readonly #runs = new Map<string, Run>();
+  readonly #runs = new Map<string, { readonly run: Run; readonly ended: Promise<void> }>();
   /** Transactions of which it is not known yet whether they are in the store. */
   readonly #beginnings = new Map<string, Promise<void>>();
   /** Places of transactions that are being created or claimed. */
@@ -152,7 +152,7 @@ export class Coordinator implements AsyncDisposable {
     this.#requireOpen();
     if (this.#definitions.get(name) !== definition)
       throw new InvalidOptionError('the transaction', name, 'one of the option `transactions` of the coordinator');
-    return { id, name, input: encodeResult('the input', input) };
+    return { id, name, input: encodeResult('the input', input, this.#options.warn) };
   }
 
   #requireOpen(): void {
@@ -210,7 +210,7 @@ export class Coordinator implements AsyncDisposable {
     return this.#wait('result', options, async (signal) => {
       const found = await this.#options.store.get(id);
       if (found === null) throw unknownTransaction(id);
-      const result = this.#waiters.wait(id, signal);
+      const result = this.#waiters.wait(found.id, signal);
       this.#waiters.settle(found);
       return result;
     });
@@ -226,7 +226,7 @@ export class Coordinator implements AsyncDisposable {
   async close(): Promise<void> {
     if (!this.#isClosing) {
       this.#isClosing = true;
-      for (const run of this.#runs.values()) run.stop();
+      for (const { run } of this.#runs.values()) run.stop();
       this.#waiters.close(new ClosedError('the coordinator', { outcome: 'unknown' }));
       this.#pause.wake();
     }
@@ -265,7 +265,7 @@ export class Coordinator implements AsyncDisposable {
     const { store, clock, leaseMs } = this.#options;
     const now = clock.now();
     if (now - this.#renewedAt < leaseMs / 4) return;
-    for (const run of this.#runs.values()) run.show();
+    for (const { run } of this.#runs.values()) run.show();
     const ids = [...this.#runs.keys()];
     for (let at = 0; at < ids.length; at += BATCH_SIZE)
       await store.renew(this.#owner, ids.slice(at, at + BATCH_SIZE), leaseMs);
@@ -330,12 +330,27 @@ export class Coordinator implements AsyncDisposable {
   #launch(definition: AnySaga, history: TransactionHistory, beginning: Beginning | null = null): void {
     const { id } = history;
     const run = new Run(definition, history, this.#options, beginning);
-    this.#runs.set(id, run);
+    // This process may have claimed what it still runs, after its lease ran out. The earlier run ends first.
+    const earlier = this.#runs.get(id);
+    earlier?.run.stop();
     if (this.#isClosing) run.stop();
-    void run.run().then((end) => {
-      this.#runs.delete(id);
+    const running = earlier?.ended.then(() => run.run()) ?? run.run();
+    const ended = running.then((end) => {
+      if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
+      if (end.type === 'lost' && (beginning?.isOurs ?? true)) void this.#reportLost(history);
       this.#ended(id, end);
     });
+    this.#runs.set(id, { run, ended });
+  }
+
+  /** Reports that another claim has taken the place of this one, unless an operator caused that. */
+  async #reportLost({ id, token }: TransactionHistory): Promise<void> {
+    const { store, leaseMs, report } = this.#options;
+    const found = await store.get(id).catch(() => null); // the search for work reports a store that is down
+    if (found === null || found.token === token || found.output?.includes('"aborted-by-operator"') === true) return;
+    const remedy = `raise leaseMs (${leaseMs}) if this process or the store can stall for so long`;
+    const message = `the claim of transaction ${id} was not renewed in time, so steps that were under way run again; ${remedy}`;
+    report.lost(id, message, new QuorateError('interrupted', message, { outcome: 'unknown' }));
   }
 
   #ended(id: string, end: RunEnd): void {

@@ -2,6 +2,8 @@ import { meaningOf } from '../../../base/core/error-meaning.js';
 import { isQuorateError, QuorateError, type Outcome, type QuorateErrorOptions } from '../../../base/core/errors.js';
 import { causesOf, reasonOf } from '../../../base/core/reason.js';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.js';
+import type { Effect } from './step.js';
+import type { Thrown } from './thrown.js';
 
 /**
  * A step throws it to say that it cannot succeed: it is not repeated, and its transaction aborts. It also says that the step had no effect, so that
@@ -47,6 +49,22 @@ export function isFinal(error: unknown): boolean {
   return own.name === 'RequestError' && outcome === 'failed' && (kind === 'other' || kind === 'outdated');
 }
 
+/** The errors for statuses of HTTP from 400 to 499. */
+const refusals = new WeakSet<object>();
+
+/**
+ * What the error of an attempt says of its effect.
+ *
+ * @param isRefusal - whether the step is not repeated after this error
+ */
+export function effectOfError(error: unknown, isRefusal: boolean): Effect {
+  if (isQuorateError(error) && error.outcome === 'failed') return 'none';
+  const { kind, outcome } = meaningOf(error);
+  if (outcome === 'failed' || refusals.has(error as object)) return 'refused';
+  if (kind === 'no-answer' || kind === 'stopped' || isQuorateError(error, 'commit-unknown')) return 'unanswered';
+  return isRefusal && !causesOf(error).some((cause) => isQuorateError(cause)) ? 'refused' : 'possible';
+}
+
 /** Statuses of HTTP below 500 after which the same request may succeed later. */
 const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
 
@@ -60,9 +78,13 @@ export function checkResponse(result: unknown): void {
   const { ok, status = 0, headers } = Object(result) as Partial<Response>;
   if (ok !== false || typeof headers?.get !== 'function') return; // plain data may have such names too
   const message = `the service answered with status ${status}`;
-  const isRefusal = status >= 400 && status < 500 && !TEMPORARY_STATUSES.includes(status);
-  if (isRefusal) throw new FinalError(message, { outcome: 'unknown' });
-  throw new QuorateError('not-received', message, { outcome: 'unknown' });
+  const isRefusal = status >= 400 && status < 500;
+  const error =
+    isRefusal && !TEMPORARY_STATUSES.includes(status)
+      ? new FinalError(message, { outcome: 'unknown' })
+      : new QuorateError('not-received', message, { outcome: 'unknown' });
+  if (isRefusal) refusals.add(error);
+  throw error;
 }
 
 /** The steps that errors came from. */
@@ -81,6 +103,8 @@ export interface StoredError {
   readonly message: string;
   readonly outcome: Outcome;
   readonly details?: unknown;
+  /** The error of a step as the function gets it. Older coordinators do not store it. */
+  readonly thrown?: Thrown;
 }
 
 export function storedError(error: unknown): StoredError {
@@ -98,9 +122,9 @@ export function storedError(error: unknown): StoredError {
   return { ...from, code, message, outcome, ...(details !== undefined && { details }) };
 }
 
-/** The error as callers get it after a restart: with code, message, outcome and details, and without its class. */
+/** The error as callers get it after a restart: with code, message, outcome and details, and without its class, unless that is `FinalError`. */
 export function restoredError({ step, code, message, outcome, details }: StoredError): QuorateError {
-  const error = new QuorateError(code, message, { outcome });
+  const error = code === 'final' ? new FinalError(message, { outcome }) : new QuorateError(code, message, { outcome });
   if (step !== undefined) noteStep(error, step);
   return details === undefined ? error : Object.assign(error, { details });
 }

@@ -1,24 +1,27 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import type { Cancel } from '../../../base/core/clock.js';
+import { QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
-import { backOffMs, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
+import { deferred, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
-import type { Query } from '../../../io/sql/query.js';
-import { preparedBranches, type Branch, type JointWork, type RecallingBranch } from '../branch.js';
-import { checkResponse, isFinal, restoredError } from './errors.js';
-import { ClaimLost, encodeResult, MARK, NotCommitted, type Ledger, type StoredResult } from './ledger.js';
+import { MARK } from '../records.js';
+import { Attempts } from './attempts.js';
+import { noteStep, restoredError, storedError } from './errors.js';
+import type { Begun, Outcome } from './history.js';
+import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
-import type { AnySaga, FunctionStepOptions, SagaOptions, Step, StepContext } from './saga.js';
-
-/** A step that the function of a transaction has called. */
-export interface ExecutedStep {
-  readonly label: string;
-  readonly branch: Branch<unknown> & Partial<RecallingBranch<unknown>>;
-  readonly isPivot: boolean;
-  /** Whether it had an effect, as far as is known. */
-  effect: 'none' | 'possible' | 'done';
-  /** The reason for the last failed attempt. */
-  problem?: string;
-}
+import { encodeResult, type StoredResult } from './results.js';
+import type { AnySaga, FunctionStepOptions, Step } from './saga.js';
+import {
+  branchOf,
+  checkStepName,
+  dutiesOf,
+  isPivot,
+  mayHaveHappened,
+  type ExecutedStep,
+  type Progress,
+} from './step.js';
+import { ErrorClasses } from './thrown.js';
+import { Turns } from './turns.js';
 
 /** Why the function does not go on. */
 export type Interruption =
@@ -30,63 +33,82 @@ export type Interruption =
       /** Whether it would fail again, so that people must hear of it at once. */
       readonly isFinal?: boolean;
     }
-  | { readonly type: 'abort'; readonly error: unknown }
-  | { readonly type: 'lost' | 'stop' };
-
-/** How the function ended, or why it did not. */
-export type ExecutionEnd =
-  /** With the result as it is stored. */
-  | { readonly type: 'returned'; readonly output: string }
   | { readonly type: 'threw'; readonly error: unknown }
-  | Interruption;
+  | { readonly type: 'overdue' | 'lost' | 'stop' };
 
-/** Pauses up to this length are waited for in memory; for longer ones the transaction gives its place to others. */
-const HELD_PAUSE_MS = 1000;
+/** How the function ended, with the result as it is stored, or why it did not. */
+export type ExecutionEnd = { readonly type: 'returned'; readonly output: string } | Interruption;
 
 /** How long a function may take to find again what it did. */
 const REPLAY_MS = 5000;
 
-/** What a step gets that must not go on: its function stands still there, as if the process had ended. */
-const never = <T>(): Promise<T> => new Promise<T>(() => {});
-
 const ignore = (): void => {};
 
-/** Runs the function of a transaction once, with the results that are stored. */
+/**
+ * Runs the function of a transaction once. It gets the stored outcomes in the order in which it first got them, and then
+ * those of the steps that are done now. A step that must not go on never settles, as if the process had ended.
+ */
 export class Execution {
   /** In the order in which they were called. */
   readonly steps: ExecutedStep[] = [];
   readonly #definition: AnySaga;
   readonly #ledger: Ledger;
   readonly #settings: CoordinatorSettings;
+  readonly #attempts: Attempts;
+  readonly #turns: Turns;
   readonly #controller = new AbortController();
+  readonly #ended = deferred<ExecutionEnd>();
   readonly #counts = new Map<string, number>();
-  readonly #running = new Set<Promise<unknown>>();
+  /** Steps whose outcome the function has not got, and how to give it. */
+  readonly #awaited = new Map<ExecutedStep, { resolve(value: unknown): void; reject(error: unknown): void }>();
+  /** Names of steps that were called at another point than before. */
+  readonly #moved = new Set<string>();
+  #running = 0;
+  #resting: (() => void)[] = [];
+  #order: number;
+  #lastGiven: ExecutedStep | undefined;
+  /** Stores the failure that the function got last. That waits until it goes on: after a pivot, a step that makes it throw is tried again. */
+  #storeFailure: () => void = ignore;
+  #cancelStoring: Cancel = ignore;
+  /** A class of a stored error that this process does not know. */
+  #missingClass: string | undefined;
+  #isParallel = false;
   #isRewinding = false;
+  #isOverdue = false;
+  #output: string | null = null;
   #interruption: Interruption | null = null;
-  #end: (end: ExecutionEnd) => void = ignore;
+  #hasEnded = false;
 
   constructor(definition: AnySaga, ledger: Ledger, settings: CoordinatorSettings) {
     this.#definition = definition;
     this.#ledger = ledger;
     this.#settings = settings;
-  }
-
-  /** Runs the function, and the steps that are not done. */
-  run(input: unknown): Promise<ExecutionEnd> {
-    return new Promise((resolve) => {
-      this.#end = resolve;
-      if (this.#interruption !== null) return resolve(this.#interruption);
-      const result = (async () => this.#definition.run(this.#step, input) as unknown)();
-      const encoded = result.then((value) => encodeResult('the transaction', value));
-      encoded.then(
-        (output) => resolve({ type: 'returned', output }),
-        (error: unknown) => resolve({ type: 'threw', error }),
-      );
+    this.#order = ledger.history.lastOrder;
+    this.#turns = new Turns(settings.clock, () => this.#isParallel, this.#check);
+    this.#attempts = new Attempts(definition, ledger, settings, {
+      signal: this.#controller.signal,
+      mayAttempt: () => this.#mayAttempt(),
+      hasOneStep: () => this.#awaited.size === 1,
+      pause: (attempts, problem, isFinal = false) => this.interrupt({ type: 'pause', attempts, problem, isFinal }),
+      done: (step, value) => this.#done(step, value),
+      failed: (step, error) => this.#failed(step, error),
     });
   }
 
-  /** Runs the function up to the steps that have no result, to find what has begun. Does no step. */
-  async rewind(input: unknown): Promise<Interruption | null> {
+  /** Runs the function, and the steps that are not done. Also waits for the steps that the function does not wait for. */
+  run(input: unknown): Promise<ExecutionEnd> {
+    if (this.#interruption !== null) return this.#ended.promise;
+    const result = (async () => this.#definition.run(this.#step, input) as unknown)();
+    result.then((value) => this.#returned(value)).catch((error: unknown) => this.#threw(error));
+    return this.#ended.promise;
+  }
+
+  /**
+   * Runs the function up to the steps that have no outcome, to find what has begun. Does no step.
+   *
+   * @returns `null` if the function threw, or waits for such a step
+   */
+  async rewind(input: unknown): Promise<ExecutionEnd | null> {
     this.#isRewinding = true;
     const { clock } = this.#settings;
     const deadline = clock.now() + REPLAY_MS;
@@ -94,16 +116,28 @@ export class Execution {
     for (let pauseMs = 0; ; pauseMs = 20) {
       await this.rest();
       await pauseInBackground(clock, pauseMs); // lets the function come to its next step
-      const isComplete = this.#running.size === 0 && this.#ledger.unseen.length === 0;
-      if (isComplete || this.#interruption !== null || clock.now() >= deadline) return this.#interruption;
+      const isComplete = this.#isAtRest && this.unseen.length === 0;
+      if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
+    const hasReturned = this.#output !== null && this.#awaited.size === 0;
+    return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
-  /** From now on no step begins. */
+  /** From now on no step begins. A pause waits for the steps under way, and gives way to any other reason until then. */
   interrupt(interruption: Interruption): void {
-    if (this.#interruption !== null) return;
+    const before = this.#interruption;
+    if (this.#hasEnded || (before !== null && (before.type !== 'pause' || interruption.type === 'pause'))) return;
     this.#interruption = interruption;
-    this.#end(interruption);
+    this.#check();
+  }
+
+  /** The time is over. Steps without an undo that are under way may end first, since the function may then return. */
+  expire(): void {
+    this.#isOverdue = true;
+    const mayBeLast = ({ branch, effect }: ExecutedStep): boolean =>
+      branch.cancel === undefined && (effect === 'unanswered' || effect === 'done');
+    const hasJustGiven = this.#awaited.size === 0 && !this.#turns.isIdle;
+    if (!hasJustGiven && ![...this.#awaited.keys()].some(mayBeLast)) this.#mayAttempt();
   }
 
   /** Tells steps that are under way to give up, and waits for them, but not for longer than `limitMs`. */
@@ -112,210 +146,235 @@ export class Execution {
     await waitAtMost({ clock: this.#settings.clock, timeoutMs: limitMs }, this.rest());
   }
 
-  /** Resolves when no step is under way. */
+  /** Resolves when no step is under way, and the function has had its turn. */
   async rest(): Promise<void> {
-    while (this.#running.size > 0) await Promise.allSettled(this.#running);
+    if (!this.#isAtRest) await new Promise<void>((resolve) => this.#resting.push(resolve));
   }
 
-  /** Whether a step that cannot be undone has begun. */
+  /** Whether a step that cannot be undone may have happened. */
   get isAtPivot(): boolean {
-    return this.steps.some(({ isPivot, effect }) => isPivot && effect !== 'none');
+    return this.steps.some((step) => isPivot(step) && mayHaveHappened(step.effect));
+  }
+
+  /** Steps that have a record, and that the function has not called. */
+  get unseen(): readonly string[] {
+    const { labels } = this.#ledger.history;
+    const seen = new Set(labels.length === 0 ? [] : this.steps.map(({ label }) => label));
+    return labels.filter((label) => !seen.has(label));
+  }
+
+  get #isAtRest(): boolean {
+    return this.#running === 0 && this.#turns.isIdle;
+  }
+
+  /** Looks whether it has ended. */
+  readonly #check = (): void => {
+    if (this.#isAtRest) for (const resolve of this.#resting.splice(0)) resolve();
+    if (this.#hasEnded || this.#isRewinding) return;
+    if (this.#isAtRest && this.#output !== null) this.#requireSameWay();
+    const end =
+      this.#interruption ?? (this.#output === null ? null : ({ type: 'returned', output: this.#output } as const));
+    if (end === null || this.#hasEnded || (!this.#isAtRest && (end.type === 'pause' || end.type === 'returned')))
+      return;
+    this.#hasEnded = true;
+    this.#cancelStoring();
+    if (end.type === 'returned' || !(this.#ledger.state === 'committing' || this.isAtPivot)) this.#storeFailure();
+    this.#ended.resolve(end);
+  };
+
+  #returned(value: unknown): void {
+    this.#output = encodeResult('the transaction', value, this.#settings.warn);
+    if (this.#awaited.size === 0) this.#cancelStoring();
+    this.#check();
+  }
+
+  #threw(error: unknown): void {
+    if (!this.#isRewinding && this.#requireSameWay()) this.interrupt({ type: 'threw', error });
+  }
+
+  /** Stores the last failure now, since the transaction aborts after all. */
+  keepFailure(): void {
+    this.#storeFailure();
+  }
+
+  #mayAttempt(): boolean {
+    if (this.#isOverdue && !this.isAtPivot) this.interrupt({ type: 'overdue' });
+    return this.#interruption === null && !this.#hasEnded;
   }
 
   readonly #step: Step = <Result>(name: string, action: unknown, options: FunctionStepOptions<Result> = {}) => {
-    const work = this.#begin(name, action, options as FunctionStepOptions<unknown>);
-    const result = work.then((value) => (value === STOPPED ? never() : value));
+    const result = new Promise((resolve, reject) => {
+      const step = this.#stepOf(name, action, options as FunctionStepOptions<unknown>);
+      this.steps.push(step);
+      this.#awaited.set(step, { resolve, reject });
+      this.#isParallel ||= this.#awaited.size > 1;
+      this.#requireSamePlace(step);
+      const outcome = this.#ledger.history.outcomeOf(step.label);
+      if (outcome === undefined) void this.#begin(step);
+      else this.#replay(step, outcome);
+    });
     result.catch(ignore); // the function may wait for it later; until then Node.js would end the process
-    const done = work.then(ignore, ignore);
-    this.#running.add(done);
-    void done.then(() => this.#running.delete(done));
     return result as Promise<Result>;
   };
 
-  async #begin(name: string, action: unknown, options: FunctionStepOptions<unknown>): Promise<unknown> {
-    const label = this.#labelOf(name);
+  #stepOf(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
+    checkStepName(name);
     checkOptionKeys('step', options, 'pivot maxAttempts isFinal undo');
-    let result: unknown;
-    const branch = branchOf(action, options, () => result);
-    const step: ExecutedStep = { label, branch, isPivot: options.pivot === true, effect: 'none' };
-    const stored = this.#ledger.resultOf(label);
-    if (stored === undefined && this.#interruption !== null) return STOPPED;
-    this.steps.push(step);
-    if (stored !== undefined) return (result = replay(step, stored));
-    try {
-      await this.#ledger.closeStep();
-      if (this.#isRewinding) return (result = await this.#recall(step));
-      await this.#ledger.storeWhatWasGiven();
-      return (result = await this.#repeat(step, options));
-    } catch (error) {
-      if (error instanceof NotCommitted) this.interrupt(this.#restart(error));
-      else if (error instanceof ClaimLost) this.interrupt({ type: 'lost' });
-      else throw error;
-      return STOPPED;
-    }
-  }
-
-  /** Steps are known by name and count, so that others can be added. */
-  #labelOf(name: string): string {
-    const isName = typeof name === 'string' && /^[^~\s](.*\S)?$/s.test(name) && name.length <= 100;
-    const allowed = 'a text of 1 to 100 characters without ~ or spaces at its ends';
-    if (!isName) throw new InvalidOptionError('the name of a step', name, allowed);
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
-    return count === 1 ? name : `${name} ${MARK}${count}`;
+    const label = count === 1 ? name : `${name} ${MARK}${count}`;
+    const branch = branchOf(action, options, () => step.result);
+    const progress = this.#ledger.history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined);
+    const duties = dutiesOf(branch, options);
+    const step: ExecutedStep = {
+      name,
+      label,
+      branch,
+      options,
+      duties,
+      cause: this.#lastGiven,
+      hasOutcome: false,
+      ...progress,
+    };
+    return step;
   }
 
-  /** Finds out whether a step without a stored result was done. */
-  async #recall(step: ExecutedStep): Promise<unknown> {
-    step.effect = 'possible';
-    if (step.branch.recall === undefined) return STOPPED;
-    const recalled = await this.#recalled(step);
-    step.effect = recalled === null ? 'none' : 'done';
-    return recalled === null ? STOPPED : recalled[0];
+  /** A claim that left no trace may have begun the step, unless it follows an outcome that no such claim can have had. */
+  #progressWithoutRecord(hasUndo: boolean): Progress {
+    const { history, attempts } = this.#ledger;
+    if (!history.hasGaps) return { attempts: 0, effect: 'none' };
+    const isNew = ({ label, branch, hasOutcome }: ExecutedStep): boolean =>
+      hasOutcome && branch.recall === undefined && history.outcomeOf(label) === undefined;
+    const isAfterNew = !hasUndo && causesOf(this.#lastGiven).some(isNew);
+    return { attempts, effect: isAfterNew ? 'none' : 'possible' };
   }
 
-  async #recalled(step: ExecutedStep): Promise<readonly [unknown] | null> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await step.branch.recall!(this.#contextOf(step));
-      } catch (error) {
-        if (attempt === 3 || isFinal(error)) {
-          const problem = `it cannot be found out whether ${step.label} was done: ${fullReasonOf(error)}`;
-          this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem, isFinal: isFinal(error) });
-          throw new ClaimLost(problem, { cause: error });
-        }
-        await pauseInBackground(this.#settings.clock, this.#pauseMs(attempt));
-      }
+  /** Steps of one name are told apart by their order. In parallel chains, a change of the function can change that order. */
+  #requireSamePlace(step: ExecutedStep): void {
+    const { history } = this.#ledger;
+    const { name, label } = step;
+    const after = history.begunOf(label)?.after;
+    if (after !== undefined && step.cause?.label !== after) {
+      const nearest = causesOf(step.cause).find((cause) => cause.label === after || cause.name === name);
+      if (nearest?.label !== after) this.#moved.add(name);
+    }
+    if (this.#moved.has(name) && (label !== name || history.progressOf(`${name} ${MARK}2`) !== undefined))
+      this.#needsAttention(
+        `its function has changed, and its parallel steps ${name} cannot be told apart; run it with the earlier function`,
+      );
+  }
+
+  /** An error of an unknown class may have sent the function another way. @returns whether there is no sign of that */
+  #requireSameWay(): boolean {
+    if (this.#missingClass === undefined || this.unseen.length === 0) return true;
+    this.#needsAttention(
+      `a step failed with a ${this.#missingClass} in another process, and the function now takes another way; add that class to the option errors of the saga`,
+    );
+    return false;
+  }
+
+  #needsAttention(problem: string): void {
+    this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem, isFinal: true });
+  }
+
+  async #begin(step: ExecutedStep): Promise<void> {
+    if (this.#interruption !== null || this.#hasEnded) return;
+    this.#cancelStoring();
+    this.#storeFailure();
+    const { cause, duties } = step;
+    const isRacing = cause !== undefined && this.#awaited.keys().next().value!.cause !== cause;
+    const begun: Begun = { claim: this.#ledger.token, duties, ...(isRacing && { after: cause.label }) };
+    this.#running++;
+    try {
+      const { lastOrder } = this.#ledger.history;
+      if (this.#ledger.isResumed) await new Promise<void>((resolve) => this.#turns.add(lastOrder + 0.5, resolve));
+      if (this.#isRewinding) await this.#attempts.recall(step);
+      else if (this.#requireSameWay()) await this.#attempts.run(step, begun);
+    } catch (error) {
+      this.#stopFor(error);
+    } finally {
+      this.#running--;
+      this.#check();
     }
   }
 
-  async #repeat(step: ExecutedStep, options: FunctionStepOptions<unknown>): Promise<unknown> {
-    const { maxAttempts = Infinity, isFinal: isFinalToo } = options;
-    const { clock } = this.#settings;
-    const signal = this.#controller.signal;
-    let hadNoEffect = !this.#ledger.isResumed;
-    step.effect = 'possible';
-    for (let attempt = this.#ledger.attempts + 1; ; attempt++) {
-      try {
-        return await this.#do(step);
-      } catch (error) {
-        if (error instanceof ClaimLost) throw error;
-        if (signal.aborted) return STOPPED; // it may have failed for that alone
-        hadNoEffect &&= isQuorateError(error) && error.outcome === 'failed';
-        if (isFinal(error) || isFinalToo?.(error) === true || attempt >= maxAttempts) {
-          if (hadNoEffect) step.effect = 'none';
-          this.#ledger.addFailure(step.label, error, !hadNoEffect);
-          throw error;
-        }
-        await this.#ledger.begin(); // it is to go on after a crash
-        const pauseMs = this.#pauseMs(attempt);
-        const problem = (step.problem = `${step.label} fails: ${fullReasonOf(error)}`);
-        const needsAttention = attempt >= this.#definition.options.attentionAfter;
-        if (needsAttention || pauseMs > HELD_PAUSE_MS) this.interrupt({ type: 'pause', attempts: attempt, problem });
-        else await pauseInBackground(clock, pauseMs, signal);
-        if (this.#interruption !== null) return STOPPED;
-      }
-    }
+  #stopFor(error: unknown): void {
+    if (error instanceof ClaimLost) return this.interrupt({ type: 'lost' });
+    if (!(error instanceof NotCommitted)) return this.interrupt({ type: 'threw', error }); // of the option isFinal
+    // What the function got may be wrong, so it begins again with what is stored.
+    const problem = `a step did not commit: ${fullReasonOf(error)}`;
+    this.interrupt({ type: 'pause', attempts: this.#ledger.attempts + 1, problem });
   }
 
-  async #do(step: ExecutedStep): Promise<unknown> {
-    const work = step.isPivot ? null : this.#ledger.jointWorkOf(step.branch);
-    if (work !== null) {
-      try {
-        return await this.#doJointly(step, work);
-      } catch (error) {
-        if (!isQuorateError(error, 'commit-unknown')) throw error;
-        await this.#ledger.begin(error);
-      }
-    }
-    await this.#ledger.begin();
-    const result = await step.branch.run(this.#contextOf(step));
-    checkResponse(result);
-    const value = encodeResult(step.label, result);
-    const steps = step.branch.recall === undefined ? [{ name: step.label, value }] : [];
-    if (step.isPivot) await this.#ledger.write({ state: 'committing', steps });
-    else if (this.#mayStoreLater(step)) this.#ledger.addResult(steps[0]!);
-    else if (steps.length > 0) await this.#ledger.write({ steps });
-    return this.#done(step, value);
-  }
-
-  /** Whether the next write comes at once, and may be the decision. A crash before it aborts the transaction, as one right after PREPARE does. */
-  #mayStoreLater({ branch }: ExecutedStep): boolean {
-    const isLast = this.#running.size === 1 && this.#interruption === null;
-    return isLast && preparedBranches.has(branch) && branch.recall === undefined && this.#ledger.state === 'open';
-  }
-
-  #done(step: ExecutedStep, value: string): unknown {
-    this.#ledger.attempts = 0;
-    step.effect = 'done';
-    return (JSON.parse(value) as StoredResult).value; // what a resumed function would get
-  }
-
-  /** Does a step in one transaction with what is written before and after it. The function may get the result before COMMIT. */
-  #doJointly(step: ExecutedStep, work: JointWork): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      let value: string | null = null;
-      let isGiven = false;
-      const end = async (query: Query, result: unknown): Promise<void> => {
-        if (isGiven) throw new NotCommitted('the database ended the transaction for the sake of another one');
-        checkResponse(result);
-        value = encodeResult(step.label, result);
-        // Others may wait for its locks; and after a crash, or a COMMIT that failed, the function gets only what is certain.
-        const isLate = this.#running.size > 1 || this.#ledger.isResumed;
-        if (isLate) return this.#ledger.writeIn(query, null);
-        isGiven = true;
-        const written = this.#ledger.keepOpen(query, committed);
-        resolve(this.#done(step, value));
-        return written;
-      };
-      const committed = work.run(this.#contextOf(step), end).then(() => {
-        this.#ledger.committed();
-        if (!isGiven) resolve(this.#done(step, value!));
-      });
-      committed.catch(reject);
+  #replay(step: ExecutedStep, outcome: Outcome): void {
+    const thrown = outcome.error?.thrown;
+    step.hasOutcome = true;
+    step.result = outcome.value;
+    this.#turns.add(outcome.order ?? 0, () => {
+      this.#missingClass ??= thrown && ErrorClasses.of(this.#definition).missingIn(thrown);
+      this.#give(step, outcome);
     });
   }
 
-  /** What the function got may be wrong, so it begins again with what is stored. */
-  #restart(error: NotCommitted): Interruption {
-    const attempts = this.#ledger.attempts + 1;
-    return { type: 'pause', attempts, problem: `a step did not commit: ${fullReasonOf(error)}` };
+  #done(step: ExecutedStep, value: string): void {
+    const ledger = this.#ledger;
+    const result = JSON.parse(value) as StoredResult; // what a resumed function would get
+    const order = ++this.#order;
+    Object.assign(step, { effect: 'done', hasOutcome: true, result: result.value });
+    if (!this.#isRewinding) {
+      ledger.attempts = 0;
+      ledger.add(step.label, { ...result, order, claim: ledger.token, duties: step.duties });
+      if (isPivot(step)) ledger.passPivot();
+    }
+    this.#turns.add(order, () => this.#giveNew(step, result));
   }
 
-  #pauseMs(attempts: number): number {
-    return pauseMsAfter(attempts, this.#definition.options, this.#settings.random);
+  #failed(step: ExecutedStep, cause: unknown): void {
+    const ledger = this.#ledger;
+    const { label, effect, duties } = step;
+    noteStep(cause, label);
+    const error = { ...storedError(cause), step: label, thrown: ErrorClasses.of(this.#definition).store(cause) };
+    const order = ++this.#order;
+    const outcome: Outcome = { error, hadEffect: effect !== 'none', effect, order, claim: ledger.token, duties };
+    const store = (): void => {
+      if (!step.hasOutcome) ledger.add(label, outcome);
+      step.hasOutcome = true;
+    };
+    this.#turns.add(order, () => {
+      const stack = cause instanceof Error ? cause.stack : undefined;
+      if (this.#giveNew(step, JSON.parse(JSON.stringify(outcome)) as Outcome, stack)) this.#storeFailure = store;
+      else if (ledger.state !== 'committing' && !this.isAtPivot) store();
+    });
   }
 
-  #contextOf({ label }: ExecutedStep): StepContext {
-    return contextOf(this.#ledger.id, label, '', this.#controller.signal);
+  /** The outcome is stored with the next step or the decision, if the function comes to that at once. @returns whether the function got it */
+  #giveNew(step: ExecutedStep, result: StoredResult, stack?: string): boolean {
+    if (this.#interruption !== null || this.#hasEnded) return false;
+    this.#storeFailure();
+    this.#cancelStoring();
+    this.#cancelStoring = this.#settings.clock.after(0, () => {
+      this.#storeFailure();
+      this.#ledger.flush().catch((error: unknown) => this.#stopFor(error));
+    });
+    this.#give(step, result, stack);
+    return true;
+  }
+
+  #give(step: ExecutedStep, { value, error }: StoredResult, stack?: string): void {
+    const waiting = this.#awaited.get(step)!;
+    this.#awaited.delete(step);
+    this.#lastGiven = step;
+    if (error === undefined) return waiting.resolve(value);
+    const copy = error.thrown ? ErrorClasses.of(this.#definition).restore(error.thrown) : restoredError(error);
+    if (stack !== undefined) (copy as Error).stack = stack;
+    noteStep(copy, step.label);
+    waiting.reject(copy);
   }
 }
 
-/** In place of a result: the function must not go on. */
-const STOPPED = Symbol('stopped');
-
-/** A step that is a function, or a branch as it is. */
-function branchOf(action: unknown, { undo }: FunctionStepOptions<unknown>, resultOf: () => unknown): Branch<unknown> {
-  if (typeof action === 'function') {
-    const run = action as Branch<unknown>['run'];
-    return undo === undefined ? { run } : { run, cancel: (context) => undo(resultOf(), context as StepContext) };
-  }
-  if (typeof (Object(action) as Partial<Branch<unknown>>).run === 'function') return action as Branch<unknown>;
-  throw new InvalidOptionError('a step', action, 'a function, or a branch with run, confirm or cancel');
-}
-
-function replay(step: ExecutedStep, { value, error, hadEffect }: StoredResult): unknown {
-  step.effect = error === undefined ? 'done' : hadEffect === true ? 'possible' : 'none';
-  if (error !== undefined) throw restoredError(error);
-  return value;
-}
-
-/** @param operation - `''` for the work of the step itself */
-export function contextOf(transaction: string, label: string, operation: string, signal: AbortSignal): StepContext {
-  return { transaction, branch: label, key: `${transaction}/${label}${operation && `/${operation}`}`, signal };
-}
-
-/** The pause after so many failed attempts. */
-export function pauseMsAfter(attempts: number, options: Required<SagaOptions>, random: () => number): number {
-  return backOffMs({ backoffMs: options.firstPauseMs, maxBackoffMs: options.maxPauseMs }, attempts, random);
+/** A step, the one that led to it, and so on. */
+function causesOf(step: ExecutedStep | undefined): ExecutedStep[] {
+  const causes: ExecutedStep[] = [];
+  for (let cause = step; cause !== undefined; { cause } = cause) causes.push(cause);
+  return causes;
 }

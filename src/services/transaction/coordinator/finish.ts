@@ -1,12 +1,13 @@
 import { pauseInBackground } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
-import { preparedBranches } from '../branch.js';
+import { preparedBranches, type BranchContext } from '../branch.js';
+import { finishedMark } from '../records.js';
 import type { StepRecord } from '../store/store.js';
-import { checkResponse, isFinal } from './errors.js';
-import { contextOf, pauseMsAfter, type ExecutedStep } from './execution.js';
-import { MARK, type Ledger } from './ledger.js';
+import { checkResponse, FinalError, isFinal } from './errors.js';
+import type { Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import type { SagaOptions } from './saga.js';
+import { contextOf, pauseMsAfter, type ExecutedStep } from './step.js';
 
 /** What came of confirming or undoing steps. */
 export interface Finished {
@@ -24,10 +25,17 @@ const FIRST_ATTEMPTS = 3;
 /** How many prepared branches are confirmed at the same time. */
 export const MAX_TOGETHER = 8;
 
-/** Confirms or undoes steps, one after the other; prepared branches are confirmed together. One that fails does not hold up the others. */
+/** What is left to do at the end of a transaction. */
+interface Work {
+  readonly cancel: readonly ExecutedStep[];
+  readonly confirm: readonly ExecutedStep[];
+  /** Steps that cannot be undone, and should not have happened. */
+  readonly stranded: readonly ExecutedStep[];
+}
+
+/** Undoes and confirms steps, one after the other; prepared branches are confirmed together. One that fails does not hold up the others. */
 export async function finishSteps(
-  operation: 'confirm' | 'cancel',
-  steps: readonly ExecutedStep[],
+  work: Work,
   ledger: Ledger,
   settings: CoordinatorSettings & { readonly options: Required<SagaOptions>; readonly signal: AbortSignal },
 ): Promise<Finished> {
@@ -35,15 +43,15 @@ export async function finishSteps(
   const done: StepRecord[] = [];
   const problems: string[] = [];
   let hasFinal = false;
-  const finish = async ({ label, branch, isPivot }: ExecutedStep): Promise<void> => {
-    const mark = `${MARK}${operation} ${label}`;
-    if (ledger.isMarked(mark)) return;
+  const finish = async (operation: 'confirm' | 'cancel', step: ExecutedStep): Promise<void> => {
+    const { label, branch } = step;
+    if (ledger.history.isFinished(operation, label)) return;
     const context = contextOf(ledger.id, label, operation, signal);
     for (let attempt = 1; !signal.aborted; attempt++) {
       try {
-        if (isPivot && operation === 'cancel' && branch.cancel === undefined) throw new Error('it may have happened');
-        checkResponse(await branch[operation]?.(context));
-        done.push({ name: mark, value: '' });
+        if (branch[operation] === undefined) await requireNoEffect(step, context);
+        else checkResponse(await branch[operation](context));
+        done.push({ name: finishedMark(operation, label), value: '' });
         break;
       } catch (error) {
         const isLast = isFinal(error) || ledger.attempts > 0 || attempt === FIRST_ATTEMPTS;
@@ -57,9 +65,16 @@ export async function finishSteps(
       }
     }
   };
-  const turns = operation === 'confirm' ? turnsOf(steps) : steps.map((step) => [step]);
-  for (const turn of turns) await Promise.all(turn.map(finish));
+  for (const step of [...work.cancel, ...work.stranded]) await finish('cancel', step);
+  for (const turn of turnsOf(work.confirm)) await Promise.all(turn.map((step) => finish('confirm', step)));
   return { done, problems, isFinal: hasFinal };
+}
+
+/** @throws FinalError unless the branch of a step without an undo finds no trace of it */
+async function requireNoEffect({ branch, effect }: ExecutedStep, context: BranchContext): Promise<void> {
+  if (effect !== 'done' && (await branch.recall?.(context)) === null) return;
+  const how = effect === 'done' ? 'it has happened' : 'it may have happened';
+  throw new FinalError(`${how}, and has no undo; take it back by hand if so, and settle the transaction`);
 }
 
 /** Joins prepared branches that follow each other. Other steps keep their place: they may count on what was confirmed before them. */

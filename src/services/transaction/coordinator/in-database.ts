@@ -1,9 +1,10 @@
-import { InvalidOptionError } from '../../../base/core/errors.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { Query } from '../../../io/sql/query.js';
-import { jointWorks, type BranchContext, type RecallingBranch } from '../branch.js';
+import { firstCalls, jointWorks, type BranchContext, type RecallingBranch } from '../branch.js';
 import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.js';
 import { FinalError } from './errors.js';
+import { checkResult } from './results.js';
 
 /** What a branch does in a database. Each function runs in a transaction of its own. */
 export interface DatabaseWork<Result> {
@@ -33,8 +34,14 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   const { confirm, cancel, alwaysCancel = false } = checkOptions('the work', work, 'an object with run and cancel');
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
   checkFunction('run', work.run);
+  const checked = (context: BranchContext) => async (query: Query) => {
+    firstCalls.delete(context); // from now on the fence may have a row of this call
+    const result = await work.run(query);
+    checkResult(context.branch, result, 'failed');
+    return result;
+  };
   const run = async (context: BranchContext): Promise<Result> =>
-    resultOf(await fence.run(operation(context, 'run'), (query) => work.run(query)));
+    resultOf(await fence.run(operation(context, 'run'), checked(context)), context);
   const branch: RecallingBranch<Result> = {
     run,
     recall: async (context) => ((await fence.settle(operation(context, 'run'))) ? [await run(context)] : null),
@@ -51,8 +58,8 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
     database: fence.database,
     run: (context, end) =>
       fence.database.transaction(async (query) => {
-        const answer = await fence.runIn(query, operation(context, 'run'), (inside) => work.run(inside));
-        await end(query, resultOf(answer));
+        const answer = await fence.runIn(query, operation(context, 'run'), checked(context));
+        await end(query, resultOf(answer, context));
       }),
   });
   return branch;
@@ -62,8 +69,15 @@ function operation({ transaction, branch }: BranchContext, name: string): Fenced
   return { transaction, branch, operation: name };
 }
 
-/** @throws FinalError when it was undone before it came */
-function resultOf<Result>({ verdict, result }: FenceAnswer<Result>): Result {
+/**
+ * @throws FinalError when it was undone before it came
+ * @throws QuorateError with code `id-reused` when the row of the fence is from another transaction
+ */
+function resultOf<Result>({ verdict, result }: FenceAnswer<Result>, context: BranchContext): Result {
+  if (verdict === 'repeated' && firstCalls.has(context)) {
+    const found = `the fence has step ${context.branch} of an earlier transaction ${context.transaction}`;
+    throw new QuorateError('id-reused', `${found}; choose a new id, or clean the fence as early as keepMs`);
+  }
   if (verdict !== 'late') return result as Result;
   throw new FinalError('it was undone before it came');
 }

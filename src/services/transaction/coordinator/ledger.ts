@@ -3,6 +3,7 @@ import { fullReasonOf } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { jointWorks, type JointWork } from '../branch.js';
 import {
+  hasEnded,
   isLocal,
   type StepRecord,
   type TransactionChange,
@@ -10,16 +11,9 @@ import {
   type TransactionState,
 } from '../store/store.js';
 import type { Beginning } from './beginning.js';
-import { FinalError, isFinal, noteStep, storedError, type StoredError } from './errors.js';
+import { isFinal } from './errors.js';
+import { History, type Begun, type Outcome, type Pause } from './history.js';
 import type { CoordinatorSettings } from './options.js';
-
-/** How a step or a transaction ended, as it is stored: JSON has no `undefined`. */
-export interface StoredResult {
-  readonly value?: unknown;
-  readonly error?: StoredError;
-  /** Whether a step that failed may have had an effect. */
-  readonly hadEffect?: boolean;
-}
 
 /** Another process has claimed the transaction, or may have by now. What this one still does must not go on. */
 export class ClaimLost extends Error {}
@@ -29,118 +23,130 @@ export class NotCommitted extends Error {}
 
 /** The transaction of a step that is done but for its COMMIT. */
 interface OpenStep {
-  /** Lets it commit. @returns whether the change will be part of it: it is so once */
-  readonly close: (change: TransactionChange | null) => boolean;
+  /** Lets it commit, with a change. */
+  readonly close: (change: TransactionChange) => void;
   readonly committed: Promise<void>;
 }
 
 /** The pauses before the store is asked again. */
 const BACK_OFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
-/** What is known of a transaction, and stored for as long as this process has claimed it. */
+/**
+ * Writes to a transaction for as long as this process has claimed it. Records wait for the next write, and writes go one
+ * after the other: so the store never has a record without those that were added before it.
+ */
 export class Ledger {
   readonly id: string;
-  /** Whether steps may have begun without a trace, in another process or before a crash. */
-  readonly isResumed: boolean;
+  readonly token: number;
+  readonly history: History;
   /** How often in a row it was tried in vain. */
   attempts: number;
   /** Why a write was given up, if one was. */
   unstored: { readonly error: unknown } | null = null;
   readonly #settings: CoordinatorSettings;
-  readonly #token: number;
-  readonly #steps: Map<string, string>;
-  /** Results that the function has not asked for. */
-  readonly #unseen: Set<string>;
-  /** Errors of steps that the function has got: they matter only if it goes on. */
-  #failures: StepRecord[] = [];
-  /** Results that the function has got, and that go with the next write. */
-  #results: readonly StepRecord[] = [];
-  #state: TransactionState;
   readonly #beginning: Beginning | null;
+  #records: StepRecord[] = [];
+  #state: TransactionState;
+  /** Whether the next write names the state, and so fails if an operator has decided otherwise. */
+  #namesState = false;
+  #lastWrite: Promise<unknown> = Promise.resolve();
+  #writes = 0;
+  #failure: ClaimLost | NotCommitted | null = null;
   #openStep: OpenStep | null = null;
 
   /** @param beginning - for a transaction that is not in the store yet */
   constructor(history: TransactionHistory, settings: CoordinatorSettings, beginning: Beginning | null) {
     this.#beginning = beginning;
     this.id = history.id;
-    this.isResumed = history.token > 1;
+    this.token = history.token;
+    this.history = new History(history);
     this.attempts = history.attempts;
     this.#settings = settings;
-    this.#token = history.token;
     this.#state = history.state;
-    this.#steps = new Map(history.steps.map(({ name, value }) => [name, value]));
-    this.#unseen = new Set(history.steps.map(({ name }) => name).filter((name) => !name.startsWith(MARK)));
   }
 
+  /** The state after the next write. */
   get state(): TransactionState {
     return this.#state;
   }
 
-  /** Steps that were done, and that the function does not have. */
-  get unseen(): readonly string[] {
-    return [...this.#unseen];
+  get isResumed(): boolean {
+    return this.token > 1;
   }
 
-  resultOf(step: string): StoredResult | undefined {
-    const value = this.#steps.get(step);
-    this.#unseen.delete(step);
-    return value === undefined ? undefined : (JSON.parse(value) as StoredResult);
+  get isWriting(): boolean {
+    return this.#writes > 0;
   }
 
-  isMarked(mark: string): boolean {
-    return this.#steps.has(mark);
+  /** Adds a record to the next write. */
+  add(name: string, value: Begun | Outcome | Pause): void {
+    this.#records.push({ name, value: JSON.stringify(value) });
   }
 
-  /** A step failed for good. That is stored before the function goes on, or with the decision that follows. */
-  addFailure(step: string, error: unknown, hadEffect: boolean): void {
-    noteStep(error, step);
-    const result: StoredResult = { error: storedError(error), hadEffect };
-    this.#failures.push({ name: step, value: JSON.stringify(result) });
+  /** Lets the next write fail if the transaction was decided otherwise meanwhile. */
+  requireState(): void {
+    this.#namesState = true;
   }
 
-  /** Failures that must be stored with the next write. */
-  takeFailures(): readonly StepRecord[] {
-    const failures = this.#failures;
-    this.#failures = [];
-    return failures;
+  /** A step that cannot be undone is done: that decides the transaction, unless it was decided. */
+  passPivot(): void {
+    if (this.#state !== 'open') return;
+    this.#state = 'committing';
+    this.requireState();
   }
 
-  /** A step is done. That is stored before another one begins, or with the decision that follows. */
-  addResult(result: StepRecord): void {
-    this.#results = [...this.#results, result];
-  }
-
-  /** Stores the results and errors that the function has got. They stay here until then, so that steps that begin together all wait. */
-  async storeWhatWasGiven(): Promise<void> {
-    const failures = [...this.#failures];
-    if (failures.length > 0 || this.#results.length > 0) await this.write({ steps: failures });
-    this.#failures = this.#failures.filter((failure) => !failures.includes(failure));
+  /** Resolves when all records are stored. @throws ClaimLost; NotCommitted */
+  flush(): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#failure !== null) throw this.#failure;
+      if (this.#records.length > 0 || this.#namesState) await this.#write({}, true);
+    });
   }
 
   /**
    * Changes the transaction in the store, and asks again for as long as the claim holds when there is no answer.
    *
    * @param isForced - `false` if it does no harm that a crash of the store takes the change back
-   * @throws ClaimLost
+   * @throws ClaimLost; NotCommitted, unless the change gives the transaction back
    */
-  async write(given: TransactionChange, isForced = true): Promise<void> {
-    const results = this.#results;
-    const change = results.length === 0 ? given : { ...given, steps: [...results, ...(given.steps ?? [])] };
-    if (!(await this.closeStep(change))) {
-      await this.begin();
-      await this.#update(change, isForced);
-    }
-    this.#results = this.#results.filter((result) => !results.includes(result));
+  write(change: TransactionChange, isForced = true): Promise<void> {
     this.#state = change.state ?? this.#state;
     this.attempts = change.attempts ?? this.attempts;
+    return this.#inTurn(async () => {
+      const mayFollow = this.#failure instanceof NotCommitted && change.dueInMs !== undefined;
+      if (this.#failure !== null && !mayFollow) throw this.#failure;
+      await this.#write(change, isForced);
+    });
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    this.#writes++;
+    const write = this.#lastWrite.then(work).finally(() => this.#writes--);
+    this.#lastWrite = write.catch(() => {});
+    return write;
+  }
+
+  async #write(given: TransactionChange, isForced: boolean): Promise<void> {
+    const steps = [...this.#records.splice(0), ...(given.steps ?? [])];
+    const state = this.#namesState && !hasEnded(this.#state) ? { state: this.#state } : {};
+    const change = { ...state, ...given, ...(steps.length > 0 && { steps }) };
+    this.#namesState = false;
+    try {
+      if (this.#openStep !== null) return await this.#closeStep(this.#openStep, change);
+      await this.begin();
+      await this.#update(change, isForced);
+    } catch (error) {
+      if (error instanceof ClaimLost || error instanceof NotCommitted) this.#failure = error;
+      throw error;
+    }
   }
 
   async #update(change: TransactionChange, isForced: boolean): Promise<void> {
     const { store, clock, random, leaseMs } = this.#settings;
     const deadline = clock.now() + leaseMs;
     const update = (): Promise<boolean> =>
-      (!isForced && isLocal(store) ? store.updateUnforced?.(this.id, this.#token, change) : undefined) ??
-      store.update(this.id, this.#token, change);
+      (!isForced && isLocal(store) ? store.updateUnforced?.(this.id, this.token, change) : undefined) ??
+      store.update(this.id, this.token, change);
     const mayRetry = (error: unknown): boolean => !isFinal(error) && clock.now() < deadline;
     const isDone = await retryTemporary({ ...BACK_OFF, clock, random }, update, mayRetry).catch((error: unknown) => {
       this.unstored = { error };
@@ -149,7 +155,7 @@ export class Ledger {
     if (!isDone) throw new ClaimLost('another process has the transaction, or it was decided otherwise');
   }
 
-  /** Writes a change alone, without the results that the store has refused. @throws ClaimLost */
+  /** Writes a change alone, without the records that the store has refused. @throws ClaimLost */
   writeWithoutResults(change: TransactionChange): Promise<void> {
     return this.#update(change, true);
   }
@@ -172,10 +178,10 @@ export class Ledger {
   }
 
   /** Writes in the transaction of a step. @throws ClaimLost: it must be rolled back */
-  async writeIn(query: Query, change: TransactionChange | null): Promise<void> {
+  async writeIn(query: Query, change: TransactionChange): Promise<void> {
     const { store } = this.#settings;
     if (this.#beginning !== null && !(await this.#beginning.createIn(query))) throw new ClaimLost('it was not begun');
-    if (change === null || !isLocal(store) || (await store.updateIn(query, this.id, this.#token, change))) return;
+    if (!isLocal(store) || (await store.updateIn(query, this.id, this.token, change))) return;
     throw new ClaimLost('another process has the transaction, or it was decided otherwise');
   }
 
@@ -185,69 +191,28 @@ export class Ledger {
   }
 
   /**
-   * Keeps the transaction of a step open for the next write, if the function comes to it at once.
+   * Keeps the transaction of a step open for the next write.
    *
    * @param committed - settles with the transaction
    */
   async keepOpen(query: Query, committed: Promise<void>): Promise<void> {
-    const change = await new Promise<TransactionChange | null>((resolve) => {
-      let isClosed = false;
-      const close = (last: TransactionChange | null): boolean => {
-        if (isClosed) return false;
-        isClosed = true;
-        cancel();
-        resolve(last);
-        return true;
-      };
-      const cancel = this.#settings.clock.after(0, () => close(null));
-      this.#openStep = { close, committed };
-    });
-    await this.writeIn(query, change);
+    const change = await new Promise<TransactionChange>((close) => (this.#openStep = { close, committed }));
+    // The fence has the result of the step, and nothing reads the record of a transaction that has committed.
+    await this.writeIn(query, change.state === 'committed' ? { ...change, steps: [] } : change);
   }
 
-  /**
-   * Lets the transaction of the last step commit, if it is open.
-   *
-   * @returns whether the change was written in it
-   * @throws NotCommitted; ClaimLost
-   */
-  async closeStep(change: TransactionChange | null = null): Promise<boolean> {
-    const step = this.#openStep;
-    if (step === null) return false;
-    const isWritten = step.close(change);
+  /** Lets the transaction of the last step end, if it is open. Never rejects: the next run finds out whether it has committed. */
+  async release(): Promise<void> {
+    if (this.#openStep !== null) await this.flush().catch(() => {});
+  }
+
+  async #closeStep(step: OpenStep, change: TransactionChange): Promise<void> {
+    this.#openStep = null;
+    step.close(change);
     try {
       await step.committed;
     } catch (error) {
-      if (error instanceof ClaimLost) throw error;
-      throw new NotCommitted(fullReasonOf(error), { cause: error });
-    } finally {
-      this.#openStep = null;
+      throw error instanceof ClaimLost ? error : new NotCommitted(fullReasonOf(error), { cause: error });
     }
-    return isWritten;
   }
-}
-
-/** Begins the names of records that are not results of steps. */
-export const MARK = '~';
-
-/** The longest result, in characters of JSON: a store that refuses a larger one would have the step repeated for ever. */
-const MAX_RESULT_LENGTH = 1_000_000;
-
-/**
- * A result as it is stored.
- *
- * @throws FinalError for what JSON cannot hold, and for more than a million characters
- */
-export function encodeResult(what: string, value: unknown): string {
-  let text: string;
-  try {
-    text = JSON.stringify({ value } satisfies StoredResult);
-  } catch (cause) {
-    const message = `the result of ${what} cannot be stored: ${(cause as Error).message}; return plain data`;
-    throw new FinalError(message, { cause, outcome: 'unknown' });
-  }
-  if (text.length <= MAX_RESULT_LENGTH) return text;
-  const remedy = 'keep the data elsewhere, and return where it is';
-  const found = `it has ${text.length} characters of JSON, and at most ${MAX_RESULT_LENGTH} are allowed`;
-  throw new FinalError(`the result of ${what} cannot be stored: ${found}; ${remedy}`, { outcome: 'unknown' });
 }

@@ -1,4 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.js';
+import { BEGIN, PAUSE } from '../records.js';
 import {
   checkStore,
   type ListOptions,
@@ -9,7 +10,7 @@ import {
   type TransactionStore,
 } from '../store/store.js';
 import { storedError } from './errors.js';
-import type { StoredResult } from './ledger.js';
+import type { StoredResult } from './results.js';
 
 /**
  * What an operator sees of the transactions in a store, and can do about them. Works from any process that reaches the store; coordinators carry it
@@ -34,8 +35,11 @@ export class TransactionOperator {
   }
 
   /** A transaction with the results of its steps. */
-  get(id: string): Promise<TransactionHistory | null> {
-    return this.#store.get(id);
+  async get(id: string): Promise<TransactionHistory | null> {
+    const found = await this.#store.get(id);
+    return (
+      found && { ...found, steps: found.steps.filter(({ name }) => !name.startsWith(BEGIN) && !name.startsWith(PAUSE)) }
+    );
   }
 
   /** Lets a transaction that waits for its next attempt go on at once. @throws as {@link abort} */
@@ -79,7 +83,7 @@ export class TransactionOperator {
       const record = await this.#store.get(id);
       if (record === null) throw unknownTransaction(id);
       const change = changeOf(record);
-      if (change === null || (await this.#store.update(id, record.token, change))) return;
+      if (change === null || (await this.#store.update(record.id, record.token, change))) return;
     }
     throw new QuorateError('conflict', `transaction ${id} changes all the time; try again`);
   }

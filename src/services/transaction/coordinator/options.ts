@@ -2,7 +2,7 @@ import { tell } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, warn, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkStore, type TransactionStore } from '../store/store.js';
 import type { AnySaga } from './saga.js';
@@ -24,7 +24,7 @@ export interface CoordinatorOptions extends ReportOptions {
   /** How long transactions are kept after their end, and with them their ids and results. @defaultValue 7 days */
   readonly keepMs?: number;
   /**
-   * Called in place of `onError` when a transaction needs attention or cannot be stored. `id` is `null` when the store
+   * Called in place of `onError` when a transaction needs attention, cannot be stored or loses its claim. `id` is `null` when the store
    * does not answer, or transactions wait that no process runs.
    *
    * @defaultValue `onError` or `log` gets the problem
@@ -41,7 +41,9 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 
 /** {@link CoordinatorOptions}, checked and complete. */
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
-  readonly report: Readonly<Record<'store' | 'write' | 'attention' | 'missing', ReportProblem>>;
+  readonly report: Readonly<Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed', ReportProblem>>;
+  /** Warns of data that JSON drops. */
+  readonly warn: (message: string) => void;
 }
 
 const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
@@ -78,7 +80,10 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       write: problemReporter(options, 'the progress of a transaction was not stored'),
       attention: problemReporter(options, 'a transaction is stuck'),
       missing: problemReporter(options, 'a saga is missing'),
+      lost: problemReporter(options, 'the claim of a transaction was lost'),
+      changed: problemReporter(options, 'a saga has lost a step'),
     },
+    warn: (message) => warn(options, 'not-encodable', message),
   };
 }
 

@@ -1,25 +1,30 @@
 import { QuorateError } from '../../../base/core/errors.js';
-import { onDeadline } from '../../../base/waiting/index.js';
+import { onDeadline, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
 import { storableReason } from '../../../io/sql/table.js';
 import { preparedBranches } from '../branch.js';
+import { PAUSE } from '../records.js';
 import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.js';
 import type { Beginning } from './beginning.js';
 import { isFinal, storedError } from './errors.js';
-import { Execution, pauseMsAfter, type ExecutedStep, type Interruption } from './execution.js';
+import { Execution, type ExecutionEnd } from './execution.js';
 import { finishSteps } from './finish.js';
-import { ClaimLost, Ledger, NotCommitted, type StoredResult } from './ledger.js';
+import { MAX_PAUSES, type Pause } from './history.js';
+import { ClaimLost, Ledger, NotCommitted } from './ledger.js';
+import { isToCancel, keptSteps, lostDuties, strandedSteps, type Ending } from './loose-ends.js';
 import type { CoordinatorSettings } from './options.js';
+import type { StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
+import { mayHaveHappened, pauseMsAfter, type ExecutedStep } from './step.js';
 
-/** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error. */
+/** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error or against the will of the run. */
 export type RunEnd =
   | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
   | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
-  | { readonly type: 'left' }
+  | { readonly type: 'left' | 'lost' }
   | { readonly type: 'failed'; readonly error: unknown };
 
-/** How long steps that were told to give up may go on before they are undone, or left. */
+/** How long steps may go on when their transaction stops: those that cannot be undone, and those that were told to give up. */
 const GRACE_MS = 5000;
 
 /** Takes a claimed transaction as far as it comes: runs its function, records the decision, and then confirms or undoes its steps. */
@@ -28,7 +33,7 @@ export class Run {
   readonly #settings: CoordinatorSettings;
   readonly #ledger: Ledger;
   readonly #beginning: Beginning | null;
-  readonly #input: unknown;
+  readonly #input: string;
   /** What was stored with an earlier decision: the reason to abort, or the result. */
   readonly #output: string | null;
   readonly #remainingMs: number;
@@ -46,7 +51,7 @@ export class Run {
     this.#settings = settings;
     this.#beginning = beginning;
     this.#ledger = new Ledger(history, settings, beginning);
-    this.#input = (JSON.parse(history.input) as StoredResult).value;
+    this.#input = history.input;
     this.#output = history.output;
     this.#remainingMs = definition.options.timeoutMs - history.ageMs;
     this.#execution = new Execution(definition, this.#ledger, settings);
@@ -67,13 +72,13 @@ export class Run {
   async run(): Promise<RunEnd> {
     const ledger = this.#ledger;
     try {
-      const end = await this.#run().catch((error: unknown) => this.#restart(error));
-      if (end.type !== 'left') return end;
+      return await this.#run().catch((error: unknown) => this.#restart(error));
     } catch (error) {
-      await ledger.closeStep().catch(() => {}); // the next run finds out whether it has committed
+      await ledger.release();
       if (!(error instanceof ClaimLost)) return { type: 'failed', error };
     }
-    return ledger.unstored === null ? { type: 'left' } : this.#unstored(ledger.unstored.error);
+    await this.#execution.endSteps(GRACE_MS);
+    return ledger.unstored === null ? { type: 'lost' } : this.#unstored(ledger.unstored.error);
   }
 
   /** A write was given up. If the store would refuse it again, the transaction needs attention. */
@@ -97,132 +102,189 @@ export class Run {
 
   async #run(): Promise<RunEnd> {
     const ledger = this.#ledger;
-    const isOutOfTime = ledger.state === 'open' && this.#remainingMs <= 0;
-    if (ledger.state === 'aborting' || isOutOfTime) {
-      const interruption = await this.#execution.rewind(this.#input);
-      if (interruption !== null) return this.#interrupted(interruption);
-      if (ledger.state === 'aborting') return this.#undo(this.#output ?? '{}');
-      if (!this.#execution.isAtPivot) return this.#abort(this.#timeout());
-      // What cannot be undone is finished first.
-      this.#execution = new Execution(this.#definition, ledger, this.#settings);
+    const { lostClaims } = ledger.history;
+    if (lostClaims >= this.#definition.options.attentionAfter) {
+      const problem = `${lostClaims} claims in a row were lost: its process dies, or does not reach the store within leaseMs`;
+      return this.#wait(ledger.attempts + lostClaims, problem);
     }
+    const isOutOfTime = ledger.state === 'open' && this.#remainingMs <= 0;
+    if (ledger.state !== 'aborting' && (!isOutOfTime || this.#hasOpenPivot)) return this.#forward();
+    const end = await this.#execution.rewind(this.#inputValue);
+    if (end !== null && end.type !== 'returned') return this.#follow(end);
+    if (ledger.state === 'aborting') return this.#finish('aborted', this.#output ?? '{}', end !== null);
+    if (end !== null) return this.#commit(end.output);
+    if (!this.#execution.isAtPivot) return this.#abort(this.#timeout(), true);
+    // What cannot be undone is finished first.
+    this.#execution = new Execution(this.#definition, ledger, this.#settings);
+    if (this.#stopped.signal.aborted) this.stop();
     return this.#forward();
   }
 
-  async #forward(): Promise<RunEnd> {
-    const [execution, ledger] = [this.#execution, this.#ledger];
-    const isLimited = ledger.state === 'open' && this.#remainingMs > 0;
-    const cancel = onDeadline(this.#settings.clock, isLimited ? this.#remainingMs : Infinity, () => {
-      if (!execution.isAtPivot) execution.interrupt({ type: 'abort', error: this.#timeout() });
-    });
-    const end = await execution.run(this.#input);
-    cancel();
-    if (end.type === 'returned') {
-      await execution.rest(); // steps that the function did not wait for
-      return this.#commit(end.output);
-    }
-    if (end.type !== 'threw') return this.#interrupted(end);
-    if (ledger.state === 'open') return this.#abort(end.error);
-    await execution.rest();
-    return this.#wait(ledger.attempts + 1, `it can only go on, and does not: ${fullReasonOf(end.error)}`);
+  get #inputValue(): unknown {
+    return (JSON.parse(this.#input) as StoredResult).value;
   }
 
-  async #interrupted(interruption: Interruption): Promise<RunEnd> {
-    if (interruption.type === 'abort') return this.#abort(interruption.error);
-    if (interruption.type === 'pause') {
-      await this.#execution.rest();
-      const { attempts, problem } = interruption;
-      const needsAttention = interruption.isFinal === true || attempts >= this.#definition.options.attentionAfter;
-      return this.#wait(attempts, needsAttention ? problem : null);
+  /** Whether a pivot has begun, has no outcome, and may have happened. */
+  get #hasOpenPivot(): boolean {
+    const { history } = this.#ledger;
+    const isOpen = (label: string): boolean =>
+      history.outcomeOf(label) === undefined && mayHaveHappened(history.progressOf(label)!.effect);
+    return history.labels.some((label) => history.dutiesOf(label)?.includes('pivot') === true && isOpen(label));
+  }
+
+  async #forward(): Promise<RunEnd> {
+    const [execution, { clock }] = [this.#execution, this.#settings];
+    const isLimited = this.#ledger.state === 'open' && this.#remainingMs > 0;
+    let cancel = onDeadline(clock, isLimited ? this.#remainingMs : Infinity, () => {
+      cancel = onDeadline(clock, GRACE_MS, () => execution.isAtPivot || execution.interrupt({ type: 'overdue' }));
+      execution.expire();
+    });
+    const end = await execution.run(this.#inputValue);
+    cancel();
+    return this.#follow(end);
+  }
+
+  /** Does what follows from the end of the function. */
+  async #follow(end: ExecutionEnd): Promise<RunEnd> {
+    const [execution, ledger] = [this.#execution, this.#ledger];
+    switch (end.type) {
+      case 'returned':
+        return this.#commit(end.output);
+      case 'overdue':
+        return this.#abort(this.#timeout());
+      case 'threw':
+        if (ledger.state === 'open' && execution.isAtPivot)
+          await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.rest()); // its answer decides
+        if (ledger.state === 'open') return this.#abort(end.error);
+        await execution.rest();
+        return this.#wait(ledger.attempts + 1, `it can only go on, and does not: ${fullReasonOf(end.error)}`);
+      case 'pause': {
+        await execution.rest();
+        const attempts = Math.max(end.attempts, this.#mostAttempts);
+        const needsAttention = end.isFinal === true || attempts >= this.#definition.options.attentionAfter;
+        return this.#wait(attempts, needsAttention ? end.problem : null);
+      }
+      case 'stop':
+        await execution.endSteps(GRACE_MS);
+        return this.#leave(Math.max(ledger.attempts, this.#mostAttempts));
+      case 'lost':
+        throw new ClaimLost('a write failed');
     }
-    await this.#execution.endSteps(GRACE_MS);
-    return interruption.type === 'stop' ? this.#leave() : { type: 'left' };
   }
 
   async #commit(output: string): Promise<RunEnd> {
-    const steps = this.#execution.steps.filter(
-      ({ effect, branch }) => effect === 'done' && branch.confirm !== undefined,
-    );
-    if (steps.length === 0 || this.#ledger.state !== 'open')
-      return this.#finish('committed', steps, this.#output ?? output);
+    const ledger = this.#ledger;
+    const { steps } = this.#execution;
+    const due = steps.filter((step) => isToConfirm(step) || isToCancel(step, true));
+    const isAtOnce = due.length + strandedSteps(steps, null, true).length + lostDuties(this.#ending, true).length === 0;
+    if (isAtOnce) return this.#finish('committed', this.#output ?? output, true);
+    if (ledger.state !== 'open') {
+      await ledger.flush();
+      return this.#finish('committed', this.#output ?? output, true);
+    }
     // With the result in the decision, an end that is lost only has prepared branches confirmed again.
-    const isTwoPhase = steps.every(({ branch }) => preparedBranches.has(branch));
-    const result = isTwoPhase ? { output } : {};
-    await this.#ledger.write({ state: 'committing', ...result, attempts: 0, steps: this.#ledger.takeFailures() });
-    return this.#finish('committed', steps, output, !isTwoPhase);
+    const isTwoPhase = due.every(({ branch }) => preparedBranches.has(branch));
+    await ledger.write({ state: 'committing', ...(isTwoPhase && { output }), attempts: 0 });
+    return this.#finish('committed', output, true, !isTwoPhase);
   }
 
-  async #abort(error: unknown): Promise<RunEnd> {
+  async #abort(error: unknown, isRewound = false): Promise<RunEnd> {
+    const [execution, ledger] = [this.#execution, this.#ledger];
     const output = JSON.stringify({ error: storedError(error) } satisfies StoredResult);
-    if (this.#execution.steps.some(needsUndo))
-      await this.#ledger.write({ state: 'aborting', output, attempts: 0, steps: this.#ledger.takeFailures() });
-    await this.#execution.endSteps(GRACE_MS);
-    return this.#undo(output);
+    execution.keepFailure();
+    const mayNeedWork = ({ duties, effect }: ExecutedStep): boolean => duties.length > 0 && effect !== 'none';
+    if (ledger.isResumed || execution.steps.some(mayNeedWork) || ledger.isWriting)
+      await ledger.write({ state: 'aborting', output, attempts: 0 });
+    await execution.endSteps(GRACE_MS);
+    // Steps without a record may lie behind one whose result only its branch has: a rewind finds them.
+    const isKept = ({ branch, hasOutcome }: ExecutedStep): boolean => branch.recall !== undefined && !hasOutcome;
+    if (!isRewound && ledger.history.hasGaps && execution.steps.some(isKept)) return this.#wait(0, null);
+    return this.#finish('aborted', output, false);
   }
 
-  #undo(output: string): Promise<RunEnd> {
-    return this.#finish('aborted', this.#execution.steps.filter(needsUndo).reverse(), output);
+  get #ending(): Ending {
+    return { steps: this.#execution.steps, unseen: this.#execution.unseen, history: this.#ledger.history };
   }
 
   async #finish(
     state: 'committed' | 'aborted',
-    steps: readonly ExecutedStep[],
     output: string,
+    hasReturned: boolean,
     isForced = true,
   ): Promise<RunEnd> {
     const { options } = this.#definition;
-    const ledger = this.#ledger;
+    const [ledger, ending, isCommit] = [this.#ledger, this.#ending, state === 'committed'];
+    const { steps } = ending;
+    const reason = isCommit ? null : ((JSON.parse(output) as StoredResult).error ?? {});
+    const work = {
+      cancel: steps.filter((step) => isToCancel(step, isCommit)).reverse(),
+      confirm: isCommit ? steps.filter(isToConfirm) : [],
+      stranded: strandedSteps(steps, reason, hasReturned),
+    };
     const settings = { ...this.#settings, options, signal: this.#stopped.signal };
-    const operation = state === 'committed' ? 'confirm' : 'cancel';
-    const { done, problems, isFinal: hasFinal } = await finishSteps(operation, steps, ledger, settings);
-    if (this.#stopped.signal.aborted) return this.#leave(done);
-    const lost = state === 'aborted' ? ledger.unseen : [];
-    for (const step of lost) problems.push(`${step} was done, and its function does not have it now: undo it yourself`);
+    const finished = await finishSteps(work, ledger, settings);
+    if (this.#stopped.signal.aborted) return this.#leave(ledger.attempts, finished.done);
+    const lost = lostDuties(ending, isCommit);
+    const problems = [...finished.problems, ...lost];
     if (problems.length === 0) {
       await ledger.write({ state, output, problem: null }, isForced);
+      if (isCommit) this.#reportKept(keptSteps(ending));
       return { type: 'ended', state, output };
     }
     const attempts = ledger.attempts + 1;
-    const needsAttention = hasFinal || lost.length > 0 || attempts >= options.attentionAfter;
-    return this.#wait(attempts, needsAttention ? problems.join('. ') : null, done);
+    const needsAttention = finished.isFinal || lost.length > 0 || attempts >= options.attentionAfter;
+    return this.#wait(attempts, needsAttention ? problems.join('. ') : null, finished.done);
+  }
+
+  #reportKept(labels: readonly string[]): void {
+    if (labels.length === 0) return;
+    const { id } = this.#ledger;
+    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function does not have now; if a step was renamed, its work was done twice`;
+    this.#settings.report.changed(id, message, new QuorateError('needs-attention', message, { outcome: 'unknown' }));
   }
 
   /** Gives the transaction back until its next attempt. */
   async #wait(attempts: number, problem: string | null, done: readonly StepRecord[] = []): Promise<RunEnd> {
     const change = this.#waiting(attempts, problem);
-    await this.#ledger.write({ ...change, steps: [...this.#failures(), ...done] });
+    await this.#ledger.write({ ...change, steps: [...this.#pause(attempts), ...done] });
     return { type: 'waits', dueInMs: change.dueInMs, problem };
   }
 
   /** What people must look at waits for them, as after many attempts. */
   #waiting(attempts: number, problem: string | null): TransactionChange & { readonly dueInMs: number } {
     const { options } = this.#definition;
-    const pauses = problem === null ? attempts : Math.max(attempts, options.attentionAfter);
+    const pauses = problem === null ? Math.max(attempts, 1) : Math.max(attempts, options.attentionAfter);
     const dueInMs = pauseMsAfter(pauses, options, this.#settings.random);
     return { attempts, problem: problem === null ? null : storableReason(problem), dueInMs };
   }
 
-  async #leave(done: readonly StepRecord[] = []): Promise<RunEnd> {
-    await this.#ledger.write({ dueInMs: 0, steps: [...this.#failures(), ...done] });
+  async #leave(attempts: number, done: readonly StepRecord[] = []): Promise<RunEnd> {
+    await this.#ledger.write({ dueInMs: 0, attempts, steps: [...this.#pause(attempts), ...done] });
     return { type: 'left' };
   }
 
-  /** Errors that the function is to get again. When it can only go on, steps are tried again in their place. */
-  #failures(): readonly StepRecord[] {
-    const failures = this.#ledger.takeFailures();
-    return this.#ledger.state === 'open' ? failures : [];
+  /** Tells the next claim how far the steps without an outcome have come. */
+  #pause(attempts: number): StepRecord[] {
+    const { token } = this.#ledger;
+    if (token > MAX_PAUSES) return [];
+    const open = this.#execution.steps.filter(({ hasOutcome }) => !hasOutcome);
+    const pause: Pause = { attempts, steps: open.map(({ label, attempts, effect }) => [label, { attempts, effect }]) };
+    return [{ name: `${PAUSE}${token}`, value: JSON.stringify(pause) }];
+  }
+
+  get #mostAttempts(): number {
+    return this.#execution.steps.reduce((most, step) => Math.max(most, step.hasOutcome ? 0 : step.attempts), 0);
   }
 
   #timeout(): QuorateError {
     const underWay = this.#execution.steps
-      .filter(({ effect }) => effect === 'possible')
+      .filter(({ effect, hasOutcome, problem }) => !hasOutcome && (effect !== 'none' || problem !== undefined))
       .map(({ label, problem }) => problem ?? `${label} was under way`);
     const message = `it had not ended within ${this.#definition.options.timeoutMs} ms`;
     return new QuorateError('time-limit', [message, ...underWay].join('; '));
   }
 }
 
-/** A pivot cannot be undone, but what may have happened must be known. */
-function needsUndo({ effect, branch, isPivot }: ExecutedStep): boolean {
-  return effect !== 'none' && (branch.cancel !== undefined || isPivot);
+function isToConfirm({ effect, branch }: ExecutedStep): boolean {
+  return effect === 'done' && branch.confirm !== undefined;
 }

@@ -1,4 +1,5 @@
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Branch, BranchContext } from '../branch.js';
 
@@ -61,12 +62,23 @@ export interface SagaOptions {
   readonly attentionAfter?: number;
 }
 
+/** Options of {@link saga} for the errors of its steps. */
+export interface SagaErrorOptions {
+  /**
+   * Your classes of errors that the function tests with `instanceof`. A process that resumes a transaction needs them to make a stored error
+   * again.
+   *
+   * @defaultValue none
+   */
+  readonly errors?: readonly (abstract new (...values: never[]) => Error)[];
+}
+
 /** A kind of transaction. Made by {@link saga}. */
 export interface Saga<Input = unknown, Result = unknown> {
   readonly name: string;
   /** Does its steps. */
   readonly run: (step: Step, input: Input) => Result | Promise<Result>;
-  readonly options: Required<SagaOptions>;
+  readonly options: Required<SagaOptions> & SagaErrorOptions;
 }
 
 /** Any {@link Saga}. */
@@ -83,10 +95,10 @@ export type AnySaga = Saga<any, any>;
 export function saga<Input, Result>(
   name: string,
   run: (step: Step, input: Input) => Result | Promise<Result>,
-  options: SagaOptions = {},
+  options: SagaOptions & SagaErrorOptions = {},
 ): Saga<Input, Result> {
   const given = checkOptions('options', options);
-  checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter');
+  checkOptionKeys('saga', given, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors');
   const { timeoutMs = Infinity, firstPauseMs = 100, maxPauseMs = 60_000, attentionAfter = 10 } = given;
   return Object.freeze({
     name: checkName('name', name),
@@ -96,6 +108,13 @@ export function saga<Input, Result>(
       firstPauseMs: checkNumber('firstPauseMs', firstPauseMs, { min: 1 }),
       maxPauseMs: checkNumber('maxPauseMs', maxPauseMs, { min: firstPauseMs }),
       attentionAfter: checkNumber('attentionAfter', attentionAfter, { min: 1 }),
+      ...(given.errors !== undefined && { errors: checkErrorClasses(given.errors) }),
     },
   });
+}
+
+function checkErrorClasses(errors: Required<SagaErrorOptions>['errors']): typeof errors {
+  const classes = checkList('errors', errors, 'classes of errors');
+  if (classes.every((one) => typeof one === 'function' && one.prototype instanceof Error)) return classes;
+  throw new InvalidOptionError('errors', errors, 'a list of classes that extend Error');
 }

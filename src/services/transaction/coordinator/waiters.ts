@@ -2,7 +2,7 @@ import { OverloadedError } from '../../../base/core/errors.js';
 import { onAbort } from '../../../base/waiting/index.js';
 import { hasEnded, type TransactionRecord } from '../store/store.js';
 import { restoredError, TransactionAbortedError } from './errors.js';
-import type { StoredResult } from './ledger.js';
+import type { StoredResult } from './results.js';
 
 interface Waiter {
   readonly resolve: (value: unknown) => void;

@@ -138,7 +138,7 @@ export class HeldBranches {
     try {
       while (decision === 'open') {
         await pauseInBackground(clock, askAfterMs, signal);
-        decision = await withLimit(limit, () => decisionOf(store, names.transaction));
+        decision = await withLimit(limit, () => decisionOf(store, names.transaction, names.branch));
         if (decision === 'open' && clock.now() >= giveUpAt) throw new TimeoutError('the coordinator', maxHoldMs);
       }
     } catch (error) {

@@ -6,6 +6,7 @@ import { checkName } from '../../../io/sql/table.js';
 import {
   countByName,
   hasEnded,
+  idToFind,
   LIST_OPTIONS,
   statesBefore,
   type ClaimOptions,
@@ -66,7 +67,7 @@ export class MemoryTransactionStore implements TransactionStore {
 
   /** Resolves with `null` if there is none with this id. */
   async get(id: string): Promise<TransactionHistory | null> {
-    const entry = this.#find(id);
+    const entry = this.#find(idToFind(id) ?? '');
     return entry === undefined ? null : this.#historyOf(entry);
   }
 

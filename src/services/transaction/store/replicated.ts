@@ -2,7 +2,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.js';
 import { checkName } from '../../../io/sql/table.js';
 import type { Calls } from '../../../replication/state/define.js';
 import type { transactionState } from './state.js';
-import { LIST_OPTIONS, type TransactionStore } from './store.js';
+import { idToFind, LIST_OPTIONS, type TransactionStore } from './store.js';
 
 /**
  * Keeps transactions in a replicated state: they go on while a majority of its members lives, without a database.
@@ -10,7 +10,10 @@ import { LIST_OPTIONS, type TransactionStore } from './store.js';
  * @param calls - `member.state` of a member or a client whose state is {@link transactionState}
  */
 export function replicatedTransactions(calls: Calls<typeof transactionState>): TransactionStore {
-  const get = async (id: string) => (await calls.get([id]))[0] ?? null;
+  const get = async (given: string) => {
+    const id = idToFind(given);
+    return id === null ? null : ((await calls.get([id]))[0] ?? null);
+  };
   return {
     async create(transaction) {
       checkName('id', transaction.id);

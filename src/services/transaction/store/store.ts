@@ -1,6 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import type { Database } from '../../../io/sql/database.js';
 import type { Query } from '../../../io/sql/query.js';
+import { checkName } from '../../../io/sql/table.js';
 
 /**
  * How far a transaction is. `open`: nothing is decided. `committing`, `aborting`: it was decided, and now only this end is possible. `committed`,
@@ -146,6 +147,15 @@ export function checkStore(store: TransactionStore): TransactionStore {
   const { claim } = Object(store) as { readonly claim?: unknown };
   if (typeof claim === 'function') return store;
   throw new InvalidOptionError('store', store, 'a store of transactions, such as new TransactionTable(database)');
+}
+
+/** The id to look up; `null` for what no transaction can have, and what databases would convert to another id. */
+export function idToFind(id: string): string | null {
+  try {
+    return checkName('id', typeof id === 'number' ? String(id) : id);
+  } catch {
+    return null;
+  }
 }
 
 /** Counts transactions that have not ended, by their names. */

@@ -17,6 +17,7 @@ import {
 } from './bulk-writes.js';
 import { SharedWrites, type WriteKind } from './shared-writes.js';
 import {
+  idToFind,
   LIST_OPTIONS,
   statesBefore,
   type ClaimOptions,
@@ -140,9 +141,11 @@ export class TransactionTable implements TransactionStore {
 
   /** Resolves with `null` if there is none with this id. */
   async get(id: string): Promise<TransactionHistory | null> {
+    const wanted = idToFind(id);
+    if (wanted === null) return null;
     return this.database.connection(async (query) => {
       const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1`;
-      const [row] = await this.#run(query, select, [id]);
+      const [row] = await this.#run(query, select, [wanted]);
       if (row === undefined) return null;
       return (await this.#withSteps(query, [recordOf(row)]))[0]!;
     });
@@ -186,11 +189,8 @@ export class TransactionTable implements TransactionStore {
   }
 
   readonly #update: WriteKind<Update, boolean> = {
-    one: (query, { id, token, change }) =>
-      isOneResult(change)
-        ? this.#addStep(query, id, token, change.steps![0]!)
-        : this.updateIn(query, id, token, change),
-    isSingle: ({ change }) => this.database.dialect === 'postgres' || isOneResult(change) || !change.steps?.length,
+    one: (query, { id, token, change }) => this.updateIn(query, id, token, change),
+    isSingle: ({ change }) => this.database.dialect === 'postgres' || hasOnlySteps(change) || !change.steps?.length,
   };
 
   readonly #updates: WriteKind<Update, boolean> = {
@@ -215,17 +215,23 @@ export class TransactionTable implements TransactionStore {
 
   /** As {@link update}, in a transaction of the database that is under way. @internal */
   updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean> {
+    if (hasOnlySteps(change)) return this.#addSteps(query, id, token, change.steps!);
     return this.#change(query, { id, token, change });
   }
 
-  /** Adds a result in one statement. */
-  async #addStep(query: Query, id: string, token: number, { name, value }: StepRecord): Promise<boolean> {
+  /** Adds records in one statement. */
+  async #addSteps(query: Query, id: string, token: number, steps: readonly StepRecord[]): Promise<boolean> {
+    const { dialect } = this.database;
+    const { add, values } = new Parameters();
+    const rows = steps.map(
+      ({ name, value }) => `SELECT ${add(checkName('step', name))} AS new_step, ${add(value)} AS new_value`,
+    );
+    const from = `${this.#table.name} AS claimed, (${rows.join(' UNION ALL ')}) AS records`;
     // The lock lets a claim wait: what it reads is all that there will be of the former owner.
-    const lock = { postgres: 'FOR SHARE', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[this.database.dialect];
-    const source = `SELECT id, $2, $3 FROM ${this.#table.name} WHERE id = $1 AND token = $4 AND due > 0 ${lock}`;
-    const values = [id, checkName('step', name), value, token];
-    const isAdded = await this.#insert(query, `${this.#intoSteps} ${source}`, values);
-    return isAdded || this.#allows(query, id, token, undefined);
+    const lock = { postgres: 'FOR SHARE OF claimed', mysql: 'LOCK IN SHARE MODE', sqlite: '' }[dialect];
+    const source = `SELECT id, new_step, new_value FROM ${from} WHERE id = ${add(id)} AND token = ${add(token)} AND due > 0 ${lock}`;
+    const insert = `${this.#intoSteps} ${source}${dialect === 'mysql' ? ' ON DUPLICATE KEY UPDATE step = step' : ''}`;
+    return (await this.#insert(query, insert, values)) || this.#allows(query, id, token, undefined);
   }
 
   get #intoSteps(): string {
@@ -331,9 +337,9 @@ export class TransactionTable implements TransactionStore {
   }
 }
 
-/** Whether a change adds one result, and nothing else. */
-function isOneResult({ steps = [], ...others }: TransactionChange): boolean {
-  return steps.length === 1 && Object.keys(others).length === 0;
+/** Whether a change adds a few records, and nothing else. */
+function hasOnlySteps({ steps = [], ...others }: TransactionChange): boolean {
+  return steps.length > 0 && steps.length <= MAX_BULK_STEPS && Object.keys(others).length === 0;
 }
 
 /** Parameters for each item, beginning with this number. */

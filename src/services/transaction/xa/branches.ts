@@ -233,7 +233,7 @@ export class XaBranches {
   }
 
   async #recover(found: PreparedBranch, store: DecisionStore): Promise<RecoveredBranch> {
-    const decision = await decisionOf(store, found.transaction);
+    const decision = await decisionOf(store, found.transaction, found.branch);
     if (decision === 'open') return { ...found, state: 'open' };
     try {
       await this.#end(found, decision);

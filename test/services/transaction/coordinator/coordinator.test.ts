@@ -21,7 +21,7 @@ const transfer = (credit: () => unknown = () => scene.note('credit')()) =>
 
 it('another process goes on after a crash, and repeats no step that was stored', async () => {
   const kind = transfer();
-  const dying = scene.openDying([kind], 2); // the beginning, and the result of the first step
+  const dying = scene.openDying([kind], 3); // the beginning, that of the first step, and the result of the first step
   void dying.run(kind, 't1', 5).catch(() => {});
   await scene.clock.run(100);
   expect(scene.log).toEqual(['debit']);
@@ -157,7 +157,7 @@ it('an operator lets a waiting transaction go on at once, and settles what was u
 
 it('reports steps that were done and that the function does not have now, and undoes the others', async () => {
   const before = transfer(() => new Promise(() => {}));
-  const dying = scene.openDying([before], 2);
+  const dying = scene.openDying([before], 3);
   void dying.run(before, 't1', 5).catch(() => {});
   await scene.clock.run(100);
   const after = saga('transfer', async (step: Step) => {
@@ -257,8 +257,10 @@ it.each([
   'a beginning that finds its transaction under its own name with token %i takes it for its own: %s',
   async (token, isOurs) => {
     const transaction = { id: 't1', name: 'transfer', input: '5', owner: 'a', dueInMs: 1000 };
-    const store = { create: async () => ({ ...transaction, token }) };
-    expect(await new Beginning(transaction, store as never).create()).toBe(isOurs);
+    const store = { createIn: async () => null, create: async () => ({ ...transaction, token }) };
+    const [beginning, later] = [new Beginning(transaction, store as never), new Beginning(transaction, store as never)];
+    await beginning.createIn(null as never); // the answer to its COMMIT is lost
+    expect([await beginning.create(), await later.create()]).toEqual([isOurs, false]);
   },
 );
 

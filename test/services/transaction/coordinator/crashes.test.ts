@@ -75,9 +75,10 @@ function trip(service: Service, isRefused: boolean) {
   return saga('trip', async (step: Step) => {
     await step('debit', ...move(-5));
     const [room] = await Promise.all([step('hotel', hotel), step('credit', ...move(5))]);
-    await step('mail', () => {
+    const mail = (): void => {
       if (isRefused) throw new FinalError('no such address');
-    });
+    };
+    await step('mail', mail, { undo() {} });
     return room;
   });
 }

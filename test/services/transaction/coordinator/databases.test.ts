@@ -124,7 +124,7 @@ onEachDatabase('sagas', (here) => {
     expect(undone).toEqual(['debit']);
   });
 
-  it('writes twice beside the transactions of its steps: n + 2 forced writes for n steps', async () => {
+  it('writes once before each step, if the store is elsewhere', async () => {
     const writes: string[] = [];
     const counting: TransactionStore = {
       create: (transaction) => (writes.push('create'), store.create(transaction)),
@@ -138,7 +138,7 @@ onEachDatabase('sagas', (here) => {
     };
     const [from, to] = [await open(), await open()];
     await withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]), counting);
-    expect(writes).toEqual(['create', 'committed']);
+    expect(writes).toEqual(['create', 'other', 'other', 'committed']);
   });
 
   it('shows what needs attention also when its error quotes bytes that databases refuse', async () => {

@@ -62,7 +62,9 @@ it('needs attention when the store refuses a result, and does not repeat the ste
   const refusal = Object.assign(new Error('no equivalent in encoding "LATIN1"'), { code: '22P05' });
   const store = storeWith({
     update: (id, token, change) =>
-      change.steps?.length ? Promise.reject(refusal) : scene.store.update(id, token, change),
+      change.steps?.some(({ value }) => value.includes('€'))
+        ? Promise.reject(refusal)
+        : scene.store.update(id, token, change),
   });
   const kind = saga('test', (step: Step) => step('pay', scene.note('5 €')));
   await using coordinator = scene.open([kind], { store });
@@ -154,7 +156,7 @@ it('finishes a pivot that may have happened, though the time ran out during a cr
     },
     { timeoutMs: 5000 },
   );
-  void scene.open([kind], { store: dyingStore(scene.store, 2, true) }).start(kind, 't1');
+  void scene.open([kind], { store: dyingStore(scene.store, 3, true) }).start(kind, 't1');
   await scene.clock.run(20_000);
   await using next = scene.open([kind]);
   await scene.settle(next.result('t1'));
@@ -224,7 +226,7 @@ it('undoes a step that is refused after a crash, since it may have happened befo
   let calls = 0;
   const pay = () => (calls++ === 0 ? new Promise<never>(() => {}) : Promise.reject(new FinalError('no')));
   const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
-  void scene.open([kind], { store: dyingStore(scene.store, 1, true) }).start(kind, 't1');
+  void scene.open([kind], { store: dyingStore(scene.store, 2, true) }).start(kind, 't1');
   await scene.clock.run(100);
   await using next = scene.open([kind], { pollMs: 2500 });
   await expect(scene.settle(next.result('t1'))).rejects.toMatchObject({ code: 'transaction-aborted' });
@@ -234,7 +236,7 @@ it('undoes a step that is refused after a crash, since it may have happened befo
 it('undoes after a crash a step whose stored failure may have had an effect', async () => {
   const pay = () => Promise.reject(new FinalError('no', { outcome: 'unknown' }));
   const kind = saga('test', (step: Step) => step('pay', pay, { undo: scene.note('undo pay') }));
-  void scene.openDying([kind], 2).start(kind, 't1');
+  void scene.openDying([kind], 3).start(kind, 't1');
   await scene.clock.run(100);
   await using next = scene.open([kind]);
   await expect(scene.settle(next.result('t1'))).rejects.toMatchObject({ code: 'transaction-aborted' });

@@ -63,13 +63,13 @@ onEachDatabase('sagas with their store beside them', (here) => {
     return { coordinator, kind };
   };
 
-  it('take two commits and ten statements for two steps', async () => {
+  it('take two commits and eleven statements for two steps', async () => {
     const statements: string[] = [];
     const { coordinator, kind } = await openQuiet(transferBy, (text, run) => (statements.push(text), run()));
     await coordinator.run(kind, `${id} before`, 'done');
     statements.length = 0;
     await coordinator.run(kind, id, 'done');
-    expect([statements.filter((text) => text === 'COMMIT').length, statements.length]).toEqual([2, 10]);
+    expect([statements.filter((text) => text === 'COMMIT').length, statements.length]).toEqual([2, 11]);
     await coordinator.close();
   });
 

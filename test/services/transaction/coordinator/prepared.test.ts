@@ -63,13 +63,13 @@ function confirmations(): number[] {
 
 it('stores the result of a prepared branch before the next step, and that of the last one with the decision', async () => {
   await run(inTurn([prepared(), prepared()]), slowStore());
-  expect(scene.log.slice(0, 4)).toEqual(['run 0', 'store 0', 'run 1', 'store committing 1']);
+  expect(scene.log.slice(0, 5)).toEqual(['store ~begin 0', 'run 0', 'store 0 ~begin 1', 'run 1', 'store committing 1']);
 });
 
 it('stores the result of a prepared branch at once while another step is under way', async () => {
-  const slow = () => pauseInBackground(scene.clock, 100).then(scene.note('slow ends'));
+  const slow = () => pauseInBackground(scene.clock, 1000).then(scene.note('slow ends'));
   await run((step) => Promise.all([step('fast', prepared()), step('slow', slow)]), slowStore());
-  expect(scene.log.slice(0, 3)).toEqual(['run fast', 'store fast', 'slow ends']);
+  expect(scene.log.slice(1, 4)).toEqual(['run fast', 'store fast', 'slow ends']);
 });
 
 it('stores the result of a prepared branch after the pivot before it is confirmed', async () => {
@@ -77,7 +77,7 @@ it('stores the result of a prepared branch after the pivot before it is confirme
     await step('pay', () => null, { pivot: true });
     await step('last', prepared());
   }, slowStore());
-  expect(scene.log.slice(0, 3)).toEqual(['store committing pay', 'run last', 'store last']);
+  expect(scene.log.slice(1, 4)).toEqual(['store committing pay ~begin last', 'run last', 'store last']);
 });
 
 it.each([
@@ -88,7 +88,8 @@ it.each([
     await step('first', first()).catch(() => {});
     await Promise.all([step('a', scene.note('a')), step('b', scene.note('b'))]);
   }, slowStore());
-  expect(scene.log.indexOf('store first')).toBeLessThan(Math.min(scene.log.indexOf('a'), scene.log.indexOf('b')));
+  const lines = ['store first ~begin a ~begin b', 'a', 'b'];
+  expect(scene.log.filter((line) => lines.includes(line))).toEqual(lines);
 });
 
 it('confirms prepared branches together, and others in their place', async () => {
@@ -104,7 +105,7 @@ it('confirms only so many at the same time', async () => {
 it('ends with the result that was decided, when its end was lost', async () => {
   let runs = 0;
   const kind = saga('test', async (step: Step) => (await step('only', prepared()), ++runs));
-  const first = scene.open([kind], { ...timing, store: dyingStore(scene.store, 2, true) });
+  const first = scene.open([kind], { ...timing, store: dyingStore(scene.store, 3, true) });
   await scene.settle(first.start(kind, 't1'));
   const second = scene.open([kind], timing);
   expect([await scene.settle(second.result('t1')), runs]).toEqual([1, 2]);

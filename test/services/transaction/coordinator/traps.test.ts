@@ -64,7 +64,7 @@ it('a run that is asked for again after a crash in its rollback goes on with the
     for (const name of ['first', 'second']) await step(name, scene.note(name), { undo: scene.note(`undo ${name}`) });
     await step('third', () => (isRefused ? fail(new FinalError('no'))() : scene.note('third')()));
   });
-  const dying = scene.openDying([kind], 4); // the beginning, two results, and the decision to abort
+  const dying = scene.openDying([kind], 5); // the beginning, that of the first step, two results, and the decision to abort
   void dying.run(kind, 't1', null).catch(() => {});
   await scene.clock.run(1000);
   expect(await scene.store.get('t1')).toMatchObject({ state: 'aborting' });
@@ -81,7 +81,9 @@ it('an undo is not told to give up, though its transaction was', async () => {
     await step('first', scene.note('first'), {
       undo: (_, { signal }) => scene.note(`undo, ${signal.aborted ? 'told' : 'not told'} to give up`)(),
     });
-    await step('second', ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject)));
+    await step('second', ({ signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject)), {
+      undo() {},
+    });
   };
   expect(await endOf(run, { timeoutMs: 1000 })).toBe('transaction-aborted');
   expect(scene.log).toEqual(['first', 'undo, not told to give up']);

@@ -1,0 +1,174 @@
+import { isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { pauseInBackground } from '../../../base/waiting/index.js';
+import { fullReasonOf } from '../../../io/sql/errors.js';
+import type { Query } from '../../../io/sql/query.js';
+import { firstCalls, type JointWork } from '../branch.js';
+import { BEGIN } from '../records.js';
+import { checkResponse, effectOfError, isFinal } from './errors.js';
+import type { Begun } from './history.js';
+import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
+import type { CoordinatorSettings } from './options.js';
+import { encodeResult } from './results.js';
+import type { AnySaga, StepContext } from './saga.js';
+import { contextOf, greaterEffect, isPivot, pauseMsAfter, type ExecutedStep } from './step.js';
+
+/** What the attempts of steps need of the execution of their function. */
+export interface AttemptsHost {
+  /** Tells steps to give up. */
+  readonly signal: AbortSignal;
+  /** Whether another attempt may begin. */
+  mayAttempt(): boolean;
+  /** Whether the function waits for one step only. */
+  hasOneStep(): boolean;
+  /** Gives the transaction back until its next attempt. */
+  pause(attempts: number, problem: string, isFinal?: boolean): void;
+  /** @param value - the result, as it is stored */
+  done(step: ExecutedStep, value: string): void;
+  failed(step: ExecutedStep, error: unknown): void;
+}
+
+/** Pauses up to this length are waited for in memory; for longer ones the transaction gives its place to others. */
+const HELD_PAUSE_MS = 1000;
+
+/** Does steps, and repeats them. */
+export class Attempts {
+  readonly #definition: AnySaga;
+  readonly #ledger: Ledger;
+  readonly #settings: CoordinatorSettings;
+  readonly #host: AttemptsHost;
+
+  constructor(definition: AnySaga, ledger: Ledger, settings: CoordinatorSettings, host: AttemptsHost) {
+    this.#definition = definition;
+    this.#ledger = ledger;
+    this.#settings = settings;
+    this.#host = host;
+  }
+
+  /**
+   * Tries a step until it has an outcome, or must stop.
+   *
+   * @param begun - stored first, or else in the transaction of the step
+   * @throws ClaimLost; NotCommitted
+   */
+  async run(step: ExecutedStep, begun: Begun): Promise<void> {
+    const [ledger, host] = [this.#ledger, this.#host];
+    const { maxAttempts = Infinity } = step.options;
+    // The attempt that a crash cut off may have succeeded, so there is one more to find out.
+    if (step.attempts > maxAttempts && step.effect === 'unanswered' && ledger.state === 'open') {
+      const message = `${step.attempts} attempts have failed or were cut off, as by a crash`;
+      return host.failed(step, new QuorateError('failed', message, { outcome: 'unknown' }));
+    }
+    if (!host.mayAttempt()) return;
+    const work = isPivot(step) ? null : ledger.jointWorkOf(step.branch);
+    if (work === null || ledger.isResumed) this.#begin(step, begun);
+    await ledger.flush();
+    while (host.mayAttempt()) {
+      const before = step.effect;
+      const context = this.#contextOf(step);
+      if (before === 'none' && !ledger.history.hasGaps) firstCalls.add(context);
+      step.effect = 'unanswered';
+      try {
+        return await this.#attempt(step, begun, work, context);
+      } catch (error) {
+        if (error instanceof ClaimLost || error instanceof NotCommitted) throw error;
+        if (host.signal.aborted) return; // it may have failed for that alone
+        const isRefusal = isFinal(error) || step.options.isFinal?.(error) === true;
+        const effect = effectOfError(error, isRefusal);
+        // A refusal answers the lost attempt too, as far as can be told. That is not enough for a pivot.
+        step.effect = greaterEffect(isRefusal && before === 'unanswered' ? 'possible' : before, effect);
+        step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
+        if (++step.attempts >= maxAttempts || isRefusal) return host.failed(step, error);
+        await ledger.begin(); // it is to go on after a crash
+        await this.#backOff(step.attempts, step.problem);
+      }
+    }
+  }
+
+  #begin(step: ExecutedStep, begun: Begun): void {
+    if (this.#ledger.history.begunOf(step.label) === undefined) this.#ledger.add(BEGIN + step.label, begun);
+    if (isPivot(step)) this.#ledger.requireState();
+  }
+
+  async #backOff(attempts: number, problem: string): Promise<void> {
+    const pauseMs = this.#pauseMs(attempts);
+    const needsAttention = attempts >= this.#definition.options.attentionAfter;
+    if (needsAttention || pauseMs > HELD_PAUSE_MS) this.#host.pause(attempts, problem);
+    else await pauseInBackground(this.#settings.clock, pauseMs, this.#host.signal);
+  }
+
+  async #attempt(step: ExecutedStep, begun: Begun, work: JointWork | null, context: StepContext): Promise<void> {
+    if (work !== null) {
+      try {
+        return await this.#jointly(step, begun, work, context);
+      } catch (error) {
+        if (!isQuorateError(error, 'commit-unknown')) throw error;
+        firstCalls.delete(context);
+        await this.#ledger.begin(error);
+        this.#begin(step, begun);
+        await this.#ledger.flush();
+      }
+    }
+    const run = async (): Promise<string> => this.#encode(step, await step.branch.run(context));
+    const value = await run().catch((error: unknown) => {
+      // The first call may have committed, whatever the second one fails with.
+      if (work === null || isFinal(error)) throw error;
+      throw new QuorateError('commit-unknown', fullReasonOf(error), { cause: error, outcome: 'unknown' });
+    });
+    this.#host.done(step, value);
+  }
+
+  /** Does a step in one transaction with what is written before and after it. The function may get the result before COMMIT. */
+  #jointly(step: ExecutedStep, begun: Begun, work: JointWork, context: StepContext): Promise<void> {
+    const [ledger, host] = [this.#ledger, this.#host];
+    return new Promise((resolve, reject) => {
+      let value: string | null = null;
+      let isGiven = false;
+      const end = async (query: Query, result: unknown): Promise<void> => {
+        if (isGiven) throw new NotCommitted('the database ended the transaction for the sake of another one');
+        value = this.#encode(step, result);
+        // Others may wait for its locks; and after a crash, or a COMMIT that failed, the function gets only what is certain.
+        if (!host.hasOneStep() || !host.mayAttempt() || ledger.isResumed || ledger.isWriting)
+          return ledger.writeIn(query, { steps: [{ name: BEGIN + step.label, value: JSON.stringify(begun) }] });
+        isGiven = true;
+        const written = ledger.keepOpen(query, committed);
+        resolve(host.done(step, value));
+        return written;
+      };
+      const committed = work.run(context, end).then(() => {
+        ledger.committed();
+        if (!isGiven) resolve(host.done(step, value!));
+      });
+      committed.catch(reject);
+    });
+  }
+
+  /** Finds out whether a step without an outcome was done, if its branch can tell. */
+  async recall(step: ExecutedStep): Promise<void> {
+    for (let attempt = 1; step.branch.recall !== undefined; attempt++) {
+      try {
+        const recalled = await step.branch.recall(this.#contextOf(step));
+        if (recalled === null) step.effect = 'none';
+        else this.#host.done(step, this.#encode(step, recalled[0]));
+        return;
+      } catch (error) {
+        const problem = `it cannot be found out whether ${step.label} was done: ${fullReasonOf(error)}`;
+        if (attempt === 3 || isFinal(error))
+          return this.#host.pause(this.#ledger.attempts + 1, problem, isFinal(error));
+        await pauseInBackground(this.#settings.clock, this.#pauseMs(attempt));
+      }
+    }
+  }
+
+  #encode({ name }: ExecutedStep, result: unknown): string {
+    checkResponse(result);
+    return encodeResult(name, result, this.#settings.warn);
+  }
+
+  #pauseMs(attempts: number): number {
+    return pauseMsAfter(attempts, this.#definition.options, this.#settings.random);
+  }
+
+  #contextOf({ label }: ExecutedStep): StepContext {
+    return contextOf(this.#ledger.id, label, '', this.#host.signal);
+  }
+}

@@ -1,0 +1,115 @@
+import { BEGIN, finishedMark, MARK, PAUSE } from '../records.js';
+import type { TransactionHistory } from '../store/store.js';
+import type { StoredResult } from './results.js';
+import type { Duty, Effect, Progress } from './step.js';
+
+/** What is stored of a step both before it begins and with its outcome. */
+interface Trace {
+  /** The token of the claim. */
+  readonly claim?: number;
+  readonly duties?: readonly Duty[];
+}
+
+/** What is stored before a step begins. */
+export interface Begun extends Trace {
+  /** The step whose outcome led to this one, if other steps were under way then. */
+  readonly after?: string;
+}
+
+/** How a step ended. Older coordinators store only `value`, or `error` and `hadEffect`. */
+export interface Outcome extends StoredResult, Trace {
+  /** Its place among the outcomes that the function got. */
+  readonly order?: number;
+  /** Whether a step that failed may have had an effect. */
+  readonly hadEffect?: boolean;
+  readonly effect?: Effect;
+}
+
+/** What is stored when a transaction is given back. */
+export interface Pause {
+  readonly attempts: number;
+  /** The steps that have no outcome. */
+  readonly steps: readonly (readonly [label: string, progress: Progress])[];
+}
+
+/** Later claims store no {@link Pause}. Each then counts as one attempt without an answer. */
+export const MAX_PAUSES = 100;
+
+/** What earlier claims have stored of a transaction, and what follows from it. */
+export class History {
+  /** The highest order of an outcome. */
+  readonly lastOrder: number = 0;
+  /** Whether steps may have begun without a record: a claim left no trace, as those of older coordinators do. */
+  readonly hasGaps: boolean;
+  /** How many claims in a row ended without progress and without a pause, as by a crash. */
+  readonly lostClaims: number;
+  readonly #token: number;
+  readonly #attempts: number;
+  readonly #outcomes = new Map<string, Outcome>();
+  readonly #begun = new Map<string, Begun>();
+  readonly #pauses = new Map<number, Pause>();
+  readonly #marks = new Set<string>();
+
+  constructor({ token, attempts, steps }: TransactionHistory) {
+    this.#token = token;
+    this.#attempts = attempts;
+    for (const { name, value } of steps) {
+      if (name.startsWith(BEGIN)) this.#begun.set(name.slice(BEGIN.length), JSON.parse(value) as Begun);
+      else if (name.startsWith(PAUSE)) this.#pauses.set(Number(name.slice(PAUSE.length)), JSON.parse(value) as Pause);
+      else if (name.startsWith(MARK)) this.#marks.add(name);
+      else this.#outcomes.set(name, JSON.parse(value) as Outcome);
+    }
+    for (const { order = 0 } of this.#outcomes.values()) this.lastOrder = Math.max(this.lastOrder, order);
+    const claims = new Set([...this.#begun.values(), ...this.#outcomes.values()].flatMap(({ claim }) => claim ?? []));
+    this.hasGaps = new Set([...claims, ...this.#pauses.keys()]).size < token - 1;
+    const lastPause = Math.max(0, ...this.#pauses.keys());
+    const olderPauses = Math.max(attempts - (this.#pauses.get(lastPause)?.attempts ?? 0), 0);
+    const lost = token - Math.max(lastPause + 1, ...claims) - olderPauses;
+    this.lostClaims = token > MAX_PAUSES || claims.size + lastPause === 0 ? 0 : Math.max(lost, 0);
+  }
+
+  outcomeOf(label: string): Outcome | undefined {
+    return this.#outcomes.get(label);
+  }
+
+  begunOf(label: string): Begun | undefined {
+    return this.#begun.get(label);
+  }
+
+  isFinished(operation: 'confirm' | 'cancel', label: string): boolean {
+    return this.#marks.has(finishedMark(operation, label));
+  }
+
+  /** The steps that have a record. */
+  get labels(): readonly string[] {
+    return [...new Set([...this.#begun.keys(), ...this.#outcomes.keys()])];
+  }
+
+  /** What a step needed when it began. `undefined` if an older coordinator did it, or none. */
+  dutiesOf(label: string): readonly Duty[] | undefined {
+    return (this.#outcomes.get(label) ?? this.#begun.get(label))?.duties;
+  }
+
+  /** How far a step had come; `undefined` if there is no record of it. */
+  progressOf(label: string): Progress | undefined {
+    const outcome = this.#outcomes.get(label);
+    if (outcome !== undefined) return { attempts: 0, effect: effectOf(outcome) };
+    let since = this.#begun.get(label)?.claim;
+    let progress: Progress = { attempts: 0, effect: 'none' };
+    for (const [claim, { steps }] of this.#pauses) {
+      const found = steps.find(([name]) => name === label);
+      const hadBegun =
+        found !== undefined && (since !== undefined || found[1].attempts > 0 || found[1].effect !== 'none');
+      if (hadBegun && claim >= (since ?? 0)) [since, progress] = [claim + 1, found[1]];
+    }
+    if (since === undefined) return undefined;
+    const lost = this.#token - since - [...this.#pauses.keys()].filter((claim) => claim >= since).length;
+    const attempts = Math.min(progress.attempts, this.#attempts) + lost; // an operator's retry counts from 0
+    return { attempts, effect: lost > 0 ? 'unanswered' : progress.effect };
+  }
+}
+
+function effectOf({ error, effect, hadEffect }: Outcome): Effect {
+  if (error === undefined) return 'done';
+  return effect ?? (hadEffect === true ? 'possible' : 'none');
+}

@@ -1,0 +1,62 @@
+import type { StoredError } from './errors.js';
+import type { History } from './history.js';
+import { isPivot, mayHaveHappened, type ExecutedStep } from './step.js';
+
+/** The steps of a transaction that is to end. */
+export interface Ending {
+  readonly steps: readonly ExecutedStep[];
+  /** Steps that have a record, and that the function has not called. */
+  readonly unseen: readonly string[];
+  readonly history: History;
+}
+
+/** Whether a step is cancelled: all that may have an effect if the transaction aborts, and else those that failed. */
+export function isToCancel({ effect, branch }: ExecutedStep, isCommit: boolean): boolean {
+  return branch.cancel !== undefined && effect !== 'none' && !(isCommit && effect === 'done');
+}
+
+/**
+ * The steps without an undo that keep a transaction from ending, unless they turn out to have had no effect.
+ *
+ * @param reason - why it aborts; `null` if it commits
+ * @param hasReturned - whether the function had done all its steps
+ */
+export function strandedSteps(
+  steps: readonly ExecutedStep[],
+  reason: Partial<StoredError> | null,
+  hasReturned: boolean,
+): ExecutedStep[] {
+  const isImposed = reason?.code === 'time-limit' || reason?.code === 'aborted-by-operator';
+  const undoesOthers = reason !== null && steps.some((step) => isToCancel(step, false));
+  return steps.filter((step) => {
+    const { branch, effect, label } = step;
+    if (branch.cancel !== undefined || !mayHaveHappened(effect)) return false;
+    if (isPivot(step)) return reason !== null || effect !== 'done';
+    // A function that throws after a step without an undo accepts that the step stays. It cannot foresee these cases.
+    if (!undoesOthers) return false;
+    if (effect === 'done') return isImposed && hasReturned && step === steps.at(-1);
+    return effect === 'unanswered' && (isImposed || reason.step === label);
+  });
+}
+
+/** What is still to be done for steps of an earlier release, and that this function cannot do. */
+export function lostDuties({ steps, unseen, history }: Ending, isCommit: boolean): string[] {
+  const lost = (label: string, step?: ExecutedStep): string[] => {
+    const effect = step?.effect ?? history.progressOf(label)!.effect;
+    const operation = isCommit && effect === 'done' ? 'confirm' : 'cancel';
+    const duties = history.dutiesOf(label) ?? (step === undefined && !isCommit ? ['cancel'] : []);
+    const wasPivot = operation === 'cancel' && duties.includes('pivot') && mayHaveHappened(effect);
+    const isDue = effect !== 'none' && (duties.includes(operation) || (wasPivot && !(step && isPivot(step))));
+    if (!isDue || step?.branch[operation] !== undefined || history.isFinished(operation, label)) return [];
+    const [how, verb] = [effect === 'done' ? 'was' : 'may have been', operation === 'cancel' ? 'undo' : 'confirm'];
+    return [`${label} ${how} done, and its function cannot ${verb} it now: ${verb} it yourself`];
+  };
+  return [...unseen.flatMap((label) => lost(label)), ...steps.flatMap((step) => lost(step.label, step))];
+}
+
+/** Steps with an undo that were done and stay done, though the function does not have them now. */
+export function keptSteps({ unseen, history }: Ending): string[] {
+  return unseen.filter(
+    (label) => history.progressOf(label)!.effect === 'done' && history.dutiesOf(label)?.includes('cancel'),
+  );
+}

@@ -1,0 +1,52 @@
+import type { Outcome } from '../../../base/core/errors.js';
+import { FinalError, type StoredError } from './errors.js';
+
+/** How a step or a transaction ended, as it is stored: JSON has no `undefined`. */
+export interface StoredResult {
+  readonly value?: unknown;
+  readonly error?: StoredError;
+}
+
+/** The longest result, in characters of JSON: a store that refuses a larger one would have the step repeated for ever. */
+const MAX_RESULT_LENGTH = 1_000_000;
+
+/**
+ * A result as it is stored.
+ *
+ * @param warn - is told of data that JSON drops
+ * @throws as {@link checkResult}
+ */
+export function encodeResult(what: string, value: unknown, warn: (message: string) => void): string {
+  const text = checkResult(what, value, 'unknown');
+  if (text.includes('{}') && hasCollection(value))
+    warn(`the result of ${what} has a Map or a Set, which is stored as {}; return an array or a plain object`);
+  return text;
+}
+
+/**
+ * @param outcome - of the work that gave the result, if this throws
+ * @returns the result as it is stored
+ * @throws FinalError for what JSON cannot hold, and for more than a million characters
+ */
+export function checkResult(what: string, value: unknown, outcome: Outcome): string {
+  let text: string;
+  try {
+    text = JSON.stringify({ value } satisfies StoredResult);
+  } catch (cause) {
+    const message = `the result of ${what} cannot be stored: ${(cause as Error).message}; return plain data`;
+    throw new FinalError(message, { cause, outcome });
+  }
+  if (text.length <= MAX_RESULT_LENGTH) return text;
+  const remedy = 'keep the data elsewhere, and return where it is';
+  const found = `it has ${text.length} characters of JSON, and at most ${MAX_RESULT_LENGTH} are allowed`;
+  throw new FinalError(`the result of ${what} cannot be stored: ${found}; ${remedy}`, { outcome });
+}
+
+function hasCollection(value: unknown): boolean {
+  let isFound = false;
+  JSON.stringify(value, (_, part: unknown) => {
+    isFound ||= (part instanceof Map || part instanceof Set) && part.size > 0;
+    return part;
+  });
+  return isFound;
+}

@@ -1,0 +1,147 @@
+import {
+  ClosedError,
+  InvalidOptionError,
+  isQuorateError,
+  MalformedError,
+  OverloadedError,
+  QuorateError,
+  TimeoutError,
+} from '../../../base/core/errors.js';
+import { RequestError } from '../../../io/requests/request.js';
+import { FinalError, TransactionAbortedError } from './errors.js';
+import type { AnySaga } from './saga.js';
+
+/** What a step threw, as it is stored. */
+export interface Thrown {
+  /** Its class and those that it extends, below `Error`. Absent for a value that is not an `Error`. */
+  readonly classes?: readonly string[];
+  readonly isQuorate?: boolean;
+  /** The fields of an error, or the value. */
+  readonly data?: unknown;
+  readonly cause?: Thrown;
+  readonly errors?: readonly Thrown[];
+}
+
+/** How much of an error is kept: levels of causes and of data, fields of each, characters of each text and in all. */
+const [MAX_DEPTH, MAX_FIELDS, MAX_TEXT_LENGTH, MAX_LENGTH] = [4, 50, 10_000, 100_000];
+
+/** How many classes a saga remembers. */
+const MAX_CLASSES = 1000;
+
+/** Clients put their requests into errors, with the credentials. */
+const PRIVATE = /^(_.*|config|options|request|req)$|auth|cookie|header|password|secret|token|api.?key/i;
+
+const known = new WeakMap<AnySaga, ErrorClasses>();
+
+/** Stores the errors of the steps of a saga, and makes them again. */
+export class ErrorClasses {
+  readonly #prototypes = new Map<string, object>();
+
+  /** Knows the classes of the platform, of this package, of the option `errors`, and those that steps threw in this process. */
+  static of(definition: AnySaga): ErrorClasses {
+    const classes = known.get(definition) ?? new ErrorClasses(definition);
+    known.set(definition, classes);
+    return classes;
+  }
+
+  private constructor({ options }: AnySaga) {
+    const platform = [Error, TypeError, RangeError, SyntaxError, ReferenceError, AggregateError, DOMException];
+    const core = [QuorateError, ClosedError, InvalidOptionError, MalformedError, OverloadedError, TimeoutError];
+    for (const { prototype } of [...platform, ...core, RequestError, FinalError, TransactionAbortedError])
+      this.#learn(prototype);
+    for (const { prototype } of options.errors ?? []) this.#learn(prototype as object);
+  }
+
+  #learn(prototype: object): string[] {
+    const classes = prototypesFrom(prototype).map(({ constructor }) => String(constructor.name));
+    const key = classes.join();
+    if (this.#prototypes.has(key) || this.#prototypes.size < MAX_CLASSES) this.#prototypes.set(key, prototype);
+    return classes;
+  }
+
+  store(error: unknown): Thrown {
+    const thrown = this.#store(error, MAX_DEPTH);
+    const text = JSON.stringify(thrown);
+    return text.length <= MAX_LENGTH ? (JSON.parse(text) as Thrown) : this.#store(error, 0);
+  }
+
+  #store(error: unknown, depth: number): Thrown {
+    if (!(error instanceof Error)) return { data: plain(error, Math.max(depth, 1)) };
+    const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };
+    const prototype = Object.getPrototypeOf(error) as object;
+    const getters = prototypesFrom(prototype).flatMap((one) =>
+      Object.getOwnPropertyNames(one).filter((key) => Object.getOwnPropertyDescriptor(one, key)!.get !== undefined),
+    );
+    const keys = [...Object.keys(error), ...getters].filter((key) => key !== 'cause' && key !== 'stack');
+    const fields = fieldsOf(error, keys, depth);
+    const hasErrors = depth > 0 && Array.isArray(errors) && errors.every((one) => one instanceof Error);
+    return {
+      classes: this.#learn(prototype),
+      ...(isQuorateError(error) && { isQuorate: true }),
+      data: { ...fields, name, message: plain(message, 0), ...(depth > 0 && isJson(details) && { details }) },
+      ...(depth > 0 && cause !== undefined && { cause: this.#store(cause, depth - 1) }),
+      ...(hasErrors && { errors: errors.slice(0, MAX_FIELDS).map((one) => this.#store(one, 0)) }),
+    };
+  }
+
+  /** Makes the error again, of the nearest class that is known. */
+  restore({ classes, isQuorate, data, cause, errors }: Thrown): unknown {
+    if (classes === undefined) return data;
+    const error = isQuorate === true ? new QuorateError('failed', '') : new Error();
+    const prototypes = classes.map((_, at) => this.#prototypes.get(classes.slice(at).join()));
+    Object.setPrototypeOf(error, prototypes.find((one) => one !== undefined) ?? Error.prototype);
+    const fields = {
+      ...(data as object),
+      ...(cause && { cause: this.restore(cause) }),
+      ...(errors && { errors: errors.map((one) => this.restore(one)) }),
+    };
+    for (const [key, value] of Object.entries(fields)) {
+      const enumerable = !['name', 'message', 'cause'].includes(key);
+      Object.defineProperty(error, key, { value, enumerable, writable: true, configurable: true });
+    }
+    return error;
+  }
+
+  /** A class of the error or its causes that this process does not know. */
+  missingIn({ classes, cause }: Thrown): string | undefined {
+    if (classes !== undefined && !this.#prototypes.has(classes.join())) return classes[0];
+    return cause && this.missingIn(cause);
+  }
+}
+
+/** A prototype and those that it extends, below that of `Error`. */
+function prototypesFrom(prototype: object | null): object[] {
+  if (prototype === null || prototype === Error.prototype) return [];
+  return [prototype, ...prototypesFrom(Object.getPrototypeOf(prototype) as object | null)];
+}
+
+function isJson(value: unknown): boolean {
+  try {
+    return (JSON.stringify(value) as string | undefined) !== undefined;
+  } catch {
+    return false;
+  }
+}
+
+/** The part of a value that is plain data. */
+function plain(value: unknown, depth: number): unknown {
+  if (typeof value === 'string') return value.slice(0, MAX_TEXT_LENGTH);
+  if (typeof value === 'number' || typeof value === 'boolean' || value === null) return value;
+  if (depth === 0 || typeof value !== 'object') return undefined;
+  if (Array.isArray(value)) return value.slice(0, MAX_FIELDS).map((item) => plain(item, depth - 1) ?? null);
+  if (value instanceof Response) return fieldsOf(value, ['ok', 'status', 'statusText'], 0);
+  const isPlain = [Object.prototype, null].includes(Object.getPrototypeOf(value) as object | null);
+  return isPlain ? fieldsOf(value, Object.keys(value), depth - 1) : undefined;
+}
+
+function fieldsOf(value: object, keys: readonly string[], depth: number): Record<string, unknown> {
+  const read = (key: string): unknown => {
+    try {
+      return plain(Reflect.get(value, key), depth);
+    } catch {
+      return undefined; // a getter that throws
+    }
+  };
+  const kept = keys.filter((key) => !PRIVATE.test(key)).slice(0, MAX_FIELDS);
+  return Object.fromEntries(kept.map((key) => [key, read(key)]));
+}

@@ -1,0 +1,55 @@
+import type { Clock } from '../../../base/core/clock.js';
+
+/** More steps of promises than lie between two steps of a function. */
+const PROMISE_STEPS = 32;
+
+/**
+ * Gives a function the outcomes of its steps one at a time, the lowest order first, each when the function has done all
+ * that it can without it. So what the function does depends on that order alone, and not on how long steps take.
+ */
+export class Turns {
+  readonly #clock: Clock;
+  readonly #isParallel: () => boolean;
+  readonly #onIdle: () => void;
+  readonly #waiting: { readonly order: number; readonly give: () => void }[] = [];
+  #isIdle = true;
+
+  /** @param isParallel - whether the function has had several steps at once */
+  constructor(clock: Clock, isParallel: () => boolean, onIdle: () => void) {
+    this.#clock = clock;
+    this.#isParallel = isParallel;
+    this.#onIdle = onIdle;
+  }
+
+  /** Whether all was given, and the function has had its turn. */
+  get isIdle(): boolean {
+    return this.#isIdle;
+  }
+
+  add(order: number, give: () => void): void {
+    let at = this.#waiting.length;
+    while (at > 0 && this.#waiting[at - 1]!.order > order) at--;
+    this.#waiting.splice(at, 0, { order, give });
+    if (!this.#isIdle) return;
+    this.#isIdle = false;
+    this.#later();
+  }
+
+  #later(): void {
+    if (this.#clock.soon === undefined) this.#clock.after(0, this.#next);
+    else this.#clock.soon(() => (this.#isParallel() ? void afterPromises().then(this.#next) : this.#next()));
+  }
+
+  readonly #next = (): void => {
+    const next = this.#waiting.shift();
+    this.#isIdle = next === undefined;
+    if (next === undefined) return this.#onIdle();
+    next.give();
+    this.#later();
+  };
+}
+
+/** Outside of Node.js, `soon` does not wait for chains of promises. */
+async function afterPromises(): Promise<void> {
+  for (let step = 0; step < PROMISE_STEPS; step++) await Promise.resolve();
+}

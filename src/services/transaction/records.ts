@@ -1,0 +1,18 @@
+/*
+ * The names of the records that a coordinator keeps with a transaction. The outcome of a step has the name of the step.
+ * All other names begin with a mark: coordinators that do not know them pass them over.
+ */
+
+/** No name of a step begins with it. */
+export const MARK = '~';
+
+/** Before the name of a step: it may have begun. */
+export const BEGIN = `${MARK}begin `;
+
+/** Before a token: the coordinator with that claim gave the transaction back. */
+export const PAUSE = `${MARK}pause `;
+
+/** The name of the record which says that a step was confirmed or cancelled. */
+export function finishedMark(operation: 'confirm' | 'cancel', step: string): string {
+  return `${MARK}${operation} ${step}`;
+}

@@ -1,0 +1,111 @@
+import { expect, it } from 'vitest';
+import { seededRandom } from '../../../../src/entries/core.js';
+import { TransactionOperator, type TransactionStore } from '../../../../src/entries/transaction.js';
+import { budget } from '../../../budget.js';
+import { change, expectedWork, generate, Services, type Program } from './programs.js';
+import { dyingStore, Scene } from './scene.js';
+
+interface Trial {
+  readonly program: Program;
+  /** After how many writes the first process crashes, or closes. */
+  readonly writes: number;
+  readonly stop: 'crash' | 'crash before the next write' | 'close';
+  readonly timeoutMs?: number;
+  readonly later?: Program;
+  readonly isAborted?: boolean;
+}
+
+const timing = { leaseMs: 4000, pollMs: 1000 };
+
+/** Runs a program until its first process stops, and lets a second one go on until the end or a call for attention. */
+async function run({ program, writes, stop, timeoutMs = Infinity, later = program, isAborted = false }: Trial) {
+  const scene = new Scene();
+  const services = new Services(scene.clock);
+  let made = 0;
+  const inner = stop === 'close' ? scene.store : dyingStore(scene.store, writes, stop !== 'crash');
+  const update: TransactionStore['update'] = (...given) => {
+    if (++made === writes && stop === 'close') void first.close();
+    return inner.update(...given);
+  };
+  const before = services.sagaOf(
+    program,
+    timeoutMs,
+    () => stop === 'close' || made + Number(stop === 'crash') < writes,
+  );
+  const first = scene.open([before], { ...timing, store: { ...dyingStore(inner, Infinity), update } });
+  void first.start(before, 't');
+  const isOver = async (): Promise<boolean> => {
+    const found = await scene.store.get('t');
+    return found !== null && (found.dueInMs === null || found.problem !== null);
+  };
+  do await scene.clock.run(1000);
+  while (made + 1 < writes && !(await isOver()));
+  void first.close();
+  if (isAborted) await new TransactionOperator(scene.store).abort('t').catch(() => {}); // it may be too late
+  scene.open([services.sagaOf(later, timeoutMs, () => true)], timing);
+  for (let seconds = 0; seconds < 200 && !(await isOver()); seconds++) await scene.clock.run(1000);
+  const { state, problem } = (await scene.store.get('t'))!;
+  return { services, state, problem, made, work: { done: services.idsIn('done'), held: services.idsIn('held') } };
+}
+
+const STOPS = ['crash', 'crash before the next write', 'close'] as const;
+const seeds = Array.from({ length: budget(5, 150) }, (_, seed) => seed + 1);
+
+/** Stops a program at each of its writes. */
+async function* trialsOf(program: Program, random: () => number): AsyncGenerator<Trial> {
+  const { made } = await run({ program, writes: Infinity, stop: 'close' });
+  for (let writes = 2; writes <= made + 1; writes++)
+    for (const stop of budget([STOPS[Math.floor(random() * 3)]!], [...STOPS])) yield { program, writes, stop };
+}
+
+it.each(seeds)('program %i does what its model does, wherever it stops', async (seed) => {
+  const random = seededRandom(seed);
+  const program = generate(random);
+  const expected = expectedWork(program)?.sort();
+  for await (const trial of trialsOf(program, random)) {
+    const { services, state, problem, work } = await run(trial);
+    const where = `${trial.stop} at ${trial.writes}`;
+    expect({ where, wrongs: services.wrongs, work }).toEqual({
+      where,
+      wrongs: [],
+      work: { done: expected ?? [], held: [] },
+    });
+    // A refusal does not tell what became of a payment that was cut off.
+    const isInDoubt = expected === undefined && trial.stop !== 'close' && /pay fails: it may have/.test(problem ?? '');
+    if (!isInDoubt) expect([where, state, problem]).toEqual([where, expected ? 'committed' : 'aborted', null]);
+  }
+});
+
+it.each(seeds)('program %i gets its outcomes in the same order after each pause', async (seed) => {
+  const { runs } = (await run({ program: generate(seededRandom(seed)), writes: Infinity, stop: 'close' })).services;
+  for (const [at, seen] of runs.slice(1).entries()) expect(seen.slice(0, runs[at]!.length)).toEqual(runs[at]);
+  expect(runs.at(-1)).not.toEqual([]);
+});
+
+it.each(seeds)(
+  'program %i leaves all or nothing under a time limit or an operator, or needs attention for its pivot',
+  async (seed) => {
+    const random = seededRandom(seed);
+    const program = generate(random);
+    for await (const trial of trialsOf(program, random)) {
+      const limit =
+        random() < 0.3 ? { isAborted: true } : { timeoutMs: [25, 70, 1500, 5000][Math.floor(random() * 4)]! };
+      const { state, problem, work } = await run({ ...trial, ...limit });
+      const where = `${trial.stop} at ${trial.writes}, ${JSON.stringify(limit)}`;
+      const done = state === 'committed' ? expectedWork(program)?.sort() : [];
+      if (problem === null)
+        expect([where, state, work]).toEqual([where, expect.stringMatching(/ed$/), { done, held: [] }]);
+      else expect(`${where}: ${problem}`).toMatch(/undoing pay fails/);
+    }
+  },
+);
+
+it.each(seeds)('program %i loses no undo and no confirmation in silence when a release changes it', async (seed) => {
+  const random = seededRandom(seed);
+  const program = generate(random);
+  for await (const trial of trialsOf(program, random)) {
+    const { state, problem, work } = await run({ ...trial, later: change(program, random), isAborted: random() < 0.5 });
+    const left = state === 'committed' ? work.held : [...work.done, ...work.held];
+    if (problem === null) expect([trial.writes, state, left]).toEqual([trial.writes, expect.stringMatching(/ed$/), []]);
+  }
+});

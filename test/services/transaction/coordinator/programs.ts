@@ -1,0 +1,137 @@
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { TimeoutError, type Clock } from '../../../../src/entries/core.js';
+import { FinalError, saga, type BranchContext, type Saga, type Step } from '../../../../src/entries/transaction.js';
+import { preparedBranches } from '../../../../src/services/transaction/branch.js';
+
+/** One call of `step`. Its `id` says which work it stands for; many share a `name`. */
+export interface Call {
+  readonly id: number;
+  readonly name: string;
+  readonly kind: 'undo' | 'reserve' | 'prepare' | 'recall' | 'pivot';
+  readonly ms: number;
+  /** `mute`: it does its work, and no answer ever arrives. */
+  readonly fault: 'none' | 'once' | 'refused' | 'mute';
+}
+
+export type Program =
+  | Call
+  | { readonly sequence: readonly Program[] }
+  | { readonly parallel: readonly Program[] }
+  | { readonly attempt: Call; readonly otherwise: Program };
+
+class SoldOut extends FinalError {}
+
+/** Makes a program of parallel chains, loops and fallbacks, perhaps with a pivot. */
+export function generate(random: () => number): Program {
+  const pick = <Item>(...items: Item[]): Item => items[Math.floor(random() * items.length)]!;
+  let id = 0;
+  const call = (fault: Call['fault'], name = pick('a', 'b')): Call => ({
+    ...{ id: ++id, name, fault, ms: pick(0, 0, 10, 40) },
+    kind: pick('undo', 'reserve', 'prepare', fault === 'mute' ? 'undo' : 'recall'), // a recall would be an answer
+  });
+  const usual = (name?: string): Call => call(pick('none', 'none', 'none', 'once'), name);
+  const part = (depth: number): Program =>
+    pick<() => Program>(
+      () => (random() < 0.15 ? call(pick('refused', 'mute')) : usual()),
+      () => ({ attempt: call(pick('refused', 'mute', 'none')), otherwise: usual() }),
+      () => ({ sequence: [usual('loop'), usual('loop')] }),
+      () => (depth > 0 ? { parallel: [chain(depth - 1), chain(depth - 1)] } : usual()),
+    )();
+  const chain = (depth: number): Program => ({ sequence: [usual(), part(depth)] });
+  const pivot = (): Call => ({ ...call(pick('none', 'refused', 'once'), 'pay'), kind: 'pivot' });
+  return { sequence: [{ parallel: [chain(1), chain(0)] }, ...(random() < 0.4 ? [pivot(), usual()] : [])] };
+}
+
+/** The model: the work that a program commits, or `null` if it aborts. */
+export function expectedWork(program: Program): number[] | null {
+  if ('id' in program) return program.fault === 'refused' || program.fault === 'mute' ? null : [program.id];
+  if ('attempt' in program) return expectedWork(program.attempt) ?? expectedWork(program.otherwise);
+  const parts = ('sequence' in program ? program.sequence : program.parallel).map(expectedWork);
+  return parts.includes(null) ? null : (parts as number[][]).flat();
+}
+
+/** A later release: a step is added, removed, renamed or moved in one sequence. */
+export function change(program: Program, random: () => number): Program {
+  if ('parallel' in program) return { parallel: program.parallel.map((one, at) => (at ? one : change(one, random))) };
+  if (!('sequence' in program)) return program;
+  const [first, ...rest] = program.sequence as [Program, ...Program[]];
+  if (!('id' in first)) return { sequence: [change(first, random), ...rest] };
+  const added: Call = { id: 0, name: 'new', kind: 'undo', ms: 20, fault: 'none' };
+  const changes = [[added, first, ...rest], rest, [{ ...first, name: 'renamed' }, ...rest], [...rest, first]];
+  return { sequence: changes[Math.floor(random() * changes.length)]! };
+}
+
+/** Services with a fence: they do each branch once, and nothing after its undo. */
+export class Services {
+  readonly branches = new Map<string, { id: number; state: 'held' | 'done' | 'undone' }>();
+  /** What must never happen. */
+  readonly wrongs: string[] = [];
+  /** For each run of the function, the outcomes that it got. */
+  readonly runs: string[][] = [];
+  readonly #failed = new Set<number>();
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  idsIn(state: 'held' | 'done'): number[] {
+    return [...this.branches.values()].flatMap((one) => (one.state === state ? one.id : [])).sort();
+  }
+
+  /** @param isAlive - whether the process that runs it has not crashed */
+  sagaOf(program: Program, timeoutMs: number, isAlive: () => boolean): Saga<undefined, void> {
+    const walk = async (step: Step, part: Program, seen: string[]): Promise<unknown> => {
+      if ('parallel' in part) return Promise.all(part.parallel.map((one) => walk(step, one, seen)));
+      if ('attempt' in part) {
+        return walk(step, part.attempt, seen).catch((error: unknown) => {
+          if (!(error instanceof SoldOut || error instanceof TimeoutError)) this.wrongs.push(String(error));
+          return walk(step, part.otherwise, seen);
+        });
+      }
+      if ('id' in part) return this.#call(step, part, isAlive).finally(() => seen.push(`${part.id}`));
+      for (const one of part.sequence) await walk(step, one, seen);
+      return null;
+    };
+    const run = async (step: Step) => void (await walk(step, program, this.runs[this.runs.push([]) - 1]!));
+    return saga('test', run, { timeoutMs, firstPauseMs: 2100, maxPauseMs: 2100, errors: [SoldOut] });
+  }
+
+  async #call(step: Step, call: Call, isAlive: () => boolean): Promise<void> {
+    const { id, name, kind, ms, fault } = call;
+    const isHeld = kind === 'reserve' || kind === 'prepare';
+    const live =
+      <Result>(work: (branch: string) => Result) =>
+      async ({ branch }: BranchContext): Promise<Result> => {
+        if (ms > 0) await pauseInBackground(this.#clock, ms);
+        return isAlive() ? work(branch) : new Promise<never>(() => {});
+      };
+    const run = live((branch) => {
+      if (fault === 'refused' || this.branches.get(branch)?.state === 'undone') throw new SoldOut('sold out');
+      if (fault === 'once' && this.#failed.size < this.#failed.add(id).size) throw new Error('away');
+      if (!this.branches.has(branch)) this.branches.set(branch, { id, state: isHeld ? 'held' : 'done' });
+      if (fault === 'mute') throw new TimeoutError('the service', 1);
+      return this.branches.get(branch)!.id;
+    });
+    const cancel = live((branch) => void this.branches.set(branch, { id, state: 'undone' }));
+    const confirm = live((branch) => {
+      const found = this.branches.get(branch);
+      if (found === undefined || found.state === 'undone') this.wrongs.push(`${branch} is confirmed, and not held`);
+      else found.state = 'done';
+    });
+    const recall = live((branch) => {
+      const found = this.branches.get(branch);
+      if (found === undefined) this.branches.set(branch, { id, state: 'undone' });
+      return found?.state === 'done' ? [found.id] : null;
+    });
+    const branch = {
+      run,
+      ...(kind !== 'pivot' && { cancel }),
+      ...(isHeld && { confirm }),
+      ...(kind === 'recall' && { recall }),
+    };
+    if (kind === 'prepare') preparedBranches.add(branch);
+    const result = await step(name, branch, { pivot: kind === 'pivot', ...(fault === 'mute' && { maxAttempts: 2 }) });
+    if (result !== id) this.wrongs.push(`${id} got the result of ${result}`);
+  }
+}
