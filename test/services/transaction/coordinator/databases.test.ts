@@ -69,6 +69,22 @@ onEachDatabase('sagas', (here) => {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
   });
 
+  it('refuses an id whose transaction was deleted while the fence has its rows, and undoes none of them', async () => {
+    const [from, to] = [await open(), await open()];
+    const call = () => withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]));
+    await call();
+    await expect.poll(() => store.clean(0).then(() => store.get(`pay ${from}`))).toBeNull();
+    await expect(call()).rejects.toMatchObject({ cause: { code: 'id-reused' } });
+    expect([await moneyOf(from), await moneyOf(to)]).toEqual([7, 13]);
+  });
+
+  it('aborts when a step returns a BigInt, and finds no transaction by what is not an id', async () => {
+    const kind = saga('count', (step: Step) => step('count', inDatabase(fence, { run: () => 1n })));
+    await using coordinator = openCoordinator({ store, transactions: [kind] });
+    await expect(coordinator.run(kind, 'big')).rejects.toThrow('cannot be stored');
+    for (const id of [0, {}, 'big ']) expect(await store.get(id as string)).toBeNull();
+  });
+
   it('moves it back when the transaction aborts', async () => {
     const [from, to] = [await open(), await open()];
     const call = withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, true]));

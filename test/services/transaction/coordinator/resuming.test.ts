@@ -1,0 +1,97 @@
+import { beforeEach, expect, it, vi } from 'vitest';
+import { pauseInBackground } from '../../../../src/base/waiting/index.js';
+import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.js';
+import { decisionOf } from '../../../../src/services/transaction/decision.js';
+import { catchWarnings } from '../../../warnings.js';
+import { dyingStore, Scene } from './scene.js';
+
+let scene: Scene;
+beforeEach(() => {
+  scene = new Scene();
+});
+
+const LONG_PAUSES = { firstPauseMs: 2100, maxPauseMs: 2100 };
+const away = () => Promise.reject(new Error('away'));
+const never = () => new Promise<never>(() => {});
+const codeOf = (call: Promise<unknown>) => scene.settle(call).catch((error: { readonly code: string }) => error.code);
+
+function endOf(run: (step: Step) => unknown, options: SagaOptions = LONG_PAUSES): Promise<unknown> {
+  const kind: AnySaga = saga('test', run, options);
+  return codeOf(scene.open([kind]).run(kind, 't1', null));
+}
+
+it.each([
+  [[402], 'transaction-aborted'],
+  [[429, 402], 'transaction-aborted'],
+  [[504, 402], 'needs-attention'],
+])('a pivot that gets the statuses %j ends with %s', async (statuses, end) => {
+  const pay = () => new Response(null, { status: statuses.shift()! });
+  expect(await endOf((step) => step('pay', pay, { pivot: true }))).toBe(end);
+});
+
+it.each([
+  [2000, 'done'],
+  [60_000, 'needs-attention'],
+])('a last step without an undo that takes %i ms, past the time limit, ends with %s', async (ms, end) => {
+  const run = async (step: Step) => {
+    await step('debit', () => null, { undo() {} });
+    return step('credit', () => pauseInBackground(scene.clock, ms).then(() => 'done'));
+  };
+  expect(await endOf(run, { timeoutMs: 1000 })).toBe(end);
+});
+
+it('counts the attempts of a step across pauses, behind a branch that keeps its result', async () => {
+  const ship = vi.fn(away);
+  await endOf(async (step) => {
+    await step('debit', { run: () => 1, recall: () => Promise.resolve([1]) } as never);
+    await step('ship', ship, { maxAttempts: 4 });
+  });
+  expect(ship).toHaveBeenCalledTimes(4);
+});
+
+it.each([
+  [true, 'motel'],
+  [false, 'needs-attention'],
+])('another process resumes after an error of a class that is listed: %s, and ends with %s', async (isListed, end) => {
+  class SoldOut extends FinalError {}
+  const trip = (taxi: () => unknown) => async (step: Step) => {
+    const room = await step('hotel', () => Promise.reject(new SoldOut('no'))).catch((error: unknown) =>
+      error instanceof SoldOut ? step('motel', () => 'motel') : 'none',
+    );
+    await step('taxi', taxi);
+    return room;
+  };
+  const before = saga('test', trip(never));
+  await scene.open([before], { store: dyingStore(scene.store, 4, true) }).start(before, 't1');
+  await scene.clock.run(3000);
+  const after = saga('test', trip(Date.now), { errors: isListed ? [SoldOut] : [] });
+  expect(await codeOf(scene.open([after]).result('t1'))).toBe(end);
+});
+
+it('ends a transaction that it has claimed again after a stall, and reports the lost claim', async () => {
+  const store = dyingStore(scene.store, Infinity);
+  let stallMs = 0;
+  const claim: typeof store.claim = async (options) => {
+    if (stallMs > 0) await pauseInBackground(scene.clock, stallMs);
+    stallMs = 0;
+    return store.claim(options);
+  };
+  const render = vi.fn(() => pauseInBackground(scene.clock, 7000));
+  const kind = saga('test', (step: Step) => step('render', render));
+  const call = scene.open([kind], { store: { ...store, claim }, leaseMs: 2000 }).run(kind, 't1');
+  stallMs = 3500;
+  await scene.settle(call, 60_000);
+  expect([render.mock.calls.length, scene.problems]).toEqual([2, [expect.stringContaining('was not renewed')]]);
+});
+
+it('decides to abort the branch of a failed step in a transaction that commits', async () => {
+  await endOf((step) => step('wallet', away, { maxAttempts: 1 }).catch(() => step('card', () => 1)));
+  const decisions = ['wallet', 'card'].map((branch) => decisionOf(scene.store, 't1', branch));
+  expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);
+});
+
+it('warns of a Map in a result', async () => {
+  const warnings = catchWarnings();
+  await endOf((step) => step('prices', () => new Map([['tea', 3]])));
+  expect(warnings).toMatchObject([{ message: expect.stringContaining('prices has a Map') as string }]);
+});
