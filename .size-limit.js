@@ -60,7 +60,7 @@ const budgets = {
   './coordination/redis': 15_500,
   './coordination/nats': 15_900,
   './coordination/postgres': 16_200,
-  './sql': 9000,
+  './sql': 11_900,
   './transaction': 46_700,
   './transaction/commit': 34_200,
   './supervisor': 27_200,

@@ -34,6 +34,7 @@ import { resilienceMutants } from './traffic/resilience/mutants.js';
 import { rpcMutants } from './traffic/rpc/mutants.js';
 import { sessionTokenMutants } from './replication/session-token/mutants.js';
 import { stateMutants } from './replication/state/mutants.js';
+import { sqlMutants } from './io/sql/mutants.js';
 import { storageMutants } from './io/storage/mutants.js';
 import { tooLargeMutants } from './replication/raft/too-large-mutants.js';
 import { supervisorMutants } from './tools/supervisor/mutants.js';
@@ -81,6 +82,7 @@ export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {
   clock: clockMutants,
   'merge-ranges': rangesMutants,
   codec: codecMutants,
+  sql: sqlMutants,
   storage: storageMutants,
   testing: testingMutants,
   messages: messagesMutants,

@@ -1,4 +1,5 @@
-import { isQuorateError } from '../../base/core/errors.js';
+import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
+import { reasonOf } from '../../base/core/reason.js';
 import type { Database } from '../../io/sql/database.js';
 import { faultOf } from '../../io/sql/errors.js';
 import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.js';
@@ -137,7 +138,7 @@ export class BranchFence {
     const verdict = await this.#enter(query, operation, this.#insertQuickly, likely);
     if (verdict === 'first') {
       const result = await work(query);
-      const text = (JSON.stringify(result) as string | undefined) ?? null;
+      const text = textOf(result);
       if (text !== likely) await this.#store(query, ...namesOf(operation), text);
       this.#likely = text !== null && text.length > MAX_LIKELY_LENGTH ? null : text;
       return { verdict, result };
@@ -230,6 +231,15 @@ export const Fence = BranchFence;
 export type Fence = BranchFence;
 /** @deprecated use {@link BranchFenceOptions} */
 export type FenceOptions = BranchFenceOptions;
+
+/** @throws InvalidOptionError, so that the work is not repeated for a result that can never be stored */
+function textOf(result: unknown): string | null {
+  try {
+    return JSON.stringify(result) ?? null;
+  } catch (error) {
+    throw new InvalidOptionError('the result of the work', result, `data that JSON can hold (${reasonOf(error)})`);
+  }
+}
 
 type Names = readonly [transaction: string, branch: string, operation: string];
 

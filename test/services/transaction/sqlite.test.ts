@@ -129,3 +129,10 @@ it('a table of transactions stores the other writes of a batch when the database
   expect(ends.map(({ status }) => status === 'fulfilled')).toEqual([true, true, false, true, true]);
   expect((await store.list()).map(({ id }) => id)).toEqual([...'abde']);
 });
+
+it('a fence refuses a result that JSON cannot hold by an error that is final', async () => {
+  const fence = new BranchFence(sqliteDatabase(new Sqlite(':memory:')));
+  await fence.createTable();
+  const ended = fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, () => ({ count: 1n }));
+  await expect(ended).rejects.toMatchObject({ code: 'invalid-option' });
+});

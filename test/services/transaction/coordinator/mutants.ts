@@ -109,9 +109,9 @@ export const coordinatorMutants: readonly Mutant[] = [
   {
     name: 'a single write counts on autocommit in MariaDB',
     suite: sharedWrites,
-    file: 'services/transaction/store/shared-writes.ts',
-    find: "if (!isCommitted) await query('COMMIT');",
-    replace: '',
+    file: 'io/sql/database.ts',
+    find: 'if (!mayBeOpen()) return result;',
+    replace: 'return result;',
   },
   {
     name: "a peer's not-leader aborts a saga",

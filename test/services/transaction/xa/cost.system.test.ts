@@ -18,7 +18,9 @@ onEachDatabase(
       const note = async (text: string, run: () => Promise<unknown>): Promise<unknown> => {
         statements.push(text);
         const result = await run();
-        if (text.includes('GROUP BY name')) isAtRest.come(); // the last thing that a coordinator looks for when it is opened
+        // The last thing that a coordinator looks for when it is opened. In MariaDB a COMMIT ends each read.
+        const hasCounted = statements.some((sent) => sent.includes('GROUP BY name'));
+        if (hasCounted && text.includes(here.dialect === 'postgres' ? 'GROUP BY name' : 'COMMIT')) isAtRest.come();
         return result;
       };
       const database = intercept(here.database, note, new VirtualClock());

@@ -1,0 +1,28 @@
+import type { Mutant } from '../../mutants.js';
+
+const [statements, orm] = ['test/io/sql/statements.test.ts', 'test/io/sql/orm-connection.test.ts'];
+
+/** Bugs of transactions that go on after their end. */
+export const sqlMutants: readonly Mutant[] = [
+  {
+    name: 'statements are on their way when the server ends the transaction',
+    suite: statements,
+    file: 'io/sql/statements.ts',
+    find: 'this.#running.size === 0 ? run() : this.#last.then(run, run)',
+    replace: 'run()',
+  },
+  {
+    name: 'work that has committed a part runs again',
+    suite: statements,
+    file: 'io/sql/database.ts',
+    find: ' && statements?.isDivided !== true',
+    replace: '',
+  },
+  {
+    name: 'an ORM goes on after SQLite has rolled back',
+    suite: orm,
+    file: 'io/sql/orm-connection.ts',
+    find: 'if (hasEnded())',
+    replace: 'if (false)',
+  },
+];
