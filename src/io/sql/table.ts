@@ -43,7 +43,7 @@ const IS_OLD: Readonly<Record<SqlDialect, string>> = {
 };
 
 /** Checks the name of a table, which may stand behind that of a schema. @throws InvalidOptionError */
-export function checkTable(option: string, table: string): string {
+function checkTable(option: string, table: string): string {
   if (typeof table === 'string' && /^([a-z_]\w{0,62}\.)?[a-z_]\w{0,46}$/i.test(table)) return table;
   const allowed =
     'at most 47 letters, digits and _, not beginning with a digit; a schema and a dot may stand before it';
