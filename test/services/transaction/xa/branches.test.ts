@@ -66,7 +66,7 @@ describe.each(['postgres', 'mysql'] as const)('a branch by XA on a mock of %s', 
     );
     const ended = new Moment();
     await server.settle(branch.run(of('first')));
-    const waiting = Array.from({ length: 8 }, (_, n) => branch.run(of(`t${n}`)));
+    const waiting = Array.from({ length: 8 }, async (_, n) => branch.run(of(`t${n}`)));
     await server.clock.run(500);
     await server.settle(branch.confirm(of('first')));
     ended.come();

@@ -36,8 +36,8 @@ onEachDatabase(
       await opened.run(kind, 't1');
     });
 
-    it('take 16 statements in PostgreSQL, and 23 in MariaDB', () => {
-      expect(statements).toHaveLength(here.dialect === 'postgres' ? 16 : 23);
+    it('take 17 statements in PostgreSQL, and 24 in MariaDB', () => {
+      expect(statements).toHaveLength(here.dialect === 'postgres' ? 17 : 24);
     });
 
     it('leave later commits of their connections forced', async () => {
