@@ -147,8 +147,11 @@ export class Attempts {
     for (let attempt = 1; step.branch.recall !== undefined; attempt++) {
       try {
         const recalled = await step.branch.recall(this.#contextOf(step));
-        if (recalled === null) step.effect = 'none';
-        else this.#host.done(step, this.#encode(step, recalled[0]));
+        // A branch knows nothing of another kind of step that an earlier release had under its name.
+        const isSameKind =
+          this.#ledger.history.dutiesOf(step.label)?.every((duty) => step.duties.includes(duty)) ?? true;
+        if (recalled !== null) this.#host.done(step, this.#encode(step, recalled[0]));
+        else if (isSameKind) step.effect = 'none';
         return;
       } catch (error) {
         const problem = `it cannot be found out whether ${step.label} was done: ${fullReasonOf(error)}`;

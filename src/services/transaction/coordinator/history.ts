@@ -85,9 +85,10 @@ export class History {
     return [...new Set([...this.#begun.keys(), ...this.#outcomes.keys()])];
   }
 
-  /** What a step needed when it began. `undefined` if an older coordinator did it, or none. */
+  /** What a step needed when it began or ended, perhaps in two releases. `undefined` if an older coordinator did it, or none. */
   dutiesOf(label: string): readonly Duty[] | undefined {
-    return (this.#outcomes.get(label) ?? this.#begun.get(label))?.duties;
+    const [first, last] = [this.#begun.get(label)?.duties, this.#outcomes.get(label)?.duties];
+    return first && last ? [...first, ...last] : (first ?? last);
   }
 
   /** How far a step had come; `undefined` if there is no record of it. */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/core/clock.js';
+import { soon } from '../../../base/waiting/index.js';
 
 /** More steps of promises than lie between two steps of a function. */
 const PROMISE_STEPS = 32;
@@ -36,8 +37,7 @@ export class Turns {
   }
 
   #later(): void {
-    if (this.#clock.soon === undefined) this.#clock.after(0, this.#next);
-    else this.#clock.soon(() => (this.#isParallel() ? void afterPromises().then(this.#next) : this.#next()));
+    soon(this.#clock, () => (this.#isParallel() ? void afterPromises().then(this.#next) : this.#next()));
   }
 
   readonly #next = (): void => {
