@@ -190,8 +190,8 @@ export const stateMutants: readonly Mutant[] = [
     name: 'goes on asking a member that does not answer',
     suite: replica,
     file: 'replication/sessions/leader-route.ts',
-    find: 'this.#leader = isKnown() ? (leader as NodeId) : this.#after(asked);',
-    replace: 'if (isKnown()) this.#leader = leader as NodeId;',
+    find: 'this.#turnTo(isKnown() ? (leader as NodeId) : this.#after(asked));',
+    replace: 'this.#turnTo(isKnown() ? (leader as NodeId) : asked);',
   },
   {
     name: 'sends calls to a member that is being opened, and waits for their whole time',
