@@ -347,7 +347,7 @@ export default {
     rows: {
       connectRedis: {
         ...withoutServer((address, more) => connectRedis({ url: `redis://${address}`, ...more })),
-        protects: ['tls'],
+        protects: ['password', 'tls'],
       },
     },
   },
