@@ -60,7 +60,9 @@ it.each([opening as Step, ...tour].map((step, i, all) => ({ title: step.title, s
 );
 
 it('leads only to sections that the guides have', () => {
-  const texts = readdirSync('docs/guide').map((file) => readFileSync(`docs/guide/${file}`, 'utf8'));
+  const texts = readdirSync('docs/guide')
+    .filter((file) => file.endsWith('.md'))
+    .map((file) => readFileSync(`docs/guide/${file}`, 'utf8'));
   const missing = Object.values(guides).filter(({ title, section }) => {
     const text = texts.find((one) => one.includes(`\ntitle: ${title}\n`)) ?? '';
     const headings = Array.from(text.matchAll(/^#+ (.*)$/gm), ([, heading]) => heading!);
