@@ -66,6 +66,11 @@ export class Statements {
     return this.#connection.driver;
   }
 
+  /** Has the connection closed afterwards, instead of used again. */
+  discardConnection(): void {
+    this.#connection.isBroken = true;
+  }
+
   /** Runs a statement in its turn. `call` gives it to the driver. */
   sendByDriver(text: string, call: () => unknown): Promise<unknown> {
     return this.#send(text, () => this.#connection.call(call));

@@ -6,6 +6,7 @@ import type { Database, SqlDialect } from '../../../io/sql/database.js';
 import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.js';
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
+import { statementsOf } from '../../../io/sql/statements.js';
 import { SqlTable } from '../../../io/sql/table.js';
 import type { Branch, BranchContext, BranchWork } from '../branch.js';
 import { BranchFence } from '../fence.js';
@@ -203,7 +204,8 @@ export class AtBranches {
     try {
       return await work();
     } finally {
-      for (const text of end) await query(text).catch(() => {}); // the connection or the transaction may be gone
+      // These are refused once the transaction has ended. Variables of MariaDB and MySQL outlive it, and would mark the writes of others.
+      for (const text of end) await query(text).catch(() => statementsOf(query)?.discardConnection());
     }
   }
 }

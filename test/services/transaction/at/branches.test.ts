@@ -215,6 +215,29 @@ onEachDatabase('a branch that undoes itself', (here) => {
       expect((await rowsOf('accounts')).map(([, balance]) => balance)).toEqual([100 + committed, 100 + committed]);
     });
 
+    // SQLite has no deadlocks.
+    if (here.dialect !== 'sqlite') {
+      it('does not record what others write on its connection after it lost a deadlock', async () => {
+        const database = here.open();
+        const taken = [new Moment(), new Moment()];
+        const contexts = [await start(), await start()];
+        const branches = [0, 1].map((own) =>
+          new AtBranches(database).branch(async (query) => {
+            const take = (at: number) => query(`SELECT id FROM accounts WHERE id = ${at + 1} FOR UPDATE`);
+            await take(own);
+            taken[own]!.come();
+            await taken[1 - own]!.comes;
+            await take(1 - own).catch(() => Promise.reject(new Error('given up')));
+          }),
+        );
+        await Promise.allSettled(branches.map((branch, own) => branch.run(contexts[own]!)));
+        const pay = (id: number) =>
+          database.transaction((query) => query(`UPDATE accounts SET balance = 7 WHERE id = ${id}`));
+        await Promise.all([pay(1), pay(2)]);
+        expect(await rowsOf('quorate_undo')).toEqual([]);
+      });
+    }
+
     it('is over when its work fails, and the same connection records nothing more', async () => {
       const context = await start();
       const failure = new Error('no such account');
