@@ -1,10 +1,5 @@
-import { retryTemporary } from '../../base/waiting/index.js';
 import type { Database } from './database.js';
-import { faultOf } from './errors.js';
 import type { Query } from './query.js';
-
-/** The pauses after a deadlock, and how many there may be. */
-const [BACK_OFF, MAX_RETRIES] = [{ backoffMs: 8, maxBackoffMs: 750 }, 10];
 
 /** Runs statements on a connection of MariaDB or MySQL so that each commits by itself, also where `autocommit` is off. */
 export async function withAutocommit<Result>(query: Query, work: () => Promise<Result>): Promise<Result> {
@@ -24,11 +19,9 @@ export async function withAutocommit<Result>(query: Query, work: () => Promise<R
  */
 export function writeAlone<Result>(database: Database, work: (query: Query) => Promise<Result>): Promise<Result> {
   if (database.dialect === 'sqlite') return database.transaction(work);
-  const mayRetry = (error: unknown, failures: number): boolean =>
-    failures <= MAX_RETRIES && faultOf(error) === 'conflict';
   const attempt = (): Promise<Result> =>
     database.connection((query) =>
       database.dialect === 'mysql' ? withAutocommit(query, () => work(query)) : work(query),
     );
-  return retryTemporary({ ...BACK_OFF, clock: database.clock }, attempt, mayRetry);
+  return database.retryConflicts(attempt);
 }

@@ -130,8 +130,13 @@ export class Database {
           if (bounds.closes === true) connection.isBroken = true;
         }
       });
+    return this.retryConflicts(attempt, () => statements?.isDivided !== true);
+  }
+
+  /** Repeats an attempt that the database ended for the sake of another transaction, as `maxRetries` allows. @internal */
+  retryConflicts<Result>(attempt: () => Promise<Result>, mayRepeat = (): boolean => true): Promise<Result> {
     const mayRetry = (error: unknown, failures: number): boolean =>
-      failures <= this.#maxRetries && faultOf(error) === 'conflict' && statements?.isDivided !== true;
+      failures <= this.#maxRetries && faultOf(error) === 'conflict' && mayRepeat();
     return retryTemporary({ ...BACK_OFF, clock: this.clock, random: this.#random }, attempt, mayRetry);
   }
 

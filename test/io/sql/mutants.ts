@@ -15,7 +15,7 @@ export const sqlMutants: readonly Mutant[] = [
     name: 'work that has committed a part runs again',
     suite: statements,
     file: 'io/sql/database.ts',
-    find: ' && statements?.isDivided !== true',
+    find: ', () => statements?.isDivided !== true',
     replace: '',
   },
   {
