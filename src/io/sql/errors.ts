@@ -185,7 +185,10 @@ export function hasCode(error: unknown, ...codes: readonly unknown[]): boolean {
 
 /** Whether the server refused the login. Another one may succeed: passwords are changed while transactions are open. */
 export function isRefusedLogin(error: unknown): boolean {
-  return layersOf(error).some(({ code, sqlState }) => /^28...$/.test(String(sqlState ?? code)));
+  // Without TLS, mysql2 may give up with the second code before MySQL has refused an unknown user or a wrong password.
+  return layersOf(error).some(({ code, sqlState }) =>
+    /^(28...|PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED)$/.test(String(sqlState ?? code)),
+  );
 }
 
 /** Whether the user of a database lacks a permission. */

@@ -170,3 +170,9 @@ onEachDatabase(
   },
   serversHere,
 );
+
+it('says what to check when mysql2 gives up a login for lack of the key of the server', async () => {
+  const refusal = Object.assign(new Error('no key'), { code: 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED', fatal: true });
+  const database = new Database({ dialect: 'mysql', connect: () => Promise.reject(refusal) });
+  await expect(database.transaction(() => null)).rejects.toThrow(/check host, user, password and database/);
+});
