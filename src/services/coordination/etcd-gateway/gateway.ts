@@ -206,7 +206,7 @@ function refuse(error: unknown): Response {
   return Response.json({ error: text, message: text, code }, { status: statuses[code] ?? 400 });
 }
 
-/** An answer of one JSON object for each line. Their signal aborts when it is no longer read. */
+/** Streams objects as lines of JSON. The signal that `open` gets aborts when the client stops reading. */
 function lines(open: (signal: AbortSignal) => AsyncGenerator<object>, signal: AbortSignal): Response {
   const over = new AbortController();
   const unlink = linkAbort(over, [signal]);

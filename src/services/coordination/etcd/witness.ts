@@ -13,8 +13,8 @@ interface Watched {
 }
 
 /**
- * A question about the past, and its answer. It shows whether etcd still has the history that a watch has followed: a cluster that is built
- * anew or restored with the same settings has the same id, and soon the same revisions.
+ * A question about the past, and its answer. It shows whether etcd still has the history that a watch has followed: a cluster that is rebuilt
+ * or restored with the same settings has the same id, and soon the same revisions.
  */
 export interface Witness {
   readonly range: object;

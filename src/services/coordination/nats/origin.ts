@@ -20,7 +20,7 @@ const MARK = 'quorate-origin-';
 const NO_KEY = '=none';
 
 /**
- * Knows which bucket it is that has our name, and how far that has got. Sequences begin again in a bucket that is made anew.
+ * Tracks the identity and the last sequence of the bucket, to notice lost data: a recreated bucket restarts its sequences.
  *
  * A bucket is told from its successor by the name of a consumer that never gets a message. That lives as long as the stream, in backups
  * too. The stream's own time of creation can change with a restart, and a key would make the server remember each gap after it.
@@ -49,7 +49,7 @@ export class Origin {
       const id = await this.#identify(signal, state.created);
       const isOther = this.id !== undefined && id !== undefined && id !== this.id;
       [this.id, this.#created] = [id, state.created];
-      if (isOther) this.#lose('was made anew');
+      if (isOther) this.#lose('was recreated');
     }
     if (state.last >= Math.min(written, this.#latest)) return state;
     const mayBeOldLeader = this.replicas > 1 && (this.id !== undefined || !mayBeOther);

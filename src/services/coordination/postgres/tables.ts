@@ -39,8 +39,8 @@ export class Tables {
   }
 
   /**
-   * Runs a `SELECT` without `WHERE`, so that it commits durably and waits for locks no longer than its caller. In place of no rows there is
-   * one with `null` in each column.
+   * Runs a `SELECT` with a durable commit, and with the time limit of the call as its lock timeout. The statement must not have a `WHERE`.
+   * An empty result comes back as one row with `null` in each column.
    *
    * @throws QuorateError as of `CoordinationStore`
    */

@@ -51,7 +51,7 @@ export async function renewsBesideWaiters(bench: StoreBench, waiters: number): P
   await all;
 }
 
-/** Tasks for now pass a backlog of tasks for later. */
+/** Checks that a due task costs the same number of requests when ten times as many tasks are scheduled for tomorrow. */
 export async function runsTasksAtOneCost(bench: StoreBench, place: CountedPlace, backlog: number): Promise<void> {
   const tasks = tasksOf(await bench.open(), PATIENT_TTL_MS);
   const tomorrow = systemClock.wall() + DAY_MS;

@@ -70,7 +70,7 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', { timeout: 1_800_000 }, (
   runCases(productionCases({ ...conditions, ttlMs: 3000, maxExpiryDelayMs: 3000, ...sizes }), it.concurrent);
 
   it.each(['before', 'after'])(
-    'lists again after etcd was built anew with its old id; keys came %s the watch',
+    'lists again after etcd was rebuilt with its old id; keys came %s the watch',
     async (when) => {
       let server = await startEtcd();
       onTestFinished(() => server.stop());

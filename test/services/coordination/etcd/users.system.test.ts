@@ -44,7 +44,7 @@ describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {
     await store.close();
   });
 
-  it('logs in again when the server was built anew, and waits with the old token', async () => {
+  it('logs in again when the server was rebuilt, and waits with the old token', async () => {
     for (let n = 0; n < 50; n++) await server.post('auth/authenticate', { name: 'app', password: 'secret' }); // a long log
     await using store = await connectEtcd({ endpoints, ...user, callTimeoutMs: 1000, onError: () => {} });
     await server.stop();

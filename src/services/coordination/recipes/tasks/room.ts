@@ -3,7 +3,7 @@ import { unlessAborted } from '../../../../base/waiting/index.js';
 import { retryCall } from '../../waits.js';
 import type { TaskTable } from './table.js';
 
-/** After how many tasks a process counts all, at first. */
+/** How many tasks a process adds before it first counts the queue. */
 const FIRST_COUNT = 100;
 
 /** How long it refuses tasks before it counts again. */
@@ -13,7 +13,7 @@ const COUNT_AGAIN_MS = 5000;
 export class Room {
   readonly #table: TaskTable;
   readonly #maxTasks: number;
-  /** How many tasks this process adds before it counts all. */
+  /** How many tasks this process adds before it counts the queue again. */
   #untilCount: number;
   #fullUntil = -Infinity;
   /** Calls that add at the same time share one count. */
