@@ -3,6 +3,7 @@ import { seedRandom, streamOf, type RandomState } from '../../../base/core/rando
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.js';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.js';
 import type { WaitingTransaction } from '../commit/protocol.js';
+import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../commit/remembered.js';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.js';
 
 /** An attempt of a leader to learn what is chosen, or to have it chosen: one ballot. */
@@ -53,9 +54,6 @@ export interface Transaction {
   owing: NodeId[] | null;
 }
 
-/** How many committed transactions a node remembers that it was asked to commit: once to twice this. */
-const REMEMBERED = 10_000;
-
 /** The state of a `PaxosCommitMachine`: plain data. */
 export interface PaxosCommitState {
   /** By name. */
@@ -63,7 +61,7 @@ export interface PaxosCommitState {
   /** How many those are: counting them takes time. */
   openCount: number;
   /** Transactions that this node was asked to commit, and that are committed and over: the latest, and some before. */
-  remembered: { readonly recent: Record<string, true>; readonly older: Readonly<Record<string, true>>; count: number };
+  remembered: Remembered<true>;
   /** When something is due for a transaction. */
   readonly timers: Record<string, number>;
   /** Nothing is due before. */
@@ -84,7 +82,7 @@ export function initialState(id: NodeId): PaxosCommitState {
   return {
     transactions: {},
     openCount: 0,
-    remembered: { recent: {}, older: {}, count: 0 },
+    remembered: nothingRemembered(),
     timers: {},
     wakeAt: -Infinity,
     away: [],
@@ -145,23 +143,17 @@ export function forget(state: PaxosCommitState, name: string, isCommitted: boole
   if (state.transactions[name] !== undefined) state.openCount--;
   delete state.transactions[name];
   delete state.timers[name];
-  if (!isCommitted || remembers(state, name)) return;
-  const { recent, count } = state.remembered;
-  if (count === REMEMBERED) state.remembered = { recent: { [name]: true }, older: recent, count: 1 };
-  else {
-    recent[name] = true;
-    state.remembered.count++;
-  }
+  if (isCommitted && !remembers(state, name)) remember(state.remembered, name, true);
 }
 
 /** Whether this node was asked to commit a transaction, and that is committed and over. */
 export function remembers({ remembered }: PaxosCommitState, name: string): boolean {
-  return (remembered.recent[name] ?? remembered.older[name]) === true;
+  return recall(remembered, name) === true;
 }
 
 /** Records that lead to what of the state must be durable. */
 export function* recordsOf({ transactions, remembered }: PaxosCommitState): Generator<PaxosCommitRecord> {
-  for (const transaction of [...Object.keys(remembered.older), ...Object.keys(remembered.recent)]) {
+  for (const [transaction] of recallAll(remembered)) {
     yield { type: 'forgotten', transaction, isCommitted: true };
   }
   for (const known of Object.values(transactions)) {

@@ -1,9 +1,7 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
 import type { CommitDecision } from '../participant.js';
+import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../remembered.js';
 import type { Attempt } from '../two-phase/messages.js';
-
-/** How many committed transactions a participant remembers after they are over: once to twice this. */
-const REMEMBERED = 10_000;
 
 /**
  * How far a participant is. `preparing`: its resource has not voted. `prepared`: it has voted yes. `pre-committed`, `pre-aborted`: it
@@ -63,20 +61,14 @@ export interface ThreePhaseState {
   readonly id: NodeId;
   readonly coordinated: Record<string, Coordinated>;
   readonly joined: Record<string, Joined>;
-  /** The transactions that were committed here and are over: the latest, and some before. */
-  remembered: { recent: Record<string, true>; older: Record<string, true>; count: number };
+  /** The transactions that were committed here and are over: the latest, and some before. Absent until the first. */
+  remembered?: Remembered<true>;
   readonly timers: { round: number };
 }
 
 /** The state of a node that has never run. */
 export function initialThreePhaseState(id: NodeId): ThreePhaseState {
-  return {
-    id,
-    coordinated: {},
-    joined: {},
-    remembered: { recent: {}, older: {}, count: 0 },
-    timers: { round: -Infinity },
-  };
+  return { id, coordinated: {}, joined: {}, timers: { round: -Infinity } };
 }
 
 /** Folds a record of the journal into a state. */
@@ -90,20 +82,17 @@ export function forget(state: ThreePhaseState, transaction: string): void {
   const isCommitted = state.joined[transaction]?.phase === 'committed';
   delete state.joined[transaction];
   if (!isCommitted || remembers(state, transaction)) return;
-  const { recent, count } = state.remembered;
-  recent[transaction] = true;
-  if (count + 1 < REMEMBERED) state.remembered.count = count + 1;
-  else state.remembered = { recent: {}, older: recent, count: 0 };
+  remember((state.remembered ??= nothingRemembered()), transaction, true);
 }
 
 /** Whether a transaction was committed here and is over. */
 export function remembers({ remembered }: ThreePhaseState, transaction: string): boolean {
-  return (remembered.recent[transaction] ?? remembered.older[transaction]) === true;
+  return recall(remembered, transaction) === true;
 }
 
 /** The records that lead to a state, as far as it must be durable. */
 export function* recordsOfThreePhase({ id, joined, remembered }: ThreePhaseState): Generator<ThreePhaseRecord> {
-  for (const transaction of [...Object.keys(remembered.older), ...Object.keys(remembered.recent)]) {
+  for (const [transaction] of recallAll(remembered)) {
     yield { type: 'phase', transaction, attempt: 0, phase: 'committed', participants: [id] };
     yield { type: 'forgotten', transaction };
   }

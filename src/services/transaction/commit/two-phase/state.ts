@@ -1,8 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.js';
+import { nothingRemembered, recall, recallAll, remember, type Remembered } from '../remembered.js';
 import type { Attempt, TwoPhaseRecord } from './messages.js';
-
-/** How many committed transactions a coordinator remembers after they are over: once to twice this. */
-const REMEMBERED = 10_000;
 
 /** A transaction that a node coordinates. */
 export interface Coordinated {
@@ -43,7 +41,7 @@ export interface TwoPhaseState {
   /** By transaction. */
   readonly joined: Record<string, Joined>;
   /** The attempts of transactions that were committed and are over: the latest, and some before. */
-  remembered: { recent: Record<string, number>; older: Record<string, number>; count: number };
+  remembered: Remembered<number>;
   /** Whether the participant here has ever voted read-only. */
   votesReadOnly: boolean;
   readonly timers: { round: number };
@@ -51,7 +49,7 @@ export interface TwoPhaseState {
 
 /** The state of a node that has never run. */
 export function initialTwoPhaseState(id: NodeId): TwoPhaseState {
-  const remembered = { recent: {}, older: {}, count: 0 };
+  const remembered = nothingRemembered<number>();
   return { id, coordinated: {}, joined: {}, remembered, votesReadOnly: false, timers: { round: -Infinity } };
 }
 
@@ -85,7 +83,7 @@ export function replayTwoPhase(state: TwoPhaseState, record: TwoPhaseRecord): vo
 export function* recordsOfTwoPhase(state: TwoPhaseState): Generator<TwoPhaseRecord> {
   const { coordinated, joined, remembered, votesReadOnly } = state;
   if (votesReadOnly) yield { type: 'read-only' };
-  for (const [transaction, attempt] of [...Object.entries(remembered.older), ...Object.entries(remembered.recent)]) {
+  for (const [transaction, attempt] of recallAll(remembered)) {
     yield { type: 'ended', transaction, attempt };
   }
   for (const [transaction, { phase, attempt, prepared }] of Object.entries(coordinated)) {
@@ -117,13 +115,10 @@ export function joining(
 /** A transaction is over everywhere: its coordinator remembers only that it was committed. */
 export function end(state: TwoPhaseState, { transaction, attempt }: Attempt): void {
   delete state.coordinated[transaction];
-  const { recent, count } = state.remembered;
-  recent[transaction] = attempt;
-  if (count + 1 < REMEMBERED) state.remembered.count = count + 1;
-  else state.remembered = { recent: {}, older: recent, count: 0 };
+  remember(state.remembered, transaction, attempt);
 }
 
 /** The attempt in which a transaction was committed that is over, as far as its coordinator remembers it. */
 export function committedBefore({ remembered }: TwoPhaseState, transaction: string): number | undefined {
-  return remembered.recent[transaction] ?? remembered.older[transaction];
+  return recall(remembered, transaction);
 }
