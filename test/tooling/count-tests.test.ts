@@ -38,6 +38,14 @@ describe('the count of tests', () => {
     expect(count(1, 1, [['failed', ['passed', 'failed']]])).toEqual(['1 passed, 1 failed\n', 1]);
   });
 
+  it('comes with the names of the tests that failed', () => {
+    const assertionResults = [{ status: 'failed', fullName: 'a lock is fair', failureMessages: ['it is not\n  at x'] }];
+    const report = { numPassedTests: 0, numFailedTests: 1, testResults: [{ status: 'failed', assertionResults }] };
+    writeFileSync(join(folder, 'report.json'), JSON.stringify(report));
+    const { stderr } = spawnSync(process.execPath, ['scripts/count-tests.js', join(folder, 'report.json')]);
+    expect(String(stderr)).toBe('Failed test: a lock is fair: it is not\n');
+  });
+
   it('has files that failed outside their tests', () => {
     const files = [
       ['failed', []],
