@@ -230,7 +230,7 @@ onEachDatabase('a branch that undoes itself', (here) => {
             await take(1 - own).catch(() => Promise.reject(new Error('given up')));
           }),
         );
-        await Promise.allSettled(branches.map((branch, own) => branch.run(contexts[own]!)));
+        await Promise.allSettled(branches.map(async (branch, own) => branch.run(contexts[own]!)));
         const pay = (id: number) =>
           database.transaction((query) => query(`UPDATE accounts SET balance = 7 WHERE id = ${id}`));
         await Promise.all([pay(1), pay(2)]);
