@@ -79,6 +79,27 @@ describe('three-phase commit', () => {
       });
     });
 
+    it('does not turn a remembered commit into an abort when a late poll arrives', () => {
+      const state = protocol.initialState('a');
+      const first = { transaction: 't', attempt: 1 };
+      protocol.replay(state, { type: 'phase', ...first, phase: 'committed', participants });
+      protocol.replay(state, { type: 'forgotten', transaction: 't' });
+      const machine = protocol.create('a', state);
+      machine.step(
+        { type: 'message', from: 'b', message: { type: 'poll', ...first, participants, standing: 'prepared' } },
+        0,
+      );
+      expect(machine.take()).toMatchObject({ writes: [], messages: [{ message: { standing: 'committed' } }] });
+    });
+
+    it('does not take the abort of an earlier attempt for that of a later one', () => {
+      const machine = protocol.create('c', protocol.initialState('c'));
+      machine.step({ type: 'command', command: { type: 'commit', transaction: 't', attempt: 3, participants } }, 0);
+      const message = { type: 'standing', transaction: 't', attempt: 1, standing: 'aborted' } as const;
+      machine.step({ type: 'message', from: 'b', message }, 0);
+      expect(machine.take().outputs).toEqual([]);
+    });
+
     it('remembers the last commits in a checkpoint, and no more than its limit', () => {
       const [state, restored] = [protocol.initialState('a'), protocol.initialState('a')];
       for (let n = 0; n <= 20_000; n++) {

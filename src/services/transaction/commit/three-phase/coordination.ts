@@ -42,8 +42,9 @@ export class Coordination extends Role<
     const open = this.state.coordinated[transaction];
     if (open === undefined) return;
     if (standing === 'committed') return this.#decide(transaction, standing);
+    if (open.attempt !== attempt) return;
     if (open.phase === 'voting' && standing === 'aborted') return this.#decide(transaction, standing);
-    if (open.attempt !== attempt || open.phase !== 'pre-committing' || standing !== 'pre-committed') return;
+    if (open.phase !== 'pre-committing' || standing !== 'pre-committed') return;
     if (!open.reached.includes(from)) open.reached = [...open.reached, from];
     const { commit } = this.options.quorums(open.participants.length);
     if (open.reached.length >= commit) this.#decide(transaction, 'committed');

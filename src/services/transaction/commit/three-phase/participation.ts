@@ -79,6 +79,9 @@ export class Participation extends Role<
   poll(from: NodeId, message: ThreePhaseMessage & { type: 'poll' }): void {
     const { transaction, attempt, participants, standing } = message;
     let joined = this.state.joined[transaction];
+    if (joined === undefined && remembers(this.state, transaction)) {
+      return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'committed' });
+    }
     if (joined !== undefined && joined.attempt !== attempt) return;
     if (isDecided(standing)) this.decided({ transaction, attempt, decision: standing });
     else if (joined === undefined || joined.phase === 'preparing') {
