@@ -4,7 +4,6 @@ import type { Query } from '../../../io/sql/query.js';
 import { nameOf, type BranchNames } from '../finish.js';
 import { changedByOthers, inverseOf, readChanges, repairsOf, type Change } from './changes.js';
 import {
-  isOurs,
   isTrue,
   read,
   runAll,
@@ -18,11 +17,11 @@ import { hasKey } from './fragments.js';
 import { inChunks, readLog, type Logged } from './log.js';
 import type { TableName } from './names.js';
 import { describeTable } from './tracked-table.js';
-import { mayRefuse, unrecordedWrites } from './user-triggers.js';
+import { onlyHinders } from './user-triggers.js';
 
 /**
  * How an undo begins. `backward`: it takes each change back, the last one first. `forward`: the first one first, which suits some triggers.
- * `unguarded`: as `backward`, without the user's triggers that only refuse changes.
+ * `unguarded`: as `backward`, without the user's triggers that can only hinder it.
  */
 export type Approach = 'backward' | 'forward' | 'unguarded';
 
@@ -124,12 +123,10 @@ export class Undo {
     this.#ends.push(...end);
   }
 
-  /** A trigger that writes to a table which is not installed stays on: only the trigger can take that back. */
   async #suspendGuards(table: TrackedTable): Promise<void> {
     for (const trigger of await this.#dialect.triggers(this.#query, table)) {
       const bracket = this.#dialect.suspend(table, trigger);
-      if (bracket === null || isOurs(trigger) || !trigger.isEnabled || !mayRefuse(trigger)) continue;
-      if ((await unrecordedWrites(this.#dialect, this.#query, trigger)).length === 0) await this.#enter(bracket);
+      if (bracket !== null && (await onlyHinders(this.#dialect, this.#query, trigger))) await this.#enter(bracket);
     }
   }
 

@@ -277,6 +277,18 @@ function tests(here: DatabasesHere, dialect: current.SqlDialect): void {
     await expect(run('INSERT INTO ledger VALUES (1)', 'DELETE FROM ledger')).rejects.toThrow('only inserts');
   });
 
+  it('undoes an insert though a trigger would break a constraint meanwhile, or warns of that trigger', async () => {
+    await run(
+      'CREATE TABLE quotas (id int PRIMARY KEY, deletes int CHECK (deletes >= 0))',
+      'INSERT INTO quotas VALUES (1, 0)',
+      'CREATE TABLE drafts (id int PRIMARY KEY)',
+    );
+    await trigger('use_quota', 'AFTER DELETE ON drafts', 'UPDATE quotas SET deletes = deletes - 1');
+    for (const table of ['quotas', 'drafts']) await at.install(table);
+    if (dialect === 'mysql') expect(warnings.at(-1)).toMatch(/use_quota may break a constraint of quotas/);
+    else await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
+  });
+
   it('ends branches side by side with the release 8ede0d96, before and after it installs again', async () => {
     const old = new released.AtBranches(here.open(released));
     await run(
