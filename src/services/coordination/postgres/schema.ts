@@ -32,6 +32,7 @@ export function upgrade(schema: string): string {
   SET LOCAL synchronous_commit = local; -- the table would stay locked while a standby is away
   LOCK TABLE "${schema}".store;
   ${identities(schema)}
+  UPDATE "${schema}".store SET format = format; -- fails if this snapshot is too old to show the upgrade of another process
 EXCEPTION WHEN OTHERS THEN NULL;
 END $upgrade$`;
 }

@@ -169,7 +169,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', { timeout: 1_80
       return { schema, url };
     }
 
-    it('gives them one id when many processes start', async () => {
+    it('gives them one id when many processes start', { repeats: 9 }, async () => {
       const { schema } = await oldTables();
       const stores = await Promise.all([1, 2, 3, 4].map(() => open({ schema })));
       await Promise.all(stores.map((store) => store.put('a', '').finally(() => store.close())));
