@@ -25,6 +25,7 @@ const needNode = [
   'quorate/storage/file',
   'quorate/storage/encrypted',
   'quorate/coordination/node',
+  'quorate/coordination/nats',
   'quorate/coordination/redis',
   'quorate/coordination/zookeeper',
   'quorate/supervisor',
