@@ -1,5 +1,5 @@
-import type { Database } from '../../io/sql/database.js';
 import type { Query } from '../../io/sql/query.js';
+import type { BranchFence } from './fence.js';
 
 /** Which part of which transaction is worked at. Pass the names to the other side: with a `BranchFence` it does each operation once. */
 export interface BranchContext {
@@ -45,9 +45,12 @@ export const preparedBranches = new WeakSet<object>();
 /** The contexts of calls of `run` of which the coordinator knows that no earlier one had an effect. */
 export const firstCalls = new WeakSet<BranchContext>();
 
+/** The contexts of calls of `cancel` of which the coordinator knows that `run` left a row in a fence. */
+export const callsAfterRun = new WeakSet<BranchContext>();
+
 /** Work of a step in one transaction of a database. What the coordinator writes there can be part of it. */
 export interface JointWork {
-  readonly database: Database;
+  readonly fence: BranchFence;
   /**
    * Does the work.
    *
@@ -58,3 +61,14 @@ export interface JointWork {
 
 /** By the branch that does the same by itself. Copies of a branch are not here: they may do something else. */
 export const jointWorks = new WeakMap<object, JointWork>();
+
+/** How the library ends a branch. One kind cannot confirm or cancel the work of another. It is stored with each step. */
+export type BranchKind = 'inDatabase' | 'XA' | 'AT' | 'held';
+
+/** The kinds of branches that are not prepared. Copies of a branch are not here: they may do something else. */
+export const branchKinds = new WeakMap<object, BranchKind>();
+
+/** `undefined` for a branch of the user's own. */
+export function kindOf(branch: object): BranchKind | undefined {
+  return preparedBranches.has(branch) ? 'XA' : branchKinds.get(branch);
+}

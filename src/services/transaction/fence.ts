@@ -215,6 +215,13 @@ export class BranchFence {
     );
   }
 
+  /** The operations of a transaction that have committed. Waits for none. @internal */
+  async doneIn(transaction: string): Promise<FencedOperation[]> {
+    const text = `SELECT branch, operation FROM ${this.table} WHERE transaction_id = $1 AND inserted_by = operation`;
+    const rows = await this.database.connection((query) => statement(this.database.dialect, text)(query, transaction));
+    return rows.map((row) => ({ transaction, branch: String(row['branch']), operation: String(row['operation']) }));
+  }
+
   /**
    * Deletes rows that are older than `olderThanMs`, at most `limit` of them. Keep them longer than any call can be repeated.
    *

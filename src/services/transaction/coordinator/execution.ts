@@ -3,10 +3,11 @@ import { QuorateError } from '../../../base/core/errors.js';
 import { checkOptionKeys } from '../../../base/core/options.js';
 import { deferred, pauseInBackground, waitAtMost } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
+import { kindOf } from '../branch.js';
 import { MARK } from '../records.js';
 import { Attempts } from './attempts.js';
 import { noteStep, restoredError, storedError } from './errors.js';
-import type { Begun, Outcome } from './history.js';
+import type { Begun, Outcome, Trace } from './history.js';
 import { ClaimLost, NotCommitted, type Ledger } from './ledger.js';
 import type { CoordinatorSettings } from './options.js';
 import { encodeResult, type StoredResult } from './results.js';
@@ -223,7 +224,9 @@ export class Execution {
     const count = (this.#counts.get(name) ?? 0) + 1;
     this.#counts.set(name, count);
     const label = count === 1 ? name : `${name} ${MARK}${count}`;
-    const branch = branchOf(action, options, () => step.result);
+    const given = branchOf(action, options, () => step.result);
+    const hasOtherKind = this.#ledger.history.hasOtherKind(label, kindOf(given));
+    const branch: ExecutedStep['branch'] = hasOtherKind ? { run: ignore } : given;
     const progress = this.#ledger.history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined);
     const duties = dutiesOf(branch, options);
     const step: ExecutedStep = {
@@ -232,6 +235,7 @@ export class Execution {
       branch,
       options,
       duties,
+      hasOtherKind,
       cause: this.#lastGiven,
       hasOutcome: false,
       ...progress,
@@ -281,14 +285,16 @@ export class Execution {
     if (this.#interruption !== null || this.#hasEnded) return;
     this.#cancelStoring();
     this.#storeFailure();
-    const { cause, duties } = step;
+    const { cause, label } = step;
     const isRacing = cause !== undefined && this.#awaited.keys().next().value!.cause !== cause;
-    const begun: Begun = { claim: this.#ledger.token, duties, ...(isRacing && { after: cause.label }) };
+    const begun: Begun = { ...this.#traceOf(step), ...(isRacing && { after: cause.label }) };
     this.#running++;
     try {
       const { lastOrder } = this.#ledger.history;
       if (this.#ledger.isResumed) await new Promise<void>((resolve) => this.#turns.add(lastOrder + 0.5, resolve));
       if (this.#isRewinding) await this.#attempts.recall(step);
+      else if (step.hasOtherKind)
+        this.#needsAttention(`${label} began as another kind of step; run it with the earlier function`);
       else if (this.#requireSameWay()) await this.#attempts.run(step, begun);
     } catch (error) {
       this.#stopFor(error);
@@ -296,6 +302,10 @@ export class Execution {
       this.#running--;
       this.#check();
     }
+  }
+
+  #traceOf({ branch, duties }: ExecutedStep): Trace {
+    return { claim: this.#ledger.token, duties, kind: kindOf(branch) };
   }
 
   #stopFor(error: unknown): void {
@@ -323,7 +333,7 @@ export class Execution {
     Object.assign(step, { effect: 'done', hasOutcome: true, result: result.value });
     if (!this.#isRewinding) {
       ledger.attempts = 0;
-      ledger.add(step.label, { ...result, order, claim: ledger.token, duties: step.duties });
+      ledger.add(step.label, { ...result, order, ...this.#traceOf(step) });
       if (isPivot(step)) ledger.passPivot();
     }
     this.#turns.add(order, () => this.#giveNew(step, result));
@@ -331,11 +341,11 @@ export class Execution {
 
   #failed(step: ExecutedStep, cause: unknown): void {
     const ledger = this.#ledger;
-    const { label, effect, duties } = step;
+    const { label, effect } = step;
     noteStep(cause, label);
     const error = { ...storedError(cause), step: label, thrown: ErrorClasses.of(this.#definition).store(cause) };
     const order = ++this.#order;
-    const outcome: Outcome = { error, hadEffect: effect !== 'none', effect, order, claim: ledger.token, duties };
+    const outcome: Outcome = { error, hadEffect: effect !== 'none', effect, order, ...this.#traceOf(step) };
     const store = (): void => {
       if (!step.hasOutcome) ledger.add(label, outcome);
       step.hasOutcome = true;

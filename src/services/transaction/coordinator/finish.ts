@@ -1,6 +1,6 @@
 import { pauseInBackground } from '../../../base/waiting/index.js';
 import { fullReasonOf } from '../../../io/sql/errors.js';
-import { preparedBranches, type BranchContext } from '../branch.js';
+import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.js';
 import { finishedMark } from '../records.js';
 import type { StepRecord } from '../store/store.js';
 import { checkResponse, FinalError, isFinal } from './errors.js';
@@ -47,6 +47,7 @@ export async function finishSteps(
     const { label, branch } = step;
     if (ledger.history.isFinished(operation, label)) return;
     const context = contextOf(ledger.id, label, operation, signal);
+    if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
     for (let attempt = 1; !signal.aborted; attempt++) {
       try {
         if (branch[operation] === undefined) await requireNoEffect(step, context);

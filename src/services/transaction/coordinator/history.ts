@@ -1,13 +1,15 @@
+import type { BranchKind } from '../branch.js';
 import { BEGIN, finishedMark, MARK, PAUSE } from '../records.js';
 import type { TransactionHistory } from '../store/store.js';
 import type { StoredResult } from './results.js';
 import type { Duty, Effect, Progress } from './step.js';
 
 /** What is stored of a step both before it begins and with its outcome. */
-interface Trace {
+export interface Trace {
   /** The token of the claim. */
   readonly claim?: number;
   readonly duties?: readonly Duty[];
+  readonly kind?: BranchKind | undefined;
 }
 
 /** What is stored before a step begins. */
@@ -89,6 +91,12 @@ export class History {
   dutiesOf(label: string): readonly Duty[] | undefined {
     const [first, last] = [this.#begun.get(label)?.duties, this.#outcomes.get(label)?.duties];
     return first && last ? [...first, ...last] : (first ?? last);
+  }
+
+  /** Whether a step was stored as another kind of branch. Older coordinators store neither kind nor duties. */
+  hasOtherKind(label: string, kind: BranchKind | undefined): boolean {
+    const trace = [this.#outcomes.get(label), this.#begun.get(label)].find((one) => one?.duties !== undefined);
+    return trace !== undefined && trace.kind !== kind;
   }
 
   /** How far a step had come; `undefined` if there is no record of it. */

@@ -1,7 +1,14 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
 import type { Query } from '../../../io/sql/query.js';
-import { firstCalls, jointWorks, type BranchContext, type RecallingBranch } from '../branch.js';
+import {
+  branchKinds,
+  callsAfterRun,
+  firstCalls,
+  jointWorks,
+  type BranchContext,
+  type RecallingBranch,
+} from '../branch.js';
 import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.js';
 import { FinalError } from './errors.js';
 import { checkResult } from './results.js';
@@ -51,11 +58,13 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
         fence.database.transaction(async (query) => {
           const verdict = await fence.enter(query, { ...operation(context, 'cancel'), undoes: 'run' });
           if (verdict === 'first' || (alwaysCancel && verdict === 'empty')) await cancel(query);
+          else if (verdict === 'empty' && callsAfterRun.has(context)) throw notInFence(fence);
         }),
     }),
   };
+  branchKinds.set(branch, 'inDatabase');
   jointWorks.set(branch, {
-    database: fence.database,
+    fence,
     run: (context, end) =>
       fence.database.transaction(async (query) => {
         const answer = await fence.runIn(query, operation(context, 'run'), checked(context));
@@ -63,6 +72,11 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
       }),
   });
   return branch;
+}
+
+function notInFence({ table }: BranchFence): FinalError {
+  const remedy = 'if the step has changed, run the earlier function; if the fence was cleaned, undo it yourself';
+  return new FinalError(`it was done, but the fence ${table} has no row of it; ${remedy}`);
 }
 
 function operation({ transaction, branch }: BranchContext, name: string): FencedOperation {

@@ -174,7 +174,7 @@ export class Ledger {
   jointWorkOf(branch: object): JointWork | null {
     const { store } = this.#settings;
     const work = jointWorks.get(branch);
-    return work !== undefined && isLocal(store) && store.database === work.database ? work : null;
+    return work !== undefined && isLocal(store) && store.database === work.fence.database ? work : null;
   }
 
   /** Writes in the transaction of a step. @throws ClaimLost: it must be rolled back */

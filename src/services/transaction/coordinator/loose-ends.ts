@@ -48,15 +48,21 @@ export function lostDuties({ steps, unseen, history }: Ending, isCommit: boolean
     const wasPivot = operation === 'cancel' && duties.includes('pivot') && mayHaveHappened(effect);
     const isDue = effect !== 'none' && (duties.includes(operation) || (wasPivot && !(step && isPivot(step))));
     if (!isDue || step?.branch[operation] !== undefined || history.isFinished(operation, label)) return [];
-    const [how, verb] = [effect === 'done' ? 'was' : 'may have been', operation === 'cancel' ? 'undo' : 'confirm'];
-    return [`${label} ${how} done, and its function cannot ${verb} it now: ${verb} it yourself`];
+    return [lostDuty(label, operation, effect === 'done')];
   };
   return [...unseen.flatMap((label) => lost(label)), ...steps.flatMap((step) => lost(step.label, step))];
 }
 
-/** Steps with an undo that were done and stay done, though the function does not have them now. */
+/** Says that the function cannot end a step, and what to do. */
+export function lostDuty(label: string, operation: 'confirm' | 'cancel', isDone: boolean): string {
+  const [how, verb] = [isDone ? 'was' : 'may have been', operation === 'cancel' ? 'undo' : 'confirm'];
+  return `${label} ${how} done, and its function cannot ${verb} it now: ${verb} it yourself, or run the earlier function`;
+}
+
+/** Steps whose effect stays, though the function does not have them now: those with an undo, and those whose duties are unknown. */
 export function keptSteps({ unseen, history }: Ending): string[] {
-  return unseen.filter(
-    (label) => history.progressOf(label)!.effect === 'done' && history.dutiesOf(label)?.includes('cancel'),
-  );
+  return unseen.filter((label) => {
+    const [{ effect }, duties] = [history.progressOf(label)!, history.dutiesOf(label)];
+    return duties === undefined ? mayHaveHappened(effect) : effect === 'done' && duties.includes('cancel');
+  });
 }

@@ -11,11 +11,12 @@ import { Execution, type ExecutionEnd } from './execution.js';
 import { finishSteps } from './finish.js';
 import { MAX_PAUSES, type Pause } from './history.js';
 import { ClaimLost, Ledger, NotCommitted } from './ledger.js';
-import { isToCancel, keptSteps, lostDuties, strandedSteps, type Ending } from './loose-ends.js';
+import { isToCancel, keptSteps, lostDuties, lostDuty, strandedSteps, type Ending } from './loose-ends.js';
 import type { CoordinatorSettings } from './options.js';
 import type { StoredResult } from './results.js';
 import type { AnySaga } from './saga.js';
 import { mayHaveHappened, pauseMsAfter, type ExecutedStep } from './step.js';
+import { unrecordedSteps } from './unrecorded.js';
 
 /** How a run ended: the transaction has ended, waits for its next attempt, or is left, perhaps after an error or against the will of the run. */
 export type RunEnd =
@@ -224,11 +225,13 @@ export class Run {
     const settings = { ...this.#settings, options, signal: this.#stopped.signal };
     const finished = await finishSteps(work, ledger, settings);
     if (this.#stopped.signal.aborted) return this.#leave(ledger.attempts, finished.done);
+    const unrecorded = ledger.history.hasGaps ? await this.#unrecorded(isCommit, finished.problems) : [];
     const lost = lostDuties(ending, isCommit);
+    if (!isCommit) lost.push(...unrecorded.map((label) => lostDuty(label, 'cancel', true)));
     const problems = [...finished.problems, ...lost];
     if (problems.length === 0) {
       await ledger.write({ state, output, problem: null }, isForced);
-      if (isCommit) this.#reportKept(keptSteps(ending));
+      if (isCommit) this.#reportKept([...keptSteps(ending), ...unrecorded]);
       return { type: 'ended', state, output };
     }
     const attempts = ledger.attempts + 1;
@@ -236,10 +239,19 @@ export class Run {
     return this.#wait(attempts, needsAttention ? problems.join('. ') : null, finished.done);
   }
 
+  /** @param problems - gets the reason if a fence does not answer */
+  #unrecorded(isCommit: boolean, problems: string[]): Promise<string[]> {
+    const store = isCommit ? null : this.#settings.store;
+    return unrecordedSteps(this.#ledger.id, this.#ending, store).catch((error: unknown) => {
+      problems.push(`reading its steps from a fence fails: ${fullReasonOf(error)}`);
+      return [];
+    });
+  }
+
   #reportKept(labels: readonly string[]): void {
     if (labels.length === 0) return;
     const { id } = this.#ledger;
-    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function does not have now; if a step was renamed, its work was done twice`;
+    const message = `transaction ${id} committed with ${labels.join(', ')}, which its function does not have now; if a step was renamed, its work was done twice; if it is still reserved or prepared, end it yourself`;
     this.#settings.report.changed(id, message, new QuorateError('needs-attention', message, { outcome: 'unknown' }));
   }
 

@@ -38,6 +38,8 @@ export interface ExecutedStep extends Progress {
   readonly branch: Branch<unknown> & Partial<RecallingBranch<unknown>>;
   readonly options: FunctionStepOptions<unknown>;
   readonly duties: readonly Duty[];
+  /** Whether it began as another kind of branch. Then `branch` has nothing to end it with, and must not run. */
+  readonly hasOtherKind: boolean;
   /** The step whose outcome the function got last before it called this one. */
   readonly cause: ExecutedStep | undefined;
   hasOutcome: boolean;

@@ -3,7 +3,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
 import { pauseInBackground, withLimit } from '../../../base/waiting/index.js';
 import type { Database } from '../../../io/sql/database.js';
-import type { Branch, BranchContext, BranchWork } from '../branch.js';
+import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.js';
 import { checkStore, decisionOf, type Decision, type DecisionStore } from '../decision.js';
 import { BranchFence } from '../fence.js';
 import { endBranch, workOn, type BranchNames } from '../finish.js';
@@ -88,11 +88,13 @@ export class HeldBranches {
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
-    return {
+    const branch: Required<Branch<Result>> = {
       run: async (context) => this.#run(context, work),
       confirm: (context) => this.#end(context, 'commit'),
       cancel: (context) => this.#end(context, 'abort'),
     };
+    branchKinds.set(branch, 'held');
+    return branch;
   }
 
   #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {

@@ -1,0 +1,34 @@
+import { jointWorks } from '../branch.js';
+import { BranchFence } from '../fence.js';
+import { isLocal, type TransactionStore } from '../store/store.js';
+import { isFinal } from './errors.js';
+import type { Ending } from './loose-ends.js';
+
+/**
+ * The steps that were done, and that neither the store nor the function has. Older coordinators leave `inDatabase` steps
+ * only in their fence, so this asks the fences of the other steps.
+ *
+ * @param store - if given, the default fence in its database is asked too: a function that aborts may not reach any
+ * @throws as a database
+ */
+export async function unrecordedSteps(
+  id: string,
+  { steps, unseen }: Ending,
+  store: TransactionStore | null,
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const fence of new Set(steps.flatMap(({ branch }) => jointWorks.get(branch)?.fence ?? [])))
+    found.push(...(await unfinishedIn(fence, id)));
+  if (store !== null && isLocal(store)) found.push(...(await unfinishedIn(new BranchFence(store.database), id)));
+  const known = new Set([...unseen, ...steps.map(({ label }) => label)]);
+  return [...new Set(found)].filter((label) => !known.has(label));
+}
+
+async function unfinishedIn(fence: BranchFence, id: string): Promise<string[]> {
+  const done = await fence.doneIn(id).catch((error: unknown) => {
+    if (isFinal(error)) return []; // no such table, or no right to use it
+    throw error;
+  });
+  const finished = new Set(done.filter(({ operation }) => operation !== 'run').map(({ branch }) => branch));
+  return done.map(({ branch }) => branch).filter((branch) => !finished.has(branch));
+}

@@ -1,0 +1,84 @@
+import Sqlite from 'libsql';
+import { beforeEach, expect, it } from 'vitest';
+import {
+  BranchFence,
+  FinalError,
+  inDatabase,
+  saga,
+  sqliteDatabase,
+  type Branch,
+} from '../../../../src/entries/transaction.js';
+import { preparedBranches } from '../../../../src/services/transaction/branch.js';
+import { Scene } from './scene.js';
+
+const KINDS = ['own', 'prepared', 'database'] as const;
+type Kind = (typeof KINDS)[number] | 'other fence';
+const CHANGES = KINDS.flatMap((from) => KINDS.filter((to) => to !== from).map((to): [Kind, Kind] => [from, to]));
+
+let scene: Scene;
+let branches: Record<Kind, Branch<unknown>>;
+let isAway: boolean;
+beforeEach(async () => {
+  scene = new Scene();
+  isAway = false;
+  const handle = new Sqlite(':memory:');
+  const database = sqliteDatabase(handle, { clock: scene.clock });
+  const [fence, other] = [new BranchFence(database), new BranchFence(database, { table: 'other' })];
+  await scene.settle(Promise.all([fence.createTable(), other.createTable()]));
+  const work = (kind: Kind) => ({
+    run: () => (isAway ? away() : scene.note(`run ${kind}`)()),
+    cancel: scene.note(`cancel ${kind}`),
+  });
+  branches = {
+    own: work('own'),
+    prepared: { ...work('prepared'), confirm: scene.note('confirm prepared') },
+    database: inDatabase(fence, work('database')),
+    'other fence': inDatabase(other, work('other fence')),
+  };
+  preparedBranches.add(branches.prepared);
+  return () => handle.close();
+});
+
+const away = () => Promise.reject(new Error('away'));
+const refuse = () => Promise.reject(new FinalError('no'));
+
+/** Runs the transaction in a new process until it ends or needs attention. */
+async function deploy(kind: Kind, ship: () => unknown): Promise<unknown> {
+  const order = saga(
+    'order',
+    async (step) => {
+      await step('debit', branches[kind]);
+      return step('ship', ship, { undo() {} });
+    },
+    { attentionAfter: 2 },
+  );
+  const coordinator = scene.open([order]);
+  const end = await scene.settle(coordinator.run(order, 't1')).catch((error: { code: string }) => error.code);
+  await scene.settle(coordinator.close());
+  return end;
+}
+
+it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
+  'a step done as %s is not undone as %s, and waits for the earlier function',
+  async (from, to) => {
+    await deploy(from, away);
+    expect(await deploy(to, refuse)).toBe('needs-attention');
+    expect(await deploy(from, refuse)).toBe('transaction-aborted');
+    expect(scene.log).toEqual([`run ${from}`, `cancel ${from}`]);
+  },
+);
+
+it.each(CHANGES)('a step begun as %s does not run again as %s', async (from, to) => {
+  isAway = true;
+  await deploy(from, away);
+  isAway = false;
+  expect(await deploy(to, () => 'sent')).toBe('needs-attention');
+  expect(scene.log).toEqual([]);
+  expect(await deploy(from, () => 'sent')).toBe('sent');
+});
+
+it.each(CHANGES)('a step done as %s and now %s commits unless it must be confirmed', async (from, to) => {
+  await deploy(from, away);
+  expect(await deploy(to, () => 'sent')).toBe(from === 'prepared' ? 'needs-attention' : 'sent');
+  expect(scene.log).toEqual([`run ${from}`]);
+});

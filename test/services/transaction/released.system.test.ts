@@ -1,0 +1,175 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import Sqlite from 'libsql';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { seededRandom } from '../../../src/entries/core.js';
+import * as current from '../../../src/entries/transaction.js';
+import { Scene } from './coordinator/scene.js';
+
+type Version = 'released' | 'current';
+const ORDERS: [Version, Version][] = [
+  ['released', 'current'],
+  ['current', 'released'],
+];
+
+let folder: string;
+const packages = { current, released: current };
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'quorate-released-'));
+  execFileSync('tar', ['-xzf', 'test/released/quorate-8ede0d96.tgz', '-C', folder, '--strip-components=1']);
+  symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
+  const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as {
+    exports: Record<string, { default: string }>;
+  };
+  const url = pathToFileURL(join(folder, exports['./transaction']!.default));
+  const released = (await import(url.href)) as typeof current;
+  packages.released = { ...released, BranchFence: Reflect.get(released, 'Fence') };
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+let scene: Scene;
+let databases: Record<Version, current.Database>;
+beforeEach(() => {
+  scene = new Scene();
+  const file = join(mkdtempSync(join(folder, 'data-')), 'test.db');
+  const handles: { close(): unknown }[] = [];
+  const open = (version: Version) => {
+    const handle = new Sqlite(file);
+    handle.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF');
+    handles.push(handle);
+    return packages[version].sqliteDatabase(handle, { clock: scene.clock });
+  };
+  databases = { released: open('released'), current: open('current') };
+  return () => handles.forEach((handle) => handle.close());
+});
+
+async function runUntil(isReached: () => boolean): Promise<void> {
+  for (let seconds = 0; seconds < 3600 && !isReached(); seconds++) await scene.clock.run(1000);
+}
+
+describe('coordinators beside those of the release 8ede0d96', () => {
+  let seed = 1;
+  let hanging: number;
+  beforeEach(() => void (hanging = 0));
+
+  /** The name of a step says its kind: `db` is in the database, `tcc` a reservation. `hang`, `refuse` and `pass` say what the step `ship` does. */
+  async function open(version: Version, names: string) {
+    const { BranchFence, FinalError, inDatabase, openCoordinator, saga, TransactionTable } = packages[version];
+    const [store, fence] = [new TransactionTable(databases[version]), new BranchFence(databases[version])];
+    await scene.settle(store.createTables().then(() => fence.createTable()));
+    const branchOf = (name: string): current.Branch<unknown> => {
+      if (name === 'hang') return { run: () => new Promise(() => void hanging++), cancel() {} };
+      if (name === 'refuse') return { run: () => Promise.reject(new FinalError('no')), cancel() {} };
+      if (name === 'pass') return { run: () => name, cancel() {} };
+      const work = { run: scene.note(name), cancel: scene.note(`cancel ${name}`) };
+      if (name.startsWith('db')) return inDatabase(fence, work);
+      return name === 'tcc' ? { ...work, confirm: scene.note('confirm tcc') } : work;
+    };
+    const order = saga('order', async (step) => {
+      const results = [];
+      for (const name of names.split(' '))
+        results.push(await step(name.replace(/hang|refuse|pass/, 'ship'), branchOf(name)));
+      return results.join(' ');
+    });
+    const { clock } = scene;
+    const onProblem = ({ message }: { readonly message: string }) => void scene.problems.push(message);
+    // The database counts leases in real time.
+    const options = {
+      store,
+      transactions: [order],
+      clock,
+      random: seededRandom(seed++),
+      leaseMs: 3_600_000,
+      onProblem,
+    };
+    const coordinator = openCoordinator(options);
+    const close = () => scene.settle(coordinator.close());
+    return {
+      close,
+      operator: coordinator.operator,
+      start: () => scene.settle(coordinator.start(order, 't1')).then(() => runUntil(() => hanging > 0)),
+      end: () =>
+        scene
+          .settle(coordinator.result('t1'))
+          .catch((error: { code: string }) => error.code)
+          .finally(close),
+    };
+  }
+
+  async function leaveOpen(names: string): Promise<current.TransactionOperator> {
+    const released = await open('released', `${names} hang`);
+    await released.start();
+    await released.close();
+    return released.operator;
+  }
+
+  describe.each(ORDERS)('from %s to %s and back', (one, other) => {
+    it.each([
+      ['pass', 'db1 tcc call db2 pass', ['confirm tcc']],
+      ['refuse', 'transaction-aborted', ['cancel db2', 'cancel call', 'cancel tcc', 'cancel db1']],
+    ])('do and finish each step once if the last is to %s', async (last, end, finished) => {
+      const first = await open(one, 'db1 tcc hang');
+      await first.start();
+      const second = await open(other, 'db1 tcc call db2 hang');
+      await second.start();
+      expect(scene.log).toEqual(['db1', 'tcc']);
+      await first.close();
+      await runUntil(() => hanging > 1);
+      expect(scene.log).toEqual(['db1', 'tcc', 'call', 'db2']);
+      const third = await open(one, `db1 tcc call db2 ${last}`);
+      await second.close();
+      expect(await third.end()).toBe(end);
+      expect(scene.log.slice(4)).toEqual(finished);
+      expect(scene.problems).toEqual([]);
+    });
+  });
+
+  it.each(['call db1 db2', 'db2', 'db3 db2'])('an abort needs attention if the steps %s hide db1', async (names) => {
+    const operator = await leaveOpen('db1 db2');
+    await scene.settle(operator.abort('t1'));
+    expect(await (await open('current', `${names} pass`)).end()).toBe('needs-attention');
+    expect(scene.problems.join()).toContain('db1 was done');
+    await scene.settle(operator.retry('t1'));
+    expect(await (await open('current', 'db1 db2 pass')).end()).toBe('transaction-aborted');
+    expect(scene.log.filter((line) => line.startsWith('cancel db')).sort()).toEqual(['cancel db1', 'cancel db2']);
+  });
+
+  it.each(['db1', 'tcc', 'call'])('a commit reports the removed step %s', async (name) => {
+    await leaveOpen(`${name} db2`);
+    expect(await (await open('current', 'db2 pass')).end()).toBe('db2 pass');
+    expect(scene.problems).toEqual([expect.stringContaining(`committed with ${name},`)]);
+  });
+});
+
+describe('relays beside those of the release 8ede0d96', () => {
+  it.each(ORDERS)('send each message once and in order: %s, both, %s, and back', async (one, other) => {
+    const outboxOf = (version: Version) => new packages[version].Outbox(databases[version]);
+    await scene.settle(outboxOf(one).createTable());
+    const sent: number[][] = Array.from({ length: 15 }, () => []);
+    const relay = (version: Version) =>
+      outboxOf(version).relay(({ key, body }) => void sent[Number(key)]!.push(body as number), { ttlMs: 600_000 });
+    const sendRound = async (body: number) => {
+      for (const key of sent.keys()) {
+        const version = (key + body) % 2 === 0 ? one : other;
+        const add = (query: current.Query) => outboxOf(version).add(query, { key: `${key}`, body });
+        await scene.settle(databases[version].transaction(add));
+      }
+      await runUntil(() => sent.every((bodies) => bodies.includes(body)));
+    };
+    const first = relay(one);
+    await sendRound(0);
+    const second = relay(other);
+    await scene.clock.run(600_000); // they divide the keys
+    await sendRound(1);
+    await scene.settle(first.close());
+    await sendRound(2);
+    await scene.settle(second.close());
+    const third = relay(one);
+    await sendRound(3);
+    await scene.settle(third.close());
+    expect(sent).toEqual(sent.map(() => [0, 1, 2, 3]));
+  });
+});
