@@ -1,4 +1,5 @@
 import { InvalidOptionError, isQuorateError } from '../../base/core/errors.js';
+import { warnOfJsonLoss } from '../../base/core/json-loss.js';
 import { reasonOf } from '../../base/core/reason.js';
 import type { Database } from '../../io/sql/database.js';
 import { faultOf } from '../../io/sql/errors.js';
@@ -139,6 +140,7 @@ export class BranchFence {
     if (verdict === 'first') {
       const result = await work(query);
       const text = textOf(result);
+      if (text !== null) warnOfJsonLoss(`a result in ${this.table}`, result, text);
       if (text !== likely) await this.#store(query, ...namesOf(operation), text);
       this.#likely = text !== null && text.length > MAX_LIKELY_LENGTH ? null : text;
       return { verdict, result };

@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.js';
+import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 
 /** A value as it is stored. @throws InvalidOptionError for what JSON cannot say */
 export function toJson(name: string, value: unknown): string {
@@ -10,6 +11,7 @@ export function toJson(name: string, value: unknown): string {
     throw new InvalidOptionError(name, value, allowed);
   }
   if (text === undefined) throw new InvalidOptionError(name, value, allowed);
+  warnOfJsonLoss('a value of a task or a setting', value, text);
   return text;
 }
 

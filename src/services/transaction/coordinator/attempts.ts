@@ -164,7 +164,7 @@ export class Attempts {
 
   #encode({ name }: ExecutedStep, result: unknown): string {
     checkResponse(result);
-    return encodeResult(name, result, this.#settings.warn);
+    return encodeResult(name, result, this.#settings);
   }
 
   #pauseMs(attempts: number): number {

@@ -152,7 +152,7 @@ export class Coordinator implements AsyncDisposable {
     this.#requireOpen();
     if (this.#definitions.get(name) !== definition)
       throw new InvalidOptionError('the transaction', name, 'one of the option `transactions` of the coordinator');
-    return { id, name, input: encodeResult('the input', input, this.#options.warn) };
+    return { id, name, input: encodeResult('the input', input, this.#options) };
   }
 
   #requireOpen(): void {

@@ -184,7 +184,7 @@ export class Execution {
   };
 
   #returned(value: unknown): void {
-    this.#output = encodeResult('the transaction', value, this.#settings.warn);
+    this.#output = encodeResult('the transaction', value, this.#settings);
     if (this.#awaited.size === 0) this.#cancelStoring();
     this.#check();
   }

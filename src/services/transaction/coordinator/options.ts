@@ -2,7 +2,7 @@ import { tell } from '../../../base/core/call-listener.js';
 import type { Clock } from '../../../base/core/clock.js';
 import { InvalidOptionError } from '../../../base/core/errors.js';
 import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
-import { reporter, warn, type ReportOptions } from '../../../base/core/report.js';
+import { reporter, type LogOptions, type ReportOptions } from '../../../base/core/report.js';
 import { checkClock, systemRandom } from '../../../base/core/system.js';
 import { checkStore, type TransactionStore } from '../store/store.js';
 import type { AnySaga } from './saga.js';
@@ -42,8 +42,8 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 /** {@link CoordinatorOptions}, checked and complete. */
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
   readonly report: Readonly<Record<'store' | 'write' | 'attention' | 'missing' | 'lost' | 'changed', ReportProblem>>;
-  /** Warns of data that JSON drops. */
-  readonly warn: (message: string) => void;
+  /** Gets warnings of data that JSON drops. */
+  readonly log: LogOptions['log'];
 }
 
 const KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
@@ -83,7 +83,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       lost: problemReporter(options, 'the claim of a transaction was lost'),
       changed: problemReporter(options, 'a saga has lost a step'),
     },
-    warn: (message) => warn(options, 'not-encodable', message),
+    log: options.log,
   };
 }
 

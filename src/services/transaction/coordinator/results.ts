@@ -1,4 +1,6 @@
 import type { Outcome } from '../../../base/core/errors.js';
+import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
+import type { LogOptions } from '../../../base/core/report.js';
 import { FinalError, type StoredError } from './errors.js';
 
 /** How a step or a transaction ended, as it is stored: JSON has no `undefined`. */
@@ -13,13 +15,12 @@ const MAX_RESULT_LENGTH = 1_000_000;
 /**
  * A result as it is stored.
  *
- * @param warn - is told of data that JSON drops
+ * @param options - where to warn of data that JSON drops
  * @throws as {@link checkResult}
  */
-export function encodeResult(what: string, value: unknown, warn: (message: string) => void): string {
+export function encodeResult(what: string, value: unknown, options: LogOptions): string {
   const text = checkResult(what, value, 'unknown');
-  if (text.includes('{}') && hasCollection(value))
-    warn(`the result of ${what} has a Map or a Set, which is stored as {}; return an array or a plain object`);
+  warnOfJsonLoss(`the result of ${what}`, value, text, options);
   return text;
 }
 
@@ -40,13 +41,4 @@ export function checkResult(what: string, value: unknown, outcome: Outcome): str
   const remedy = 'keep the data elsewhere, and return where it is';
   const found = `it has ${text.length} characters of JSON, and at most ${MAX_RESULT_LENGTH} are allowed`;
   throw new FinalError(`the result of ${what} cannot be stored: ${found}; ${remedy}`, { outcome });
-}
-
-function hasCollection(value: unknown): boolean {
-  let isFound = false;
-  JSON.stringify(value, (_, part: unknown) => {
-    isFound ||= (part instanceof Map || part instanceof Set) && part.size > 0;
-    return part;
-  });
-  return isFound;
 }

@@ -1,4 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { warnOfJsonLoss } from '../../../base/core/json-loss.js';
 import { writeAlone } from '../../../io/sql/autocommit.js';
 import { createMissing } from '../../../io/sql/create.js';
 import type { Database } from '../../../io/sql/database.js';
@@ -314,6 +315,7 @@ export function toMessage(row: Row): StoredMessage {
 export function toText(body: unknown): string {
   const text = JSON.stringify(body) as string | undefined;
   if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
+  warnOfJsonLoss('the body of a message', body, text);
   if (text.length <= MAX_TEXT_LENGTH) return text;
   const found = `the body has ${text.length} characters of JSON; at most ${MAX_TEXT_LENGTH}`;
   throw new QuorateError('too-large', `${found}: store the data elsewhere and send where it is`);
