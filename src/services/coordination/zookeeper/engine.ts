@@ -15,6 +15,7 @@ import { listEntries, readEntry, type Reader } from './listing.js';
 import type { AccessList, Stat, Transaction, Watcher } from './load.js';
 import { EMPTY, Nodes, revisionOf } from './nodes.js';
 import { split, type Paths } from './paths.js';
+import { Predecessors } from './predecessors.js';
 import { Renewals } from './renewals.js';
 
 /** What a {@link ZooKeeperEngine} is made with. */
@@ -68,6 +69,7 @@ export class ZooKeeperEngine implements StoreEngine {
     for (const { paths, pause } of this.#waiters) if (paths.has(path)) pause.wake();
   };
   readonly #owners = new Map<string, Connection>();
+  readonly #predecessors = new Predecessors();
   #connection: Connection;
   #cluster: string | undefined;
 
@@ -89,6 +91,7 @@ export class ZooKeeperEngine implements StoreEngine {
   #connect(): Connection {
     const connection = new Connection({ ...this.#options, ttlMs: CONNECTION_TTL_MS, isOwner: false });
     connection.onChange(() => this.#waiters.forEach(({ pause }) => pause.wake())); // changes may have been missed
+    connection.onChange(() => this.#predecessors.forget());
     return connection;
   }
 
@@ -144,18 +147,18 @@ export class ZooKeeperEngine implements StoreEngine {
       this.#owners.delete(connection.id);
       await this.#calls.run(undefined, (signal) => connection.close(signal));
     };
-    try {
-      await this.#call(given, connection, (signal) => connection.connected(signal));
-    } catch (error) {
+    const abandon = (error: unknown): never => {
       end().catch(unlessAway(this.#options.report));
       throw error;
-    }
+    };
+    const { czxid } = await this.#run(given, (nodes) => this.#sync(nodes), connection).catch(abandon);
     const { id } = connection;
     this.#owners.set(id, connection);
     const renewals = new Renewals(connection.ttlMs, openedAt);
     const renew = async (signal: AbortSignal): Promise<boolean> => {
       const sentAt = clock.now();
-      await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1); // a follower that is cut off answers reads
+      const now = await new Nodes(connection, signal).write(this.#paths.now, EMPTY, -1); // a follower that is cut off answers reads
+      if (now?.czxid.equals(czxid) !== true) abandon(new SessionLostError('its root was deleted'));
       renewals.add({ sentAt, answeredAt: clock.now() });
       return true;
     };
@@ -287,6 +290,12 @@ export class ZooKeeperEngine implements StoreEngine {
   #list(prefix: string, given: AbortSignal | undefined, limit: number, waiter?: Waiter): Promise<Listing> {
     return this.#run(given, async (nodes) =>
       listEntries(this.#reader(nodes, waiter), prefix, limit, await this.#sync(nodes)),
+    );
+  }
+
+  previous(prefix: string, revision: bigint, given?: AbortSignal): Promise<Entry | null> {
+    return this.#run(given, async (nodes) =>
+      this.#predecessors.find(this.#reader(nodes), prefix, revision, await this.#sync(nodes)),
     );
   }
 

@@ -11,6 +11,8 @@ export interface Reader {
   readonly paths: Paths;
   /** Gets each path that is read, and gives what is told of its next change. */
   readonly watch?: ((path: string) => Watcher) | undefined;
+  /** The keys that a listing reads. @defaultValue all */
+  readonly only?: ReadonlySet<string> | undefined;
 }
 
 /** A key or a folder that is not read yet. A folder ends with a slash, so that it is sorted as the keys in it. */
@@ -53,7 +55,7 @@ export async function listEntries(reader: Reader, prefix: string, limit: number,
     const firstFolder = next.findIndex(({ isFolder }) => isFolder);
     const keys = next.splice(0, Math.min(firstFolder < 0 ? next.length : firstFolder, needed));
     const [read, rest] = await Promise.all([
-      Promise.all(keys.map(({ key }) => readEntry(reader, key))),
+      Promise.all(keys.filter(({ key }) => reader.only?.has(key) ?? true).map(({ key }) => readEntry(reader, key))),
       keys.length > 0 && limit < Infinity ? next : Promise.all(next.map(open)),
     ]);
     for (const entry of read) if (entry !== null) entries.push(entry);

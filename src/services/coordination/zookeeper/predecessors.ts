@@ -1,0 +1,32 @@
+import type { Entry } from '../entry.js';
+import { listEntries, type Reader } from './listing.js';
+import type { Stat } from './load.js';
+import { revisionOf } from './nodes.js';
+
+/** For how many places the earlier keys are remembered. The one that was asked for least recently reads its whole queue again. */
+const MOST_PLACES = 256;
+
+/**
+ * Finds the entry before a place in a queue. ZooKeeper lists names without revisions, so the first search reads each entry. No entry can
+ * get an earlier revision afterwards, so later searches read only those that are left of the earlier ones.
+ */
+export class Predecessors {
+  readonly #earlier = new Map<string, ReadonlySet<string>>();
+
+  /** @param now - a node that was just written */
+  async find(reader: Reader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
+    const place = `${revision} ${prefix}`;
+    const { entries } = await listEntries({ ...reader, only: this.#earlier.get(place) }, prefix, Infinity, now);
+    const earlier = entries.filter((entry) => entry.revision < revision);
+    this.#earlier.delete(place);
+    if (earlier.length === 0) return null;
+    if (revision <= revisionOf(now)) this.#earlier.set(place, new Set(earlier.map(({ key }) => key)));
+    if (this.#earlier.size > MOST_PLACES) this.#earlier.delete(this.#earlier.keys().next().value!);
+    return earlier.reduce((last, entry) => (entry.revision > last.revision ? entry : last));
+  }
+
+  /** For servers that may have lost data, and give revisions again. */
+  forget(): void {
+    this.#earlier.clear();
+  }
+}

@@ -1,0 +1,23 @@
+import type { Grant } from '../../../src/entries/coordination.js';
+import { systemClock, type Clock } from '../../../src/entries/core.js';
+import { until } from '../../engines/until.js';
+
+const TTL_MS = 600_000;
+
+/** A clock for a store with one session that outlives any test. `renew` runs its next renewal now, and waits for the answer. */
+export function renewalClock(): { clock: Clock; ttlMs: number; renew: (grant: Grant) => Promise<void> } {
+  let next: (() => void) | null = null;
+  const after: Clock['after'] = (ms, action, ...more) => {
+    const cancel = systemClock.after(ms, action, ...more);
+    // The time limit of a renewal is exactly a third, and the pause before it is a little less.
+    if (ms > TTL_MS / 6 && ms < TTL_MS / 3) next = () => (cancel(), action());
+    return cancel;
+  };
+  async function renew({ signal }: Grant): Promise<void> {
+    const run = next!;
+    next = null;
+    run();
+    await until(async () => next !== null || signal.aborted);
+  }
+  return { clock: { ...systemClock, after }, ttlMs: TTL_MS, renew };
+}
