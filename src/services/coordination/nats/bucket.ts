@@ -42,6 +42,14 @@ export interface BucketOptions {
 
 const NANOS_PER_MS = 1_000_000;
 
+/** A warning for each setting by which a bucket may lose data. @param replicas - how many it should have */
+export function risksOf({ name, num_replicas, storage }: StreamConfig, replicas: number): readonly string[] {
+  const risks: string[] = [];
+  if (num_replicas < replicas) risks.push(`has ${num_replicas} of ${replicas} replicas; raise them in NATS`);
+  if (storage === 'memory') risks.push('is kept in memory, so a restart loses it; use a bucket with file storage');
+  return risks.map((risk) => `the stream ${name} ${risk}`);
+}
+
 /** A bucket as the key-value store of NATS has it: a stream with a subject for each key. It is created whenever it is missing. */
 export class Bucket {
   readonly stream: string;
@@ -102,6 +110,9 @@ export class Bucket {
       return maxAgeMs === 0
         ? 'no max_age, or its keys expire'
         : `a max_age of ${maxAgeMs / 1000} s, the TTL of its sessions`;
+    if (config.discard_new_per_subject)
+      return 'discard_new_per_subject turned off, or keys cannot be changed or deleted';
+    if (config.no_ack === true) return 'no_ack turned off, or writes get no answer';
     const hasLimit = config.max_bytes > 0 || config.max_msgs > 0;
     return hasLimit && config.discard !== 'new' ? 'the discard policy new, or it drops keys when it is full' : null;
   }

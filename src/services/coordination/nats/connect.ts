@@ -79,15 +79,20 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   const manager = await client.jetstreamManager(false);
   const link = new NatsLink({ connection, client, manager }, { clock, report, hints: `quorate.${bucket}` });
   const { headers } = transport;
-  const engine = new NatsEngine({ ...settings, link, headers, bucket, replicas, pollMs, maxPayloadBytes });
+  const unsafe = (message: string): void => warn(options, 'unsafe-setting', message);
+  const engine = new NatsEngine({
+    ...settings,
+    link,
+    headers,
+    bucket,
+    replicas,
+    pollMs,
+    maxPayloadBytes,
+    warn: unsafe,
+  });
   return startStore(engine, options, async () => {
-    const { config } = await engine.open();
-    const unsafe = (message: string): void => warn(options, 'unsafe-setting', message);
+    await engine.open();
     if (list.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
       unsafe('NATS is named with tls://, but offers no TLS, so nothing is encrypted; pass tls: true to refuse that');
-    if (config.num_replicas < replicas)
-      unsafe(`the stream ${config.name} has ${config.num_replicas} of ${replicas} replicas; raise them in NATS`);
-    if (config.storage === 'memory')
-      unsafe(`the stream ${config.name} is kept in memory, so a restart loses it; use a bucket with file storage`);
   });
 }

@@ -1,3 +1,4 @@
+import type { StreamConfig } from '@nats-io/jetstream';
 import type { MsgHdrs } from '@nats-io/transport-node';
 import type { Clock } from '../../../base/core/clock.js';
 import { linkAbort } from '../../../base/waiting/index.js';
@@ -9,7 +10,7 @@ import { conflictError, SessionLostError, unavailableError } from '../errors.js'
 import { Lookout } from '../lookout.js';
 import type { ServerSettings } from '../server.js';
 import { USUAL_CAPS, type Listing, type StoreCapabilities } from '../store.js';
-import type { BucketState } from './bucket.js';
+import { risksOf } from './bucket.js';
 import type { NatsLink } from './connection.js';
 import { Entries, sessionsOf, type OwnedEntry } from './entries.js';
 import type { OpenSession } from './sessions.js';
@@ -24,6 +25,8 @@ export interface NatsEngineOptions extends ServerSettings {
   readonly pollMs: number;
   /** What the server takes in one message. */
   readonly maxPayloadBytes: number;
+  /** Gets settings of buckets that put their data at risk. */
+  readonly warn: (message: string) => void;
 }
 
 /** What headers take of a message at most. */
@@ -54,9 +57,10 @@ export class NatsEngine implements StoreEngine {
   /** What was written here with each session that has not ended. */
   readonly #owned = new Map<string, Map<string, bigint>>();
   readonly #waiters = new Set<Waiter>();
+  readonly #warnings = new Set<string>();
 
   constructor(options: NatsEngineOptions) {
-    const { clock, callTimeoutMs, pollMs, report } = options;
+    const { clock, callTimeoutMs, pollMs } = options;
     this.clock = clock;
     this.#options = options;
     this.#calls = new EngineCalls({ engine: this.name, clock, timeoutMs: callTimeoutMs });
@@ -67,7 +71,7 @@ export class NatsEngine implements StoreEngine {
     });
     this.#entries = new Entries({
       ...options,
-      inBackground: (action) => void this.#calls.run(undefined, action).catch(unlessAway(report)),
+      inBackground: (action) => this.#inBackground(action),
       onLoss: () => {
         this.#owned.clear();
         for (const { wake } of this.#waiters) wake();
@@ -80,20 +84,33 @@ export class NatsEngine implements StoreEngine {
   }
 
   /** Creates the bucket unless it is there. */
-  async open(): Promise<BucketState> {
+  async open(): Promise<void> {
     const state = await this.#calls.run(undefined, (until) => this.#entries.open(until));
     const { max_msg_size: ofBucket } = state.config;
     const bytes = Math.min(this.#options.maxPayloadBytes, ofBucket > 0 ? ofBucket : Infinity);
     const maxValueBytes = Math.min(MAX_VALUE_BYTES, bytes - Math.min(HEADER_BYTES, Math.ceil(bytes / 2)));
     this.caps = { ...this.caps, maxValueBytes };
-    return state;
+    this.#warnOfRisks(state.config, this.#options.replicas);
+  }
+
+  #warnOfRisks(config: StreamConfig, replicas: number): void {
+    for (const risk of risksOf(config, replicas)) {
+      if (!this.#warnings.has(risk)) this.#options.warn(risk);
+      this.#warnings.add(risk);
+    }
+  }
+
+  #inBackground(action: (signal: AbortSignal) => Promise<unknown>): void {
+    this.#calls.run(undefined, action).catch(unlessAway(this.#options.report));
   }
 
   async openSession(ttlMs: number, signal?: AbortSignal): Promise<EngineSession> {
     const { sessions } = this.#entries;
     const session = await this.#calls.run(signal, async (until) => {
-      await this.#entries.open(until); // the last session may have been lost with the bucket
-      return sessions.open(until, ttlMs);
+      const { config } = await this.#entries.open(until); // the last session may have been lost with the bucket
+      const opened = await sessions.open(until, ttlMs);
+      this.#warnOfRisks(opened.config, config.num_replicas);
+      return opened;
     });
     const { id } = session;
     this.#owned.set(id, new Map());
@@ -103,6 +120,8 @@ export class NatsEngine implements StoreEngine {
       renew: async (until) => {
         const isAlive = this.#owned.has(id) && (await this.#calls.run(until, (either) => sessions.renew(either, id)));
         if (!isAlive) this.#owned.delete(id);
+        // Its keys are in another bucket, which may be lost alone. That one may also lack a leader, so the renewal does not wait.
+        if ((this.#owned.get(id)?.size ?? 0) > 0) this.#inBackground((either) => this.#entries.state(either));
         return isAlive;
       },
       end: () => this.#end(session),
