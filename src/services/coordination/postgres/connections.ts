@@ -34,7 +34,12 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
   const urgent = maxConnections > 2 ? new Connections(postgres, options, 1) : usual;
   return {
     query: (text, values, signal) => usual.query(text, values, signal),
-    urgentQuery: (text, values, signal) => urgent.query(text, values, signal),
+    urgentQuery: (text, values, signal) => {
+      const own = urgent.query(text, values, signal);
+      if (urgent === usual || urgent.isConnected) return own;
+      // The server may take no further connection, and the usual ones may be busy. Renewing twice does no harm.
+      return Promise.any([own, usual.query(text, values, signal)]).catch(() => own);
+    },
     listen: () => usual.listen(),
     close: async () => void (await Promise.all([usual.close(), urgent.close()])),
   };
@@ -42,6 +47,8 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
 
 /** Some connections, which are replaced together when their server is silent or no longer the primary. */
 class Connections {
+  /** Whether a statement was answered since a connection was last closed. */
+  isConnected = false;
   readonly #postgres: Postgres;
   readonly #options: PoolOptions;
   readonly #max: number;
@@ -70,6 +77,7 @@ class Connections {
       backoff: (retries) => backOffMs(RECONNECTS, retries + 1, random) / 1000,
       prepare: false, // transaction poolers may not know prepared statements
       fetch_types: false,
+      onclose: () => void (this.isConnected = false),
       onnotice: (notice) => void (notice['routine'] === 'SyncRepWaitForLSN' && this.#unconfirmed++),
       ...(hosts.length > 1 && { target_session_attrs: 'primary' }),
       ...(tls !== null && { ssl: { ...tls, rejectUnauthorized: true } }),
@@ -90,6 +98,7 @@ class Connections {
     });
     try {
       const rows = await query;
+      if (sql === this.#sql) this.isConnected = true;
       if (this.#unconfirmed === unconfirmed) return rows;
       const message = 'PostgreSQL: the wait for the synchronous standby was cancelled; read before you write again';
       throw new QuorateError('unavailable', message, { outcome: 'unknown' });
@@ -105,6 +114,7 @@ class Connections {
   #replace(old: ReturnType<Postgres>): void {
     if (this.#sql !== old || !this.#isOpen) return;
     this.#replacements++;
+    this.isConnected = false;
     this.#sql = this.#connect();
     void old.end({ timeout: this.#options.callTimeoutMs / 1000 }).catch(this.#options.report);
     if (!this.#isListening) return;

@@ -51,8 +51,10 @@ export class Tables {
     signal?: AbortSignal,
   ): Promise<readonly PostgresRow[]> {
     // `OFFSET 0` keeps the planner from merging the parts: the first must have run before the second begins.
+    // Only a warning says that the wait for a standby was cancelled. Some drivers read all bytes as hex.
     const text = `SELECT server.incarnation, result.* FROM (
         SELECT ${this.#incarnationSql} AS incarnation, set_config('lock_timeout', '${this.#statements.lockTimeoutMs}', true),
+          set_config('client_min_messages', 'warning', true), set_config('bytea_output', 'hex', true),
           CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
         OFFSET 0
       ) AS server LEFT JOIN LATERAL (${select} WHERE server.incarnation = $${values.length + 1} OFFSET 0) AS result ON true`;
