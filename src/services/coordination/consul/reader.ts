@@ -8,6 +8,9 @@ import type { Keys } from './keys.js';
 /** How many operations a transaction may have. */
 export const MOST_OPERATIONS = 64;
 
+/** A key that each store may read when it is opened. It need not exist. */
+export const PROBE = 'quorate';
+
 const byKey = (a: Entry, b: Entry): number => (a.key < b.key ? -1 : 1);
 
 /** The reads of a store. The leader answers each, after it has made sure that it still leads. */
@@ -26,18 +29,22 @@ export class Reader {
   }
 
   /** @param after - as of {@link Reader.key} */
-  tree(prefix: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
-    return this.#listing(prefix, '&recurse', signal, after);
+  async tree(prefix: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {
+    const listing = await this.#listing(prefix, '&recurse', signal, after);
+    if (after === undefined) await this.#confirm(listing.entries, signal);
+    return listing;
   }
 
   /** The keys under a prefix as Consul has them, without values. */
-  names(prefix: string, signal?: AbortSignal): Promise<{ readonly names: string[]; readonly revision: bigint }> {
-    return this.#client.ask({
+  async names(prefix: string, signal?: AbortSignal): Promise<{ readonly names: string[]; readonly revision: bigint }> {
+    const found = await this.#client.ask({
       path: `kv/${this.#keys.path(prefix)}?consistent&keys`,
       signal,
       accept: 404,
       decode: (answer, response) => ({ names: (answer ?? []) as string[], revision: indexOf(response) }),
     });
+    await this.#confirm(found.names, signal);
+    return found;
   }
 
   /** Consul has no limit for listings. This reads all names, and only the first values. */
@@ -60,7 +67,13 @@ export class Reader {
     const operations = prefixes.map((prefix) => ({ KV: { Verb: 'get-tree', Key: this.#keys.encode(prefix) } }));
     const { pairs, failure } = await this.#client.transact(operations, { signal, kind: 'read' });
     if (failure !== undefined) throw unavailableError('Consul', failure.What, { outcome: 'failed' });
+    await this.#confirm(pairs, signal);
     return Array.from(new Map(pairs.map((pair) => [pair.Key, this.#entry(pair)])).values()).sort(byKey);
+  }
+
+  /** A token that has lost its rights gets empty listings, as if all keys were deleted. Only the read of one key is refused. */
+  async #confirm(found: readonly unknown[], signal: AbortSignal | undefined): Promise<void> {
+    if (found.length === 0) await this.key(PROBE, signal);
   }
 
   #listing(key: string, options: string, signal: AbortSignal | undefined, after?: bigint): Promise<Listing> {

@@ -44,3 +44,17 @@ it.each([
 ])('the option %s of connectConsul is checked', async (option, options) => {
   expect(await errorOf(200, '', options as ConsulOptions)).toMatchObject({ code: 'invalid-option', option });
 });
+
+it('does not take the keys for deleted when the token loses its right to read them', async () => {
+  let mayRead = true;
+  // Consul refuses to read a single key, and filters listings without a word.
+  const fetch = async (url: string): Promise<Response> =>
+    mayRead || /&(recurse|keys)/.test(url)
+      ? new Response('', { status: 404, headers: { 'x-consul-index': '1' } })
+      : new Response('Permission denied', { status: 403 });
+  await using store = await connectConsul({ fetch });
+  expect((await store.list('a/')).entries).toEqual([]);
+  mayRead = false;
+  await expect(store.list('a/')).rejects.toMatchObject({ code: 'unauthorized' });
+  await expect(store.list('a/', { limit: 1 })).rejects.toMatchObject({ code: 'unauthorized' });
+});
