@@ -63,7 +63,7 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
   const prefix = address.kind === 'cluster' ? withHashTag(keyPrefix) : keyPrefix;
   checkNumber('pollMs', pollMs, { min: 1 });
   const { Redis } = await loadOptional('ioredis', 'coordination on Redis', async () => ({
-    Redis: (await import('ioredis')).default.Redis,
+    Redis: (await import('ioredis')).default.default, // early versions of ioredis 5 lack the name Redis
   }));
   const engine = new RedisEngine(Redis, { ...settings, address, keyPrefix: prefix, pollMs });
   return startStore(engine, options, async () => {
