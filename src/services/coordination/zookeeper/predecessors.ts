@@ -11,16 +11,18 @@ const MOST_PLACES = 256;
  * get an earlier revision afterwards, so later searches read only those that are left of the earlier ones.
  */
 export class Predecessors {
-  readonly #earlier = new Map<string, ReadonlySet<string>>();
+  readonly #earlier = new Map<bigint, { readonly prefix: string; readonly keys: ReadonlySet<string> }>();
 
   /** @param now - a node that was just written */
   async find(reader: Reader, prefix: string, revision: bigint, now: Stat): Promise<Entry | null> {
-    const place = `${revision} ${prefix}`;
-    const { entries } = await listEntries({ ...reader, only: this.#earlier.get(place) }, prefix, Infinity, now);
+    const known = this.#earlier.get(revision);
+    const only = known !== undefined && prefix.startsWith(known.prefix) ? known.keys : undefined;
+    const { entries } = await listEntries({ ...reader, only }, prefix, Infinity, now);
     const earlier = entries.filter((entry) => entry.revision < revision);
-    this.#earlier.delete(place);
+    this.#earlier.delete(revision);
     if (earlier.length === 0) return null;
-    if (revision <= revisionOf(now)) this.#earlier.set(place, new Set(earlier.map(({ key }) => key)));
+    if (revision <= revisionOf(now))
+      this.#earlier.set(revision, { prefix, keys: new Set(earlier.map(({ key }) => key)) });
     if (this.#earlier.size > MOST_PLACES) this.#earlier.delete(this.#earlier.keys().next().value!);
     return earlier.reduce((last, entry) => (entry.revision > last.revision ? entry : last));
   }

@@ -41,17 +41,17 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
     expect(next.signal.aborted).toBe(false);
   });
 
-  it('sees that a place is the first one with as many requests in a queue ten times as long', async () => {
-    await using store = await connectZooKeeper(at('/queues'));
+  it.each(['', 'writers/'])('sees that no rival in "%s" is left at the same cost in a longer queue', async (rivals) => {
+    await using store = await connectZooKeeper(at(`/queues-${rivals.length}`));
     const ask = vi.spyOn(Connection.prototype, 'ask');
     onTestFinished(() => ask.mockRestore());
     async function requests(prefix: string, waiters: number): Promise<number> {
       await store.put(`${prefix}owner`, '');
       const { revision } = await store.enqueue(prefix, 'next', '');
-      for (let n = 0; n < waiters; n++) await store.put(`${prefix}readers/${n}`, '');
+      for (let n = 0; n < waiters; n++) await store.put(`${prefix}writers/${n}`, '');
       await store.delete(`${prefix}owner`);
       ask.mockClear();
-      expect(await store.previous(prefix, revision)).toBeNull();
+      expect(await store.previous(prefix + rivals, revision)).toBeNull();
       return ask.mock.calls.length;
     }
     expect(await requests('long/', 20)).toBe(await requests('short/', 2));
