@@ -40,13 +40,22 @@ const LOOKUPS: Readonly<Record<SqlDialect, { readonly table: string; readonly in
   },
 };
 
+/** An assignment for SET in MariaDB and MySQL, after which new tables have transactions. */
+export const TRANSACTIONAL_ENGINE =
+  "default_storage_engine = IF(@@default_storage_engine IN ('MyISAM', 'Aria', 'MEMORY'), 'InnoDB', @@default_storage_engine)";
+
+const RESET_MYSQL = 'SET lock_wait_timeout = @quorate_table_wait, default_storage_engine = @quorate_engine';
+
 /** The statements around a change. It waits a second at most for a lock, since all other users of its table wait behind it. */
 const AROUND: Readonly<Record<SqlDialect, { begin: readonly string[]; end: string; undo: string }>> = {
   postgres: { begin: ['BEGIN', 'SET LOCAL lock_timeout = 1000'], end: 'COMMIT', undo: 'ROLLBACK' },
   mysql: {
-    begin: ['SET @quorate_table_wait = @@lock_wait_timeout, lock_wait_timeout = 1'],
-    end: 'SET lock_wait_timeout = @quorate_table_wait',
-    undo: 'SET lock_wait_timeout = @quorate_table_wait',
+    begin: [
+      'SET @quorate_table_wait = @@lock_wait_timeout, @quorate_engine = @@default_storage_engine',
+      `SET lock_wait_timeout = 1, ${TRANSACTIONAL_ENGINE}`,
+    ],
+    end: RESET_MYSQL,
+    undo: RESET_MYSQL,
   },
   sqlite: { begin: ['BEGIN IMMEDIATE'], end: 'COMMIT', undo: 'ROLLBACK' },
 };

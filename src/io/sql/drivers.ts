@@ -95,6 +95,10 @@ export interface MysqlPool {
   }>;
 }
 
+/** With `completion_type`, the end of a transaction would begin the next one, or close the connection. */
+const withPlainEnd = (text: string): string =>
+  text === 'COMMIT' || text === 'ROLLBACK' ? `${text} AND NO CHAIN NO RELEASE` : text;
+
 /**
  * Transactions in MariaDB or MySQL by a pool of `mysql2/promise` or `mariadb`.
  *
@@ -110,7 +114,7 @@ export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}):
     });
     return {
       driver: connection,
-      query: (text, values) => connection.query(text, escape(values)),
+      query: (text, values) => connection.query(withPlainEnd(text), escape(values)),
       release: (isBroken) => (isBroken ? connection.destroy() : connection.release()),
     };
   };

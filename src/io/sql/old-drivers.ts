@@ -34,7 +34,12 @@ export async function escaperOf(connection: { query: DriverQuery; connection?: o
   if (inner === undefined) return asTheyAre;
   if (!misread.has(inner)) {
     const [row] = rowsOf(await connection.query('SELECT LENGTH(?)', ['\\']));
-    misread.set(inner, Number(Object.values(row ?? {})[0]) === 2);
+    const [length] = Object.values(row ?? {});
+    misread.set(inner, Number(length) === 2);
+    if (Array.isArray(row) || typeof length === 'object') {
+      const message = 'quorate misreads its own tables through a pool with rowsAsArray, nestTables or typeCast: false';
+      warn({}, 'unreadable-rows', `${message}; give it a pool without these options`);
+    }
   }
   if (misread.get(inner) !== true) return asTheyAre;
   const message =

@@ -6,7 +6,7 @@ import { cut } from '../../services/transaction/intercept.js';
 /** A pool of each driver that notes statements, and how each connection came back. */
 function pools(answer: (text: string) => unknown) {
   const log: string[] = [];
-  const query = async (text: string) => (log.push(text), answer(text));
+  const query = async (text: string) => (log.push(text.replace(' AND NO CHAIN NO RELEASE', '')), answer(log.at(-1)!));
   const back = (isBroken = false): void => void log.push(isBroken ? 'closed' : 'kept');
   const pg = postgresDatabase({ connect: async () => ({ query, release: back }) });
   const mysql = mysqlDatabase({ getConnection: async () => ({ query, release: back, destroy: () => back(true) }) });
