@@ -28,7 +28,7 @@ export interface AtOptions extends LogOptions {
   /** The table of the fence. @defaultValue `'quorate_fence'` */
   readonly table?: string;
   /**
-   * Whether `install` refuses a table that an undo might not restore exactly, and `run` a table that must be installed again. Otherwise both warn.
+   * Whether `install` refuses a table that an undo might not restore exactly, and `run` a table that has become one or cannot be installed again. Otherwise both warn.
    *
    * @defaultValue `false`
    */

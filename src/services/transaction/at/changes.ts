@@ -1,5 +1,5 @@
 import type { Query, Row } from '../../../io/sql/query.js';
-import { isTrue, read, type Dialect, type Restore, type Side, type TrackedTable } from './dialect.js';
+import { ALL_ROWS, isTrue, read, type Dialect, type Restore, type Side, type TrackedTable } from './dialect.js';
 import { hasKey } from './fragments.js';
 import { inChunks } from './log.js';
 
@@ -36,7 +36,7 @@ export async function readChanges(
   for (const chunk of inChunks(seqs)) {
     for (const row of await read(
       query,
-      `SELECT seq, ${select('old')}, ${select('new')} FROM ${table.undo} u WHERE ${chunk} ORDER BY seq`,
+      `SELECT seq, ${select('old')}, ${select('new')} FROM ${table.undo} u WHERE ${chunk} ORDER BY seq ${ALL_ROWS}`,
     ))
       changes.push({ seq: String(row['seq']), table, old: imageOf(row, 'old'), new: imageOf(row, 'new') });
   }

@@ -66,6 +66,17 @@ export interface Bracket {
 /** Keeps other writers of the table out until the work of an installation ends. The tables beside it must be there. */
 export type LockTable = () => Promise<void>;
 
+/** A table that the running branch may have written to. */
+export interface Touched {
+  readonly table: string;
+  /** Changes with its definition. */
+  readonly version: string;
+  /** Whether the branch is known to have written to it. */
+  readonly isWritten: boolean;
+  /** Why this connection could not undo the writes, with the remedy. */
+  readonly doubt?: string | undefined;
+}
+
 /** What differs between the databases. */
 export interface Dialect {
   readonly name: SqlDialect;
@@ -98,8 +109,16 @@ export interface Dialect {
   /** Whether the user of this connection may not see all rows. */
   hidesRows(query: Query, name: TableName): Promise<boolean>;
   installed(query: Query): Promise<readonly TableName[]>;
-  /** The tables that the running branch may have written to, each with a text that changes with its definition. It must be cheap. */
-  versions(query: Query, names: BranchNames): Promise<readonly (readonly [table: string, version: string])[]>;
+  /** Runs in each branch, so it must be cheap. */
+  touched(query: Query, names: BranchNames): Promise<readonly Touched[]>;
+  /** The installed tables that have lost their triggers. Only for a database where {@link touched} misses such migrations. */
+  withoutTriggers?(query: Query): Promise<readonly TableName[]>;
+  /** Whether the triggers of an installed table are known to record nothing for this connection. */
+  isUnrecorded?(query: Query, name: TableName): Promise<boolean>;
+  /** Whether the triggers write to the log that this connection reads. Each schema may have one. */
+  logOf(query: Query, name: TableName): Promise<'own' | 'other' | 'unknown'>;
+  /** Other tables that have the triggers of this one, since they had its name. */
+  predecessors(query: Query, name: TableName): Promise<readonly TableName[]>;
 
   /** Runs an installation, one at a time for each table. It waits only briefly for locks, since other writers queue behind it. */
   migrate<Result>(
@@ -122,8 +141,8 @@ export interface Dialect {
 
   /** A text that is equal only for values that are exactly equal. */
   fingerprint(columns: readonly Column[], valueOf: (column: Column) => string): string;
-  /** Keeps the user's triggers from changing the row that is being restored, where the triggers of `install` do not. */
-  guard(query: Query, table: TrackedTable): Promise<Bracket>;
+  /** Keeps the user's triggers and settings from changing the row that is being restored, where the triggers of `install` do not. */
+  guard(query: Query, table: TrackedTable, seqs: readonly string[]): Promise<Bracket>;
   /** Switches a trigger off within this transaction; `null` if that cannot be done. */
   suspend(name: TableName, trigger: Trigger): Bracket | null;
   restore(restore: Restore): readonly string[];
@@ -132,6 +151,9 @@ export interface Dialect {
   /** The beginning of a DELETE that finds the locks of a branch by their index, and so locks no others. */
   deleteLocks(name: TableName): string;
 }
+
+/** Ends a SELECT whose rows `sql_select_limit` of MariaDB and MySQL must not cut short. */
+export const ALL_ROWS = `LIMIT ${Number.MAX_SAFE_INTEGER}`;
 
 /** Runs a statement without parameters: names of the user's in it may look like placeholders. */
 export async function read(query: Query, text: string): Promise<readonly Row[]> {

@@ -6,8 +6,8 @@ import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable } from './dialect.js';
 import { alterImages, createImages, isInUse, tableInUse } from './images.js';
-import { forgetOrphans } from './log.js';
-import { digestOf, LOG, parseName, type TableName } from './names.js';
+import { forgetOrphans, orphanedLocks } from './log.js';
+import { digestOf, LOG, parseName, SHARE_LOG, type TableName } from './names.js';
 import { describeTable, hasOtherColumns, type Description } from './tracked-table.js';
 import { doubtsOfTriggers } from './user-triggers.js';
 
@@ -18,6 +18,8 @@ export interface InstallerOptions extends LogOptions {
 
 /** Stands in the triggers in place of their stamp, while that is computed. */
 const NO_STAMP = 'quorate-stamp';
+
+const OTHER_LOG = `its changes are recorded in another ${LOG} than that of this connection, and `;
 
 /** Creates, updates and removes what records the changes of tables. */
 export class Installer {
@@ -51,16 +53,19 @@ export class Installer {
       if (obstacle !== undefined) throw new InvalidOptionError('table', name.text, obstacle);
       const { family, doubts } = await this.#survey(query, name);
       for (const table of family) doubts.push(...(await doubtsOfTriggers(dialect, query, table)));
-      if (this.#options.strict && doubts.length > 0)
-        throw new InvalidOptionError(
-          'table',
-          name.text,
-          `a table that an undo restores exactly, but ${doubts.join('; and ')}`,
-        );
-      for (const doubt of doubts) this.doubt(name, doubt);
+      this.refuseOrWarn(name, doubts);
       return family;
     });
     for (const table of tables.reverse()) await this.update(table);
+  }
+
+  /** Warns of each doubt. @throws InvalidOptionError instead, with `strict` */
+  refuseOrWarn(name: TableName, doubts: readonly string[]): void {
+    if (this.#options.strict && doubts.length > 0) {
+      const allowed = `a table that an undo restores exactly, but ${doubts.join('; and ')}`;
+      throw new InvalidOptionError('table', name.text, allowed);
+    }
+    for (const doubt of doubts) this.doubt(name, doubt);
   }
 
   /** Warns that a table might not be restored exactly. */
@@ -89,23 +94,47 @@ export class Installer {
     return { family, doubts };
   }
 
-  /** Which tables must be installed again so that changes of an installed one are recorded whole. */
-  async outdated(query: Query, name: TableName): Promise<TableName[]> {
+  /** Which tables must be installed again so that changes of an installed one are recorded whole, and what that would not mend. */
+  async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; doubts: string[] }> {
     const dialect = this.#dialect;
-    for (const of of ['table', 'undo'] as const) if ((await dialect.columns(query, name, of)).length === 0) return [];
+    if ((await dialect.columns(query, name, 'undo')).length === 0) return { outdated: [], doubts: [] };
+    if ((await dialect.columns(query, name, 'table')).length === 0)
+      return { outdated: [], doubts: ['it is not found; if it was renamed, call install with its new name'] };
     const { family, doubts } = await this.#survey(query, name);
     const obstacle = await dialect.obstacle(query, name);
-    for (const doubt of obstacle === undefined ? doubts : [...doubts, `it must be ${obstacle}`])
-      this.doubt(name, doubt);
-    const found: TableName[] = [];
-    for (const table of family) {
-      const description = await describeTable(dialect, query, table);
-      // On a server, triggers of an earlier release record all, and a program may have no right to see them.
-      const isOutdated =
-        dialect.name === 'sqlite' ? !(await this.#isCurrent(query, description)) : hasOtherColumns(description);
-      if (isOutdated) found.push(table);
+    if (obstacle !== undefined) doubts.push(`it must be ${obstacle}`);
+    const outdated: TableName[] = [];
+    try {
+      for (const table of family) if (await this.#isOutdated(query, table)) outdated.push(table);
+    } catch (error) {
+      if (!(error instanceof InvalidOptionError)) throw error;
+      doubts.push(`it must be ${error.allowed}`);
     }
-    return found;
+    return { outdated, doubts };
+  }
+
+  async #isOutdated(query: Query, name: TableName): Promise<boolean> {
+    const description = await describeTable(this.#dialect, query, name);
+    if (this.#dialect.name === 'sqlite') return !(await this.#isCurrent(query, description));
+    // On a server, triggers of an earlier release record all, and a program may have no right to see them.
+    return hasOtherColumns(description) || (await this.#dialect.isUnrecorded?.(query, name)) === true;
+  }
+
+  /** Deletes what no branch would find, unless it may belong to another log. @returns whether the triggers write to another log */
+  async #forgetOrphans(query: Query, name: TableName): Promise<boolean> {
+    const log = await this.#dialect.logOf(query, name);
+    if (log === 'own') await forgetOrphans(this.#dialect, query, name);
+    else if ((await orphanedLocks(query, name)).length > 0) throw tableInUse(name, OTHER_LOG);
+    return log === 'other';
+  }
+
+  /** The triggers of a renamed table would go on writing to the images and locks of its former name. */
+  async #releasePredecessors(query: Query, name: TableName): Promise<void> {
+    for (const former of await this.#dialect.predecessors(query, name)) {
+      await this.#dropTriggers(query, former);
+      const message = `${former.text} was installed as ${name.text}, and is no longer recorded; install it if branches write to it`;
+      warn(this.#options, 'inexact-undo', message);
+    }
   }
 
   /** Brings the triggers, images and locks of one table up to date. It takes no lock on a table that is. */
@@ -115,9 +144,14 @@ export class Installer {
       const found = await describeTable(dialect, query, name);
       if (found.images.length === 0) await query(createImages(found.table));
       if (found.lockKey.length === 0) await runAll(query, dialect.createLock(found.table));
-      await forgetOrphans(dialect, query, name);
+      const hasOtherLog = await this.#forgetOrphans(query, name);
       if (await this.#isCurrent(query, found)) return;
+      await this.#releasePredecessors(query, name);
       await lock();
+      if (hasOtherLog) {
+        if (await isInUse(query, name)) throw tableInUse(name, OTHER_LOG);
+        warn(this.#options, 'inexact-undo', `${name.text} was installed for another ${LOG}; ${SHARE_LOG}`);
+      }
       // Only MariaDB and MySQL keep what was done before a failure, and only SQLite checks triggers when a table is altered.
       if (dialect.name === 'sqlite') await this.#dropTriggers(query, name);
       for (const column of await alterImages(dialect, query, await describeTable(dialect, query, name)))
@@ -136,9 +170,10 @@ export class Installer {
       const has = async (of: 'table' | 'undo' | 'lock'): Promise<boolean> =>
         (await dialect.columns(query, name, of)).length > 0;
       if ((await has('undo')) && (await has('lock'))) {
-        await forgetOrphans(dialect, query, name);
+        await this.#forgetOrphans(query, name);
         const logged = statement(dialect.name, `SELECT seq FROM ${LOG} WHERE table_name = $1 LIMIT 1`);
         if ((await logged(query, name.text)).length > 0) throw tableInUse(name);
+        await this.#releasePredecessors(query, name);
         await lock();
         if (await isInUse(query, name)) throw tableInUse(name);
       } else if (!(await has('table'))) {

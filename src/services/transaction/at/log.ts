@@ -1,7 +1,7 @@
 import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import type { BranchNames } from '../finish.js';
-import { read, type Dialect } from './dialect.js';
+import { ALL_ROWS, read, type Dialect } from './dialect.js';
 import { LOG, parseName, type TableName } from './names.js';
 
 /** The numbers of the changes that a branch has made to one table. */
@@ -24,7 +24,7 @@ export const inChunks = (seqs: readonly string[]): string[] =>
 
 /** The changes of a branch, by table. */
 export async function readLog(dialect: Dialect, query: Query, names: BranchNames): Promise<Logged[]> {
-  const select = `SELECT seq, table_name FROM ${LOG} WHERE transaction_id = $1 AND branch = $2 ORDER BY seq`;
+  const select = `SELECT seq, table_name FROM ${LOG} WHERE transaction_id = $1 AND branch = $2 ORDER BY seq ${ALL_ROWS}`;
   const tables = new Map<string, Logged>();
   for (const row of await statement(dialect.name, select)(query, names.transaction, names.branch)) {
     const text = String(row['table_name']);
@@ -32,6 +32,21 @@ export async function readLog(dialect: Dialect, query: Query, names: BranchNames
     tables.get(text)!.seqs.push(String(row['seq']));
   }
   return [...tables.values()];
+}
+
+/** Joins the changes of a table that was installed under several spellings, such as with and without its schema. */
+export async function joinSpellings(query: Query, log: readonly Logged[]): Promise<Logged[]> {
+  const isSame = async (one: Logged, other: Logged): Promise<boolean> =>
+    one.name.suffix.toLowerCase() === other.name.suffix.toLowerCase() &&
+    (await read(query, `SELECT 1 FROM ${one.name.undo} WHERE seq = ${other.seqs.at(-1)!}`)).length > 0;
+  const joined: Logged[] = [];
+  for (const logged of log) {
+    let at = 0;
+    while (at < joined.length && !(await isSame(joined[at]!, logged))) at++;
+    const first = joined[at];
+    joined[at] = first === undefined ? logged : { name: first.name, seqs: [...first.seqs, ...logged.seqs] };
+  }
+  return joined;
 }
 
 async function deleteChanges(dialect: Dialect, query: Query, table: string, seqs: readonly string[]): Promise<void> {
@@ -52,11 +67,18 @@ export async function forgetChanges(dialect: Dialect, query: Query, names: Branc
   }
 }
 
+/** The branches that have locks of a table, and no rows in the log of this connection. */
+export function orphanedLocks(query: Query, { lock }: TableName): ReturnType<Query> {
+  const text = `SELECT DISTINCT transaction_id, branch FROM ${lock} k
+    WHERE NOT EXISTS (SELECT 1 FROM ${LOG} l WHERE l.transaction_id = k.transaction_id AND l.branch = k.branch)`;
+  return read(query, `${text} ${ALL_ROWS}`);
+}
+
 /** Deletes the images and locks of a table whose rows in the log were deleted by hand: no branch would find them. */
 export async function forgetOrphans(dialect: Dialect, query: Query, name: TableName): Promise<void> {
   const images = await read(
     query,
-    `SELECT seq FROM ${name.undo} u WHERE NOT EXISTS (SELECT 1 FROM ${LOG} l WHERE l.seq = u.seq)`,
+    `SELECT seq FROM ${name.undo} u WHERE NOT EXISTS (SELECT 1 FROM ${LOG} l WHERE l.seq = u.seq) ${ALL_ROWS}`,
   );
   await deleteChanges(
     dialect,
@@ -64,8 +86,6 @@ export async function forgetOrphans(dialect: Dialect, query: Query, name: TableN
     name.undo,
     images.map((row) => String(row['seq'])),
   );
-  const locks = `SELECT DISTINCT transaction_id, branch FROM ${name.lock} k
-    WHERE NOT EXISTS (SELECT 1 FROM ${LOG} l WHERE l.transaction_id = k.transaction_id AND l.branch = k.branch)`;
-  for (const row of await read(query, locks))
+  for (const row of await orphanedLocks(query, name))
     await unlock(dialect, query, name, { transaction: String(row['transaction_id']), branch: String(row['branch']) });
 }

@@ -5,6 +5,9 @@ import type { SqlDialect } from '../../../io/sql/database.js';
 /** The table that numbers the changes of all branches. */
 export const LOG = 'quorate_undo';
 
+/** The remedy where programs that share a table each have a log. */
+export const SHARE_LOG = 'give all programs that install it or run branches on it the same default schema or database';
+
 /** The table that tells triggers of SQLite, which has no settings, for which branch they record. It has a row only within a transaction. */
 export const CURRENT = 'quorate_branch';
 
@@ -31,7 +34,7 @@ export interface TableName {
 }
 
 /** The longest suffix that leaves room for `quorate_undo_`, and the longest name that the log takes. */
-const [MAX_SUFFIX_LENGTH, MAX_TEXT_LENGTH] = [47, 128];
+export const [MAX_SUFFIX_LENGTH, MAX_TEXT_LENGTH] = [47, 128];
 
 const PART = '"(?:[^"\\0]|"")+"|`(?:[^`\\0]|``)+`|[\\p{L}_][\\p{L}\\p{N}_$]*';
 

@@ -14,7 +14,7 @@ import {
   type TrackedTable,
 } from './dialect.js';
 import { hasKey } from './fragments.js';
-import { inChunks, readLog, type Logged } from './log.js';
+import { inChunks, joinSpellings, readLog, type Logged } from './log.js';
 import type { TableName } from './names.js';
 import { describeTable } from './tracked-table.js';
 import { onlyHinders } from './user-triggers.js';
@@ -83,7 +83,8 @@ export class Undo {
   /** The changes so far, for each table that has some. */
   async #read(): Promise<Change[][]> {
     const tables: Change[][] = [];
-    for (const logged of await readLog(this.#dialect, this.#query, this.#names)) {
+    const log = await readLog(this.#dialect, this.#query, this.#names);
+    for (const logged of await joinSpellings(this.#query, log)) {
       const table = this.#tables.get(logged.name.text) ?? (await this.#open(logged));
       if (table !== null) tables.push(await readChanges(this.#dialect, this.#query, table, logged.seqs));
     }
@@ -113,7 +114,7 @@ export class Undo {
       throw this.#refusal(name, seqs, 'its columns have changed, and install has not been called since');
     const recorded = { ...table, columns };
     this.#tables.set(name.text, recorded);
-    await this.#enter(await dialect.guard(query, recorded));
+    await this.#enter(await dialect.guard(query, recorded, seqs));
     if (this.#approach === 'unguarded') await this.#suspendGuards(recorded);
     return recorded;
   }

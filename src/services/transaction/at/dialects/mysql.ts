@@ -1,13 +1,16 @@
 import { QuorateError } from '../../../../base/core/errors.js';
 import { systemRandom } from '../../../../base/core/system.js';
 import { retryTemporary } from '../../../../base/waiting/index.js';
+import { TRANSACTIONAL_ENGINE } from '../../../../io/sql/create.js';
 import { faultOf, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
-import type { Query } from '../../../../io/sql/query.js';
+import type { Query, Row } from '../../../../io/sql/query.js';
 import { statement } from '../../../../io/sql/statement.js';
 import { columnTypes } from '../../../../io/sql/table.js';
 import type { BranchNames } from '../../finish.js';
 import {
+  ALL_ROWS,
   columnOf,
+  isOurs,
   isTrue,
   read,
   triggerOf,
@@ -15,12 +18,15 @@ import {
   type Dialect,
   type Restore,
   type Side,
+  type Touched,
   type TrackedTable,
 } from '../dialect.js';
 import { all, EVENTS, imagesOf, insertable, isLockOf, list, lockColumns } from '../fragments.js';
-import { digestOf, LOG, parseName, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
+import { inChunks } from '../log.js';
+import { digestOf, LOG, parseName, quoted, SHARE_LOG, tableName, UNRECORDED, type TableName } from '../names.js';
 
-const ask = (query: Query, text: string, ...values: unknown[]) => statement('mysql', text)(query, ...values);
+const ask = (query: Query, text: string, ...values: unknown[]) =>
+  statement('mysql', `${text} ${ALL_ROWS}`)(query, ...values);
 
 /** A text that means the same in each `sql_mode` and character set. */
 function literal(text: string): string {
@@ -49,18 +55,67 @@ const WITHOUT_TRANSACTIONS = `
   SELECT t.engine AS name FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine
   WHERE table_schema = ${SCHEMA} AND table_name = $2 AND e.transactions <> 'YES'`;
 
+const RECORDED = `
+  SELECT event_object_table AS name FROM information_schema.triggers
+  WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 10) = 'quorate_i_'`;
+
+const PREDECESSORS = `
+  SELECT event_object_table AS name FROM information_schema.triggers WHERE event_object_schema = ${SCHEMA} AND trigger_name = $2`;
+
+/** To other users, a table seems to have no triggers. */
+const SEES_TRIGGERS = `
+  SELECT grantee, CURRENT_USER() AS me FROM (SELECT grantee, privilege_type FROM information_schema.user_privileges UNION ALL
+    SELECT grantee, privilege_type FROM information_schema.schema_privileges WHERE DATABASE() LIKE table_schema) p
+  WHERE privilege_type = 'TRIGGER'`;
+
+/** Takes each stored date, and a key of 0, as it is. How the driver must escape stays the same. */
+const EXACT_MODE = `sql_mode = CONCAT_WS(',', 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES',
+  IF(@@sql_mode LIKE '%NO_BACKSLASH_ESCAPES%', 'NO_BACKSLASH_ESCAPES', NULL))`;
+
+/** MariaDB takes a DELETE with a join for one without a key. MySQL skips this comment. */
+const DELETE = '/*M! SET STATEMENT sql_safe_updates = 0 FOR */ DELETE';
+
 /** How often an installation tries to get its locks, and the pauses in which other writers go on. */
 const [MAX_ATTEMPTS, BACK_OFF] = [10, { backoffMs: 50, maxBackoffMs: 750 }];
 
-/** A value by its bytes: texts that differ may be equal, and a `float` as text has lost digits. */
-const exactly = ({ type }: Column, value: string): string =>
-  `CAST(${/^(float|double|bit)/.test(type) ? `${value} + 0` : value} AS BINARY)`;
+const isTimestamp = ({ type }: Column): boolean => type.startsWith('timestamp');
+
+/** A value by its bytes: texts that differ may be equal, a `float` as text has lost digits, and a local time may come twice. */
+function exactly(column: Column, value: string): string {
+  if (isTimestamp(column)) return `CAST(IF(${value} + 0 = 0, 0, UNIX_TIMESTAMP(${value})) AS BINARY)`;
+  return `CAST(${/^(float|double|bit)/.test(column.type) ? `${value} + 0` : value} AS BINARY)`;
+}
+
+/** Changes to UTC only if local time cannot name a timestamp of the images, since the user's triggers see that change too. */
+const guard: Dialect['guard'] = async (query, { undo, columns }, seqs) => {
+  const isAmbiguous = columns
+    .filter(isTimestamp)
+    .flatMap((column) => [column.old, column.new])
+    .map((image) => `UNIX_TIMESTAMP(${image}) <> UNIX_TIMESTAMP(CONCAT(${image}))`)
+    .join(' OR ');
+  for (const chunk of isAmbiguous === '' ? [] : inChunks(seqs)) {
+    const found = await read(query, `SELECT 1 FROM ${undo} WHERE ${chunk} AND (${isAmbiguous}) LIMIT 1`);
+    if (found.length > 0) return { begin: ["SET time_zone = '+00:00'"], end: [] };
+  }
+  return { begin: [], end: [] };
+};
 
 const isSame = (columns: readonly Column[]): string =>
   all(columns, (column) => `${exactly(column, `OLD.${column.name}`)} <=> ${exactly(column, `NEW.${column.name}`)}`);
 
+/** MySQL copies a timestamp by way of its local time. */
+const inUtc = (text: string): string => `
+  BEGIN
+    DECLARE own_zone varchar(64) DEFAULT @@time_zone;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET time_zone = own_zone; RESIGNAL; END;
+    SET time_zone = '+00:00'; ${text} SET time_zone = own_zone;
+  END;`;
+
 /** Locks and records a change. Only a branch reads columns outside the key, so other writers go on when one is dropped. */
-function recorder(table: TrackedTable, log: string, sides: readonly Side[]): string {
+function recorder(table: TrackedTable, database: string, sides: readonly Side[]): string {
+  // In a trigger, the default database is that of its table.
+  const [log, home] =
+    table.schema === null ? [LOG, 'DATABASE()'] : [`${quoted('mysql', database)}.${LOG}`, literal(database)];
   const { undo, lock, columns, key } = table;
   // A writer that only looks inserts a row too. A search for a missing row would lock the gap, and so other rows.
   const takeLock = (row: Side): string => `
@@ -72,6 +127,7 @@ function recorder(table: TrackedTable, log: string, sides: readonly Side[]): str
     ELSEIF holder <> tx THEN SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = '${LOCKED_BY_BRANCH}'; END IF;`;
   const isUpdate = sides.length === 2;
   const [images, values] = imagesOf(table, sides);
+  const keepImages = `INSERT INTO ${undo} (seq, ${images}) VALUES (LAST_INSERT_ID(), ${values});`;
   const entry = `${encodeURIComponent(table.text).replaceAll("'", '%27')} `;
   return `
     DECLARE tx, holder ${columnTypes.mysql.name};
@@ -80,13 +136,14 @@ function recorder(table: TrackedTable, log: string, sides: readonly Side[]): str
     IF tx <> '${UNRECORDED}' THEN
       IF tx <> '' THEN
         SET is_recorded = ${isUpdate ? `NOT (${isSame(columns)})` : 'TRUE'};
+        IF @quorate_home <> CAST(${home} AS BINARY) THEN SET @quorate_elsewhere = '${entry}'; END IF;
         IF LOCATE(' ${entry}', CAST(@quorate_tables AS BINARY)) = 0 THEN SET @quorate_tables = CONCAT(@quorate_tables, '${entry}'); END IF;
       END IF;
       ${takeLock(sides[0]!)}
       ${isUpdate ? `IF NOT (${isSame(key)}) THEN ${takeLock('new')} END IF;` : ''}
       IF is_recorded THEN
         INSERT INTO ${log} (transaction_id, branch, table_name) VALUES (tx, @quorate_branch, ${literal(table.text)});
-        INSERT INTO ${undo} (seq, ${images}) VALUES (LAST_INSERT_ID(), ${values});
+        ${columns.some(isTimestamp) ? inUtc(keepImages) : keepImages}
       END IF;
     END IF;`;
 }
@@ -104,14 +161,18 @@ function keeper(table: TrackedTable): string {
   return `IF @quorate_restoring = ${idOf(table)} THEN ${set.join(' ')} END IF;`;
 }
 
-async function createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]> {
-  const { sql, prefix, suffix, schema } = table;
+async function defaultDatabase(query: Query): Promise<string> {
   const [row] = await read(query, 'SELECT DATABASE() AS name');
-  const log = schema === null ? LOG : `${quoted('mysql', String(row!['name']))}.${LOG}`;
+  return String(row!['name']);
+}
+
+async function createTriggers(query: Query, table: TrackedTable, stamp: string): Promise<readonly string[]> {
+  const { sql, prefix, suffix } = table;
+  const database = await defaultDatabase(query);
   const create = (letters: string, when: string, body: string): string =>
     `CREATE TRIGGER ${prefix}quorate_${letters}_${suffix} ${when} ON ${sql} FOR EACH ROW BEGIN /* ${stamp} */ ${body} END`;
   return [
-    ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recorder(table, log, sides))),
+    ...EVENTS.map(({ event, letter, sides }) => create(letter, `AFTER ${event}`, recorder(table, database, sides))),
     // Triggers run in the order of their creation, so these come last.
     create('bi', 'BEFORE INSERT', keeper(table)),
     create('bu', 'BEFORE UPDATE', keeper(table)),
@@ -143,7 +204,8 @@ const migrate: Dialect['migrate'] = (database, name, work) => {
   const attempt = () =>
     database.connection(async (query, discard) => {
       discard(); // its settings and locks end with it
-      await query('SET SESSION lock_wait_timeout = 1, autocommit = 1');
+      // A trigger keeps the mode in which it was created.
+      await query(`SET SESSION lock_wait_timeout = 1, autocommit = 1, ${EXACT_MODE}, ${TRANSACTIONAL_ENGINE}`);
       const turn = `quorate_${digestOf(name.table)}`;
       const [row] = await read(query, `SELECT GET_LOCK('${turn}', 60) AS is_taken`);
       if (!isTrue(row!['is_taken'])) {
@@ -172,25 +234,54 @@ async function lockTables(query: Query, name: TableName): Promise<void> {
 }
 
 /** The log misses a table whose rows changed only in a new column. Triggers of an earlier release write only to the log. */
-async function writtenTables(query: Query, { transaction, branch }: BranchNames): Promise<string[]> {
-  const [row] = await read(query, 'SELECT @quorate_tables AS names');
-  const names = String(row!['names']).split(' ').filter(Boolean).map(decodeURIComponent);
+async function writtenTables(query: Query, { transaction, branch }: BranchNames, names: string[]): Promise<string[]> {
   if (names.length > 0) return names;
   const logged = `SELECT DISTINCT table_name AS name FROM ${LOG} WHERE transaction_id = $1 AND branch = $2`;
   return (await ask(query, logged, transaction, branch)).map(({ name }) => String(name));
 }
 
-async function versions(query: Query, names: BranchNames): Promise<[string, string][]> {
-  const found: [string, string][] = [];
-  for (const name of await writtenTables(query, names)) {
+async function touched(query: Query, names: BranchNames): Promise<Touched[]> {
+  const [row] = await read(query, 'SELECT @quorate_tables AS names, @quorate_elsewhere AS elsewhere');
+  const entries = (of: string): string[] => String(row![of]).split(' ').filter(Boolean).map(decodeURIComponent);
+  const elsewhere = `its changes are recorded in another ${LOG}; ${SHARE_LOG}, and call install`;
+  const found: Touched[] = [];
+  for (const name of await writtenTables(query, names, entries('names'))) {
     const shown = await query(`SHOW CREATE TABLE ${parseName('mysql', name).sql}`).catch((error: unknown) => {
       if (faultOf(error) === 'conflict' || faultOf(error) === 'lost') throw error;
       return []; // only a trigger wrote to it, and this user may not look at it
     });
-    found.push([name, JSON.stringify(shown).replace(/ AUTO_INCREMENT=\d+/, '')]);
+    const version = JSON.stringify(shown).replace(/ AUTO_INCREMENT=\d+/, '');
+    const doubt = entries('elsewhere').includes(name) ? elsewhere : undefined;
+    found.push({ table: name, version, isWritten: true, doubt });
   }
   return found;
 }
+
+const namesOf = (rows: readonly Row[], schema: string | null = null): TableName[] =>
+  rows.map((row) => tableName('mysql', schema, String(row['name'])));
+
+async function withoutTriggers(query: Query): Promise<TableName[]> {
+  const grants = await ask(query, SEES_TRIGGERS);
+  if (!grants.some(({ grantee, me }) => String(grantee).replaceAll("'", '') === String(me))) return [];
+  const tables = namesOf(
+    await ask(query, 'SELECT table_name AS name FROM information_schema.tables WHERE table_schema = DATABASE()'),
+  );
+  const there = new Set(tables.map(({ table }) => table));
+  const recorded = new Set((await mysql.installed(query)).map(({ table }) => table));
+  return tables.filter(({ table, lock }) => there.has(lock) && !recorded.has(table));
+}
+
+const logOf: Dialect['logOf'] = async (query, name) => {
+  const database = await defaultDatabase(query);
+  const texts = (await mysql.triggers(query, name))
+    .filter(isOurs)
+    .map(({ text }) => text)
+    .join();
+  const isBeside = (name.schema ?? database) === database;
+  if (texts.includes(`.${LOG} (`)) return texts.includes(`${quoted('mysql', database)}.${LOG} (`) ? 'own' : 'other';
+  if (isBeside) return 'own';
+  return texts === '' ? 'unknown' : 'other';
+};
 
 const restrict = (row: Readonly<Record<string, unknown>>): string =>
   `make ${String(row['name'])} of ${String(row['child'])} ON DELETE RESTRICT ON UPDATE RESTRICT`;
@@ -204,15 +295,16 @@ export const mysql: Dialect = {
   equals: '=',
   isUndoing: '@quorate_undoing IS NOT NULL',
   branch: {
-    begin: ["SET @quorate_transaction = $1, @quorate_branch = $2, @quorate_tables = ' '"],
+    begin: [
+      "SET @quorate_transaction = $1, @quorate_branch = $2, @quorate_tables = ' ', @quorate_elsewhere = ' ', @quorate_home = CAST(DATABASE() AS BINARY)",
+    ],
     end: ['SET @quorate_transaction = NULL, @quorate_branch = NULL, @quorate_tables = NULL'],
   },
   undo: {
-    // Without the mode, a row whose key is 0 would come back with a new one.
-    begin: [
-      "SET @quorate_undoing = 0, @quorate_mode = @@sql_mode, sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES'",
+    begin: [`SET @quorate_undoing = 0, @quorate_mode = @@sql_mode, @quorate_zone = @@time_zone, ${EXACT_MODE}`],
+    end: [
+      'SET @quorate_undoing = NULL, @quorate_restoring = NULL, sql_mode = @quorate_mode, time_zone = @quorate_zone',
     ],
-    end: ['SET @quorate_undoing = NULL, @quorate_restoring = NULL, sql_mode = @quorate_mode'],
   },
   checkDeferred: [],
 
@@ -248,12 +340,14 @@ export const mysql: Dialect = {
     ];
   },
   hidesRows: () => Promise.resolve(false),
-  async installed(query) {
-    const text = `SELECT event_object_table AS name FROM information_schema.triggers
-      WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 10) = 'quorate_i_'`;
-    return (await read(query, text)).map((row) => tableName('mysql', null, String(row['name'])));
-  },
-  versions,
+  installed: async (query) => namesOf(await ask(query, RECORDED)),
+  touched,
+  withoutTriggers,
+  logOf,
+  predecessors: async (query, { schema, table, suffix }) =>
+    namesOf(await ask(query, PREDECESSORS, schema, `quorate_i_${suffix}`), schema).filter(
+      (other) => other.table.toLowerCase() !== table.toLowerCase(),
+    ),
 
   migrate,
   createLock: (table) => [
@@ -282,12 +376,12 @@ export const mysql: Dialect = {
 
   fingerprint: (columns, valueOf) =>
     `SHA2(CONCAT(${list(columns, (column) => `COALESCE(SHA2(${exactly(column, valueOf(column))}, 256), '-')`)}), 256)`,
-  guard: () => Promise.resolve({ begin: [], end: [] }),
+  guard,
   suspend: () => null,
   restore,
   // With IN, a small table would be scanned, even with FORCE INDEX.
   deleteChanges: (table, seqs) =>
-    `DELETE d FROM (${seqs.map((seq) => `SELECT ${seq} AS seq`).join(' UNION ALL ')}) s
+    `${DELETE} d FROM (${seqs.map((seq) => `SELECT ${seq} AS seq`).join(' UNION ALL ')}) s
      STRAIGHT_JOIN ${table} d FORCE INDEX (PRIMARY) ON d.seq = s.seq`,
-  deleteLocks: ({ lock, suffix }) => `DELETE d FROM ${lock} d FORCE INDEX (quorate_t_${suffix})`,
+  deleteLocks: ({ lock, suffix }) => `${DELETE} d FROM ${lock} d FORCE INDEX (quorate_t_${suffix})`,
 };

@@ -1,9 +1,9 @@
 import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.js';
 import type { Query } from '../../../../io/sql/query.js';
 import { statement } from '../../../../io/sql/statement.js';
-import { columnOf, isTrue, triggerOf, type Dialect, type TrackedTable } from '../dialect.js';
+import { columnOf, isOurs, isTrue, triggerOf, type Dialect, type TrackedTable } from '../dialect.js';
 import { all, createLock, imagesOf, insertable, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
-import { LOG, parseName, quoted, UNRECORDED, type TableName } from '../names.js';
+import { LOG, MAX_TEXT_LENGTH, parseName, quoted, UNRECORDED, type TableName } from '../names.js';
 
 const ask = (query: Query, text: string, ...values: unknown[]) => statement('postgres', text)(query, ...values);
 
@@ -46,12 +46,39 @@ const DOUBTS = `
   UNION ALL SELECT 'it is unlogged, so a crash empties it; run ALTER TABLE ... SET LOGGED'
     FROM pg_class WHERE oid = to_regclass($1) AND relpersistence = 'u'`;
 
-const VERSIONS = `
-  SELECT table_name, concat(
+/** The locks of the transaction also show tables whose triggers are gone or off. */
+const TOUCHED = `
+  SELECT table_name, current_setting('session_replication_role') = 'replica' AND NOT is_logged AS is_off, concat(
     (SELECT string_agg(xmin::text, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = id AND attnum > 0), '/',
-    (SELECT string_agg(tgconstraint::text, ' ' ORDER BY tgname) FROM pg_trigger WHERE tgrelid = id), '/',
+    (SELECT string_agg(xmin::text, ' ' ORDER BY tgname) FROM pg_trigger WHERE tgrelid = id), '/',
     (SELECT count(*) FROM pg_inherits WHERE inhparent = id)) AS version
-  FROM (SELECT DISTINCT table_name, to_regclass(table_name) AS id FROM ${LOG} WHERE transaction_id = $1 AND branch = $2) l`;
+  FROM (
+    SELECT id, COALESCE(min(name), (pg_identify_object('pg_class'::regclass, id, 0)).identity) AS table_name, count(name) > 0 AS is_logged
+    FROM (SELECT table_name::text AS name, to_regclass(table_name)::oid AS id FROM ${LOG} WHERE transaction_id = $1 AND branch = $2
+      UNION ALL SELECT NULL, COALESCE(pg_partition_root(relation)::oid, relation)
+      FROM pg_lock_status(), pg_identify_object('pg_class'::regclass, relation, 0) o
+      WHERE pid = pg_backend_pid() AND locktype = 'relation' AND mode = 'RowExclusiveLock' AND o.type = 'table'
+        AND pg_table_is_visible(relation) IS NOT NULL /* not dropped since */
+        AND NOT starts_with(o.name, 'quorate_') AND NOT starts_with(o.schema, 'pg_')
+        AND has_schema_privilege(to_regnamespace(o.schema), 'USAGE')) written
+    GROUP BY id) l
+  WHERE length(table_name) <= ${MAX_TEXT_LENGTH}`;
+
+const TRIGGERS_OFF = 'session_replication_role is replica, so its triggers do not run; set it to origin';
+
+const LOGS = `
+  SELECT (pg_identify_object('pg_class'::regclass, oid, 0)).identity AS name, oid = to_regclass('${LOG}') AS is_own
+  FROM pg_class WHERE relname = '${LOG}'`;
+
+const RECORDS = "SELECT 1 FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgname = $2 AND tgenabled IN ('O', 'A')";
+
+/** `$1` is the function that records changes of the table called `$2`. */
+const PREDECESSORS = `
+  SELECT DISTINCT tgrelid::regclass::text AS name FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
+  WHERE tgfoid = to_regprocedure($1) AND tgparentid = 0 AND relname <> $2`;
+
+/** Without this, nothing can be deleted from a published table that has no primary key. */
+const identifyRows = ({ lock }: TableName): string => `ALTER TABLE ${lock} REPLICA IDENTITY FULL`;
 
 /** What the triggers need to be independent of the writer's `search_path`. `$1` is the table; the others are beside it. */
 const PLACES = `
@@ -74,6 +101,14 @@ function recorder(table: TrackedTable, log: string): string {
     END IF;
     SELECT transaction_id INTO holder FROM ${lock} WHERE ${isLockOf(table, row)};
     IF holder <> tx THEN RAISE lock_not_available USING MESSAGE = '${LOCKED_BY_BRANCH}', TABLE = TG_TABLE_NAME; END IF;`;
+  // An older snapshot does not show the lock of a deleted row, but an insert fails on it.
+  const probe = `
+    IF NOT is_recorded AND current_setting('transaction_isolation') <> 'read committed'
+      AND (${all(key, ({ name }) => `OLD.${name} = NEW.${name}`)}) IS NOT TRUE THEN
+      INSERT INTO ${lock} (${lockColumns(table)}) VALUES (${list(key, ({ name }) => `NEW.${name}`)}, '', '')
+        ON CONFLICT DO NOTHING RETURNING ctid INTO place;
+      IF FOUND THEN DELETE FROM ${lock} WHERE ctid = place; RETURN NULL; END IF;
+    END IF;`;
   const [images, values] = imagesOf(table, ['old', 'new']);
   return `
     DECLARE
@@ -81,6 +116,7 @@ function recorder(table: TrackedTable, log: string): string {
       is_recorded boolean := tx <> '';
       holder text;
       number bigint;
+      place tid;
     BEGIN
       IF tx = '${UNRECORDED}' THEN RETURN NULL; END IF;
       IF TG_OP = 'TRUNCATE' THEN
@@ -91,7 +127,7 @@ function recorder(table: TrackedTable, log: string): string {
       END IF;
       IF TG_OP = 'UPDATE' AND is_recorded THEN is_recorded := NOT record_image_eq(OLD, NEW); END IF;
       IF TG_OP <> 'INSERT' THEN ${takeLock('OLD')} END IF;
-      IF TG_OP <> 'DELETE' THEN ${takeLock('NEW')} END IF;
+      IF TG_OP <> 'DELETE' THEN ${probe} ${takeLock('NEW')} END IF;
       IF is_recorded THEN
         INSERT INTO ${log} (transaction_id, branch, table_name)
           VALUES (tx, current_setting('quorate.branch'), ${literal(table.text)}) RETURNING seq INTO number;
@@ -127,8 +163,8 @@ async function createTriggers(query: Query, table: TrackedTable, stamp: string):
   const [record, keep] = [`${table.undo}()`, `${prefix}quorate_keep_${suffix}()`];
   const create = (name: string, rights: string, body: string): string =>
     `CREATE OR REPLACE FUNCTION ${name} RETURNS trigger LANGUAGE plpgsql ${rights} AS ${literal(`/* ${stamp} */${body}`)}`;
-  // Other writers need no rights on the tables beside this one.
-  const asInstaller = `SECURITY DEFINER SET search_path = pg_catalog, ${place('operators')}, pg_temp`;
+  // Other writers need no rights on the tables beside this one. A scan of the locks would make serializable writers conflict.
+  const asInstaller = `SECURITY DEFINER SET enable_seqscan = off SET jit = off SET search_path = pg_catalog, ${place('operators')}, pg_temp`;
   return [
     create(record, asInstaller, recorder(placed, place('log'))),
     `REVOKE ALL ON FUNCTION ${record} FROM PUBLIC`,
@@ -182,8 +218,25 @@ export const postgres: Dialect = {
   },
   installed: (query) =>
     namesOf(query, "SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE starts_with(tgname, 'quorate_t_')"),
-  versions: async (query, { transaction, branch }) =>
-    (await ask(query, VERSIONS, transaction, branch)).map((row) => [String(row['table_name']), String(row['version'])]),
+  touched: async (query, { transaction, branch }) =>
+    (await ask(query, TOUCHED, transaction, branch)).map((row) => ({
+      table: String(row['table_name']),
+      version: String(row['version']),
+      isWritten: true,
+      doubt: isTrue(row['is_off']) ? TRIGGERS_OFF : undefined,
+    })),
+  isUnrecorded: async (query, name) =>
+    (await ask(query, RECORDS, name.sql, `quorate_${name.suffix}`)).length === 0 ||
+    (await postgres.logOf(query, name)) === 'other',
+  async logOf(query, name) {
+    const logs = await ask(query, LOGS);
+    if (logs.every((row) => isTrue(row['is_own']))) return 'own';
+    const triggers = (await postgres.triggers(query, name)).filter(isOurs);
+    const log = logs.find((row) => triggers.some(({ text }) => text.includes(`INTO ${String(row['name'])} (`)));
+    if (log === undefined) return 'unknown';
+    return isTrue(log['is_own']) ? 'own' : 'other';
+  },
+  predecessors: (query, { undo, table }) => namesOf(query, PREDECESSORS, `${undo}()`, table),
 
   migrate: (database, { sql, suffix }, work) =>
     database.transaction(async (query) => {
@@ -195,18 +248,22 @@ export const postgres: Dialect = {
         if (isTrue(row!['is_there'])) await query(`LOCK TABLE ${sql} IN SHARE ROW EXCLUSIVE MODE`);
       });
     }),
-  createLock: (table) => createLock('postgres', table),
+  createLock: (table) => [...createLock('postgres', table), identifyRows(table)],
   rekeyLock: (table, before) => [
     // Not a new table, which would have lost its grants.
     ...before.map(({ label }) => `ALTER TABLE ${table.lock} DROP ${quoted('postgres', label)}`),
     ...table.key.map((column) => `ALTER TABLE ${table.lock} ADD ${column.new} ${column.type}`),
     createLock('postgres', table)[1]!,
+    identifyRows(table),
   ],
-  upgradeLock: () => [],
-  retype: (table, column, type) => [
+  upgradeLock: (table) => [identifyRows(table)],
+  retype(table, column, type) {
     // A cast to a type with a length would cut values short.
-    `ALTER TABLE ${table} ALTER ${column} TYPE ${type} USING ${column}::${/^(character|bit)/.test(type) ? widest(type) : type}`,
-  ],
+    const target = /^(character|bit)/.test(type) ? widest(type) : type;
+    const alter = `ALTER TABLE ${table} ALTER ${column} TYPE ${type} USING ${column}`;
+    const block = `BEGIN ${alter}::${target}; EXCEPTION WHEN cannot_coerce THEN ${alter}::text::${target}; END`;
+    return [`DO ${literal(block)}`];
+  },
   createTriggers,
   triggerCount: 3,
   dropTrigger: ({ sql }, trigger) => `DROP TRIGGER ${quoted('postgres', trigger)} ON ${sql}`,

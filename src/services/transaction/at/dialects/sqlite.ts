@@ -4,6 +4,7 @@ import { statement } from '../../../../io/sql/statement.js';
 import {
   columnOf,
   isOurs,
+  isTrue,
   read,
   triggerOf,
   type Column,
@@ -12,7 +13,7 @@ import {
   type TrackedTable,
 } from '../dialect.js';
 import { all, createLock, EVENTS, imagesOf, isLockOf, list, lockColumns, restoreFromImages } from '../fragments.js';
-import { CURRENT, LOG, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
+import { CURRENT, LOG, MAX_SUFFIX_LENGTH, quoted, tableName, UNRECORDED, type TableName } from '../names.js';
 
 const ask = (query: Query, text: string, ...values: unknown[]) => statement('sqlite', text)(query, ...values);
 
@@ -37,10 +38,21 @@ const DEPENDENTS = `
   WHERE m.type = 'table' AND f."table" = $1 COLLATE NOCASE
     AND (f.on_delete NOT IN ('NO ACTION', 'RESTRICT') OR f.on_update NOT IN ('NO ACTION', 'RESTRICT'))`;
 
-/** Also tables that a migration has built again, without their triggers. */
+/** Also tables that a migration has built again, without their triggers; so also all whose names are not their suffixes. */
 const INSTALLED = `
   SELECT tbl_name AS name FROM sqlite_master WHERE type = 'trigger' AND substr(name, 1, 10) = 'quorate_i_'
-  UNION SELECT substr(name, 14) FROM sqlite_master WHERE type = 'table' AND substr(name, 1, 13) = 'quorate_lock_'`;
+  UNION SELECT substr(name, 14) FROM sqlite_master WHERE type = 'table' AND substr(name, 1, 13) = 'quorate_lock_'
+  UNION SELECT name FROM sqlite_master WHERE type = 'table' AND length(name) BETWEEN 1 AND 100
+    AND (name GLOB '*[^a-zA-Z0-9_]*' OR name GLOB '[0-9]*' OR length(name) > ${MAX_SUFFIX_LENGTH})`;
+
+const TOUCHED = `
+  SELECT name, is_written, schema_version FROM pragma_schema_version, (
+    SELECT name, 0 AS is_written FROM (${INSTALLED})
+    UNION SELECT table_name, 1 FROM ${LOG} WHERE transaction_id = $1 AND branch = $2)`;
+
+const PREDECESSORS = `
+  SELECT tbl_name AS name FROM sqlite_master
+  WHERE type = 'trigger' AND name = $1 COLLATE NOCASE AND tbl_name <> $2 COLLATE NOCASE`;
 
 const UNIQUE_KEYS = `
   SELECT i.name AS name, i.origin, m.sql, c.name AS label, c.coll FROM pragma_index_list($1) i
@@ -182,10 +194,14 @@ export const sqlite: Dialect = {
   doubts: () => Promise.resolve([]),
   hidesRows: () => Promise.resolve(false),
   installed: async (query) => namesOf(await read(query, INSTALLED)),
-  async versions(query) {
-    const rows = await read(query, `SELECT name, schema_version FROM (${INSTALLED}), pragma_schema_version`);
-    return namesOf(rows).map(({ text }, at) => [text, String(rows[at]!['schema_version'])]);
-  },
+  touched: async (query, { transaction, branch }) =>
+    (await ask(query, TOUCHED, transaction, branch)).map((row) => {
+      const [name, isWritten] = [String(row['name']), isTrue(row['is_written'])];
+      return { table: isWritten ? name : quoted('sqlite', name), version: String(row['schema_version']), isWritten };
+    }),
+  logOf: () => Promise.resolve('own'),
+  predecessors: async (query, { table, suffix }) =>
+    namesOf(await ask(query, PREDECESSORS, `quorate_i_${suffix}`, table)),
 
   migrate: (database, _, work) => database.transaction((query) => work(query, () => Promise.resolve())),
   createLock: (table) => createLock('sqlite', table),

@@ -1,0 +1,218 @@
+import { createPool, type PoolOptions } from 'mysql2/promise';
+import pg from 'pg';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { systemClock } from '../../../../src/base/core/system.js';
+import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.js';
+import { onEachDatabase } from '../databases.js';
+
+onEachDatabase('AT under migrations and settings', (here) => {
+  const { dialect } = here;
+  let count = 0;
+  let skippedMs = 0;
+  const clock = Object.create(systemClock, {
+    now: { value: () => systemClock.now() + skippedMs },
+  }) as typeof systemClock;
+  /** The table of the running test. */
+  let t: string;
+  let at: AtBranches;
+  let warnings: string[];
+
+  const branchesOf = (database: Database, strict = true): AtBranches =>
+    new AtBranches(database, { strict, log: (_: string, message: string) => void warnings.push(message) });
+  const run = async (...texts: string[]): Promise<void> => {
+    for (const text of texts) await here.database.connection((query) => query(text));
+  };
+  const rows = (table = t) => here.database.connection((query) => query(`SELECT * FROM ${table} ORDER BY 1`));
+  const create = (table: string) =>
+    run(`CREATE TABLE ${table} (id int PRIMARY KEY, v int)`, `INSERT INTO ${table} VALUES (1, 1), (2, 2)`);
+  /** Runs a branch. @returns what cancels it */
+  const open = async (by = at, table = t) => {
+    const context = { transaction: `t${++count}`, branch: 'b', signal: new AbortController().signal };
+    const branch = by.branch(async (query) => {
+      await query(`UPDATE ${table} SET v = 5 WHERE id = 1`);
+      await query(`DELETE FROM ${table} WHERE id = 2`);
+      await query(`INSERT INTO ${table} (id, v) VALUES (3, 3)`);
+    });
+    await branch.run(context);
+    return async () => branch.cancel(context);
+  };
+  const expectUndone = async (by = at, table = t, meanwhile = async (): Promise<void> => {}): Promise<void> => {
+    const before = await rows(table);
+    const cancel = await open(by, table);
+    await meanwhile();
+    await cancel();
+    expect(await rows(table)).toEqual(before);
+  };
+  /** A pool whose connections each begin with a statement. */
+  const connectWith = (setting: string, options: PoolOptions = {}): Database => {
+    const pool =
+      dialect === 'mysql'
+        ? createPool({ uri: here.address, ...options })
+        : new pg.Pool({ connectionString: here.address });
+    onTestFinished(() => pool.end());
+    if (pool instanceof pg.Pool) return postgresDatabase(pool.on('connect', (client) => void client.query(setting)));
+    pool.pool.on('connection', (connection) => void connection.query(setting));
+    return mysqlDatabase(pool, { clock });
+  };
+  /** MariaDB and MySQL do not show each migration to a running program at once. */
+  const afterMigration = (): AtBranches => {
+    skippedMs += 60_000;
+    return at;
+  };
+
+  beforeEach(async () => {
+    [t, warnings, at] = [`items${++count}`, [], branchesOf(dialect === 'mysql' ? connectWith('DO 0') : here.database)];
+    await create(t);
+    await at.install(t);
+  });
+
+  it('installs a table again after a migration has dropped its triggers', async () => {
+    const table = dialect === 'mysql' ? '`Order lines`' : '"Order lines"';
+    await create(table);
+    await at.install(table);
+    await expectUndone(at, table);
+    await run(`DROP TABLE ${table}`);
+    await create(table);
+    await expectUndone(afterMigration(), table);
+  });
+
+  it('takes the triggers from a table that was swapped out', async () => {
+    await run(`ALTER TABLE ${t} RENAME TO swapped`);
+    await create(t);
+    await at.install(t);
+    await expectUndone(at, t, () => run('DELETE FROM swapped'));
+  });
+
+  it('refuses to write to a renamed table until it is installed', async () => {
+    await run(`ALTER TABLE ${t} RENAME TO renamed`);
+    await expect(open(at, 'renamed')).rejects.toThrow(/install.*new name/);
+    await at.install('renamed');
+    await expectUndone(at, 'renamed');
+  });
+
+  it('refuses, or warns of, a later cascade that it cannot record', async () => {
+    await expectUndone();
+    await run(`CREATE TABLE keyless (item int, FOREIGN KEY (item) REFERENCES ${t} (id) ON DELETE CASCADE)`);
+    await expect(open(afterMigration())).rejects.toThrow(/keyless/);
+    await expectUndone(branchesOf(here.database, false));
+    expect(warnings.join()).toMatch(/keyless/);
+  });
+
+  it('undoes a branch, without new triggers, after its table was installed under another spelling', async () => {
+    const spelling = { postgres: `public.${t}`, mysql: `test.${t}`, sqlite: t.toUpperCase() }[dialect];
+    await expectUndone(at, t, () => at.install(spelling));
+    if (dialect === 'sqlite') return; // its next branch goes back to the first spelling
+    const cancel = await open();
+    expect(await rows('quorate_undo')).toContainEqual(expect.objectContaining({ table_name: spelling }));
+    await cancel();
+  });
+
+  if (dialect === 'sqlite') return;
+
+  it('loses no changes to a program that has another quorate_undo', async () => {
+    await expectUndone();
+    await run('CREATE SCHEMA other');
+    const other = branchesOf(connectWith(dialect === 'mysql' ? 'USE other' : 'SET search_path = other, public'));
+    const name = `${dialect === 'mysql' ? 'test' : 'public'}.${t}`;
+    await expectUndone(at, t, async () => {
+      await expect(other.install(name)).rejects.toMatchObject({ code: 'table-in-use' });
+      await expect(other.uninstall(name)).rejects.toMatchObject({ code: 'table-in-use' });
+    });
+    await other.install(name);
+    expect(warnings.join()).toMatch(/another quorate_undo/);
+    await expectUndone(other, name);
+    if (dialect === 'mysql') await expect(open()).rejects.toThrow(/another quorate_undo/);
+    else await expectUndone();
+  });
+
+  if (dialect === 'postgres') {
+    it('ends branches in a database that publishes all tables', async () => {
+      await run('CREATE PUBLICATION everything FOR ALL TABLES');
+      onTestFinished(() => run('DROP PUBLICATION everything'));
+      await expectUndone();
+    });
+
+    it('notices triggers that are off', async () => {
+      await expectUndone();
+      await run(`ALTER TABLE ${t} DISABLE TRIGGER USER`);
+      await expectUndone();
+      const replica = branchesOf(connectWith('SET session_replication_role = replica'));
+      await expect(open(replica)).rejects.toThrow(/session_replication_role/);
+    });
+
+    it('follows a column to a type that has no cast', async () => {
+      await run("CREATE TYPE one AS ENUM ('a', 'b')", "CREATE TYPE two AS ENUM ('a')");
+      await run(`ALTER TABLE ${t} ADD state one DEFAULT 'a'`, `ALTER TABLE ${t} ALTER state DROP DEFAULT`);
+      await expectUndone(at, t, async () => {
+        await run(`ALTER TABLE ${t} ALTER state TYPE two USING state::text::two`);
+        await at.install(t);
+      });
+    });
+
+    it('keeps a deleted key from a writer with an older snapshot', async () => {
+      await here.database.connection(async (query, discard) => {
+        discard();
+        await query('BEGIN ISOLATION LEVEL REPEATABLE READ');
+        await query('SELECT 1');
+        await expectUndone(at, t, () =>
+          expect(query(`INSERT INTO ${t} VALUES (2, 9)`)).rejects.toMatchObject({ code: '40001' }),
+        );
+      });
+    });
+
+    it('lets serializable writers insert side by side', async () => {
+      await run(`VACUUM ANALYZE quorate_lock_${t}`);
+      await here.database.connection((one) =>
+        here.database.connection(async (two) => {
+          for (const query of [one, two]) await query('BEGIN ISOLATION LEVEL SERIALIZABLE');
+          for (const [id, query] of [one, two, one, two].entries()) await query(`INSERT INTO ${t} VALUES (${id + 5})`);
+          for (const query of [one, two]) await query('COMMIT');
+        }),
+      );
+      expect(await rows(`quorate_lock_${t}`)).toEqual([]);
+    });
+    return;
+  }
+
+  it('works with safe updates, a limit on rows, and another completion_type and sql_mode', async () => {
+    const branches = branchesOf(
+      connectWith(
+        "SET sql_safe_updates = 1, sql_select_limit = 2, completion_type = 2, sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES'",
+      ),
+    );
+    await branches.install(t);
+    await expectUndone(branches);
+  });
+
+  it('creates no table in an engine without transactions', async () => {
+    const database = connectWith('SET default_storage_engine = MyISAM');
+    await at.uninstall(t);
+    await new AtBranches(database, { table: 'new_fence' }).install(t);
+    expect(await rows("information_schema.tables WHERE table_schema = 'test' AND engine <> 'InnoDB'")).toEqual([]);
+  });
+
+  it('restores zero dates, and times in the hour that comes twice', async () => {
+    await run(
+      "INSERT INTO mysql.time_zone VALUES (1, 'N')",
+      "INSERT INTO mysql.time_zone_name VALUES ('Seasons', 1)",
+      "INSERT INTO mysql.time_zone_transition_type VALUES (1, 0, 3600, 0, 'W'), (1, 1, 7200, 1, 'S')",
+      'INSERT INTO mysql.time_zone_transition VALUES (1, 1711846800, 1), (1, 1729990800, 0)',
+      `ALTER TABLE ${t} ADD seen timestamp(3) NULL, ADD born date, ADD paid timestamp NULL`,
+    );
+    await connectWith("SET sql_mode = '', time_zone = '+00:00'").connection((query) =>
+      query(`UPDATE ${t} SET seen = '2024-10-27 01:30:00.125', born = 0, paid = 0`),
+    );
+    const database = connectWith("SET time_zone = 'Seasons'", { connectionLimit: 1 });
+    await expectUndone(branchesOf(database));
+    expect(await database.connection((query) => query('SELECT @@time_zone AS zone'))).toEqual([{ zone: 'Seasons' }]);
+  });
+
+  if (here.name === 'mariadb') {
+    it('warns of a pool whose rows it cannot read', async () => {
+      const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+      onTestFinished(() => warned.mockRestore());
+      await connectWith('DO 0', { typeCast: false }).connection((query) => query('DO 0'));
+      expect(warned).toHaveBeenCalledWith(expect.stringMatching(/typeCast/), expect.anything());
+    });
+  }
+});
