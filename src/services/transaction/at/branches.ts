@@ -8,7 +8,7 @@ import type { Query } from '../../../io/sql/query.js';
 import { statement } from '../../../io/sql/statement.js';
 import { statementsOf } from '../../../io/sql/statements.js';
 import { SqlTable } from '../../../io/sql/table.js';
-import type { Branch, BranchContext, BranchWork } from '../branch.js';
+import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.js';
 import { BranchFence } from '../fence.js';
 import { lockTimeout, nameOf, type BranchNames } from '../finish.js';
 import type { Bracket, Dialect } from './dialect.js';
@@ -114,11 +114,13 @@ export class AtBranches {
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     checkFunction('work', work);
-    return {
+    const branch: Required<Branch<Result>> = {
       run: async (context) => this.#run(context, work),
       confirm: (context) => this.#database.transaction((query) => forgetChanges(this.#dialect, query, context)),
       cancel: (context) => this.#cancel(context),
     };
+    branchKinds.set(branch, 'AT');
+    return branch;
   }
 
   async #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {
