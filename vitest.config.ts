@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import { entries } from './scripts/entries.js';
+import { budget } from './test/budget.js';
 import { missingEngines } from './test/engines/installed.js';
 import { filesOf, suiteOf } from './test/suites.js';
 
@@ -32,7 +33,7 @@ export default defineConfig({
     // Node.js 26 warns of `module.register` (DEP0205), but Node.js 20 has nothing else.
     execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205'],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.
-    testTimeout: 60_000,
+    testTimeout: budget(60_000, 300_000),
     // Hooks start servers and remove folders, which takes seconds while the disk is busy.
     hookTimeout: 60_000,
     // Less than a test has, so that it fails with the value that it saw last.
