@@ -37,7 +37,7 @@ export async function startZooKeeper(
   const server = await startServer({
     command: 'java',
     args: (folder) => [
-      ...['-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'],
+      ...['-Xms64m', '-Xmx1g', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'],
       ...['defaultLogLevel=error', `log.${AFTER_START}=info`].map((setting) => `-Dorg.slf4j.simpleLogger.${setting}`),
       ...['-cp', classPath.join(':')],
       ...['org.apache.zookeeper.server.quorum.QuorumPeerMain', `${folder}/zoo.cfg`],
