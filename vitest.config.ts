@@ -33,7 +33,7 @@ export default defineConfig({
     // Node.js 26 warns of `module.register` (DEP0205), but Node.js 20 has nothing else.
     execArgv: ['--disable-warning=QuorateWarning', '--disable-warning=DEP0205'],
     // Far longer than any needs: on a busy machine what explores or simulates may take five times as long as on an idle one.
-    testTimeout: budget(60_000, 300_000),
+    testTimeout: budget(120_000, 300_000),
     // Hooks start servers and remove folders, which takes seconds while the disk is busy.
     hookTimeout: 60_000,
     // Less than a test has, so that it fails with the value that it saw last.

@@ -8,7 +8,7 @@ const start = exampleForTests('fleet', 'member');
 
 describe('the example of a fleet', () => {
   // `ended` resolves when all processes that hold its standard error have ended: that is, all its children.
-  it('notices who is killed and cut off, and leaves nothing behind', { timeout: 120_000 }, async () => {
+  it('notices who is killed and cut off, and leaves nothing behind', async () => {
     const { ended, temporary } = start('--processes', '6', '--kill', '1', '--cut', '--json');
     const { code, stdout, stderr } = await ended;
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });

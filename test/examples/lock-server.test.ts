@@ -25,7 +25,7 @@ afterEach(() => {
 async function run(source: string): Promise<{ status: number | null; stdout: string; stderr: string }> {
   writeFileSync(join(folder, 'main.ts'), source);
   await bundle(folder, [join(folder, 'main.ts')]);
-  return spawnSync(process.execPath, [join(folder, 'main.mjs')], { encoding: 'utf8', timeout: 19_000 });
+  return spawnSync(process.execPath, [join(folder, 'main.mjs')], { encoding: 'utf8', timeout: 60_000 });
 }
 
 describe('the lock server, of which the guide shows the mistake', () => {

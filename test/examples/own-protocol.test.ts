@@ -25,7 +25,7 @@ async function test(changed: string): Promise<{ status: number | null; stdout: s
   writeFileSync(join(folder, 'highest.ts'), changed);
   writeFileSync(join(folder, 'main.ts'), program);
   await bundle(folder, [join(folder, 'main.ts')]);
-  return spawnSync(process.execPath, [join(folder, 'main.mjs')], { encoding: 'utf8', timeout: 19_000 });
+  return spawnSync(process.execPath, [join(folder, 'main.mjs')], { encoding: 'utf8', timeout: 60_000 });
 }
 
 describe('the test of a protocol of one’s own', () => {

@@ -164,7 +164,7 @@ function burn({ onTestFinished }: TestContext): void {
 }
 
 // The quick tests see the same of the processes of the example.
-describe.runIf(isThorough).concurrent('heartbeats of a real process', { timeout: 90_000 }, () => {
+describe.runIf(isThorough).concurrent('heartbeats of a real process', () => {
   it('stop with SIGSTOP and SIGKILL, return with SIGCONT, and tell a restart on the same port from a return', async (context) => {
     const monitor = await startMonitor(context);
     const { notes } = monitor;

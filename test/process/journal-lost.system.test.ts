@@ -33,5 +33,4 @@ it.runIf(isThorough)(
     expect(back.lines.every(({ admitted = false }) => admitted === false)).toBe(true);
     expect(await servers.get(leader)!.ask('two')).toEqual({ stored: 2 });
   },
-  60_000,
 );

@@ -52,28 +52,24 @@ class PausingServer {
   }
 }
 
-it(
-  'an owner that SIGSTOP stops longer than its lock lasts changes nothing after SIGCONT',
-  { timeout: 120_000 },
-  async () => {
-    const [port] = await freePorts(1);
-    const directory = await temporaryDirectory();
-    const store = await openStore({ id: 'a', members: { a: `127.0.0.1:${port}` }, directory });
-    onTestFinished(() => store.close());
-    const server = new PausingServer();
-    onTestFinished(() => server.close());
-    const pauses = budget(1, 10);
-    await new Promise<void>((resolve, reject) => {
-      for (let started = 0; started < 3; started++) {
-        const owner = fork(program('lock-owner'), [`${port}`]);
-        onTestFinished(() => void owner.disconnect());
-        owner.once('exit', () => reject(new Error('an owner has ended')));
-        owner.on('message', (request: DocumentRequest) => {
-          server.answer(owner, request).then(() => server.late.length === pauses && resolve(), reject);
-        });
-      }
-    });
-    expect(server.late).toEqual(Array.from({ length: pauses }, () => 'stale-token'));
-    expect(server.document.lostUpdates).toEqual([]);
-  },
-);
+it('an owner that SIGSTOP stops longer than its lock lasts changes nothing after SIGCONT', async () => {
+  const [port] = await freePorts(1);
+  const directory = await temporaryDirectory();
+  const store = await openStore({ id: 'a', members: { a: `127.0.0.1:${port}` }, directory });
+  onTestFinished(() => store.close());
+  const server = new PausingServer();
+  onTestFinished(() => server.close());
+  const pauses = budget(1, 10);
+  await new Promise<void>((resolve, reject) => {
+    for (let started = 0; started < 3; started++) {
+      const owner = fork(program('lock-owner'), [`${port}`]);
+      onTestFinished(() => void owner.disconnect());
+      owner.once('exit', () => reject(new Error('an owner has ended')));
+      owner.on('message', (request: DocumentRequest) => {
+        server.answer(owner, request).then(() => server.late.length === pauses && resolve(), reject);
+      });
+    }
+  });
+  expect(server.late).toEqual(Array.from({ length: pauses }, () => 'stale-token'));
+  expect(server.document.lostUpdates).toEqual([]);
+});

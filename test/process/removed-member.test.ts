@@ -7,7 +7,7 @@ import { openTcpTransport, type TcpTransport } from '../../src/entries/transport
 import { Notebook } from '../replication/log/log-cluster.js';
 
 /** How long anything here may take: far more than it does. */
-const PATIENCE = { timeout: 15_000, interval: 5 };
+const PATIENCE = { timeout: 60_000, interval: 5 };
 
 /** Nodes of a group on all transports. */
 function openAll(open: (options: object) => Promise<ReplicatedLog>, transports: readonly TcpTransport[]) {

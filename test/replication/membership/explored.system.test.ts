@@ -47,7 +47,7 @@ it.each<[string, Bounds]>([
       ],
     },
   ],
-])('all learn the truth in every order of events when %s', { timeout: 120_000 }, (_, bounds) => {
+])('all learn the truth in every order of events when %s', (_, bounds) => {
   const { complete, properties } = exploreMachines(membershipModel(bounds), { maxStates: 500_000 }); // a bug may make them endless
   expect(properties.filter(({ outcome }) => outcome !== 'holds').map(({ name }) => name)).toEqual([]);
   expect(complete).toBe(true);

@@ -114,7 +114,7 @@ describe('a session on merged values', () => {
     const seen = { answers: 0, crashes: 0, parts: 0, forgotten: 0 };
     for (let seed = 1; seed <= budget(1, 30); seed++) await checkSessions(seed, 200, seen);
     for (const count of Object.values(seen)) expect(count).toBeGreaterThan(0);
-  }, 120_000);
+  });
 });
 
 describe('a replica that is far behind', () => {

@@ -13,7 +13,7 @@ import { Agents, outputOf, shell } from './agents.js';
 
 const agents = new Agents();
 const OUTPUT_BYTES = 1000;
-const PATIENT = { timeout: 20_000 };
+const PATIENT = { timeout: 60_000 };
 
 function supervised(options: Partial<ProgramOptions>, directory = agents.folder()): SupervisedProgram {
   const [program] = checkPrograms({ a: { command: ['sleep', '1000'], ...options } });

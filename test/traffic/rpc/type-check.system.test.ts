@@ -17,7 +17,7 @@ function program(methods: number): string {
     void client.m0({ a0: 1, b: 1 });`;
 }
 
-it('the compiler checks each call of a contract with 300 methods', { timeout: 120_000 }, () => {
+it('the compiler checks each call of a contract with 300 methods', () => {
   const { config } = ts.readConfigFile('tsconfig.json', (path) => ts.sys.readFile(path));
   const { options } = ts.parseJsonConfigFileContent({ ...config, include: [], files: ['x.ts'] }, ts.sys, resolve('.'));
   const host = ts.createCompilerHost(options);

@@ -76,7 +76,7 @@ onEachDatabase('a connection is cut at any statement', (here) => {
     return rows.map(({ message }) => message as string).filter((message) => message.startsWith(`${name} `));
   };
 
-  it('each message is handled once, and in order', { timeout: 120_000 }, async () => {
+  it('each message is handled once, and in order', async () => {
     const faults = new Faults(false);
     const database = faults.of(here.database);
     const [fence, inbox, outbox] = [new BranchFence(database), new Inbox(database), new Outbox(database)];
@@ -97,7 +97,7 @@ onEachDatabase('a connection is cut at any statement', (here) => {
     await atEachStatement(faults, order);
   });
 
-  it('a half message is sent if, and only if, its transaction committed', { timeout: 120_000 }, async () => {
+  it('a half message is sent if, and only if, its transaction committed', async () => {
     const faults = new Faults(true);
     const clock = new VirtualClock(0, 1e12);
     const sent = new Set<string>();

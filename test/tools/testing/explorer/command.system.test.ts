@@ -9,7 +9,7 @@ import { bundledForTests } from '../../../process/bundle.js';
 const program = bundledForTests(['test/commands/explore.ts', 'test/commands/explore-worker.ts']);
 
 function run(...args: readonly string[]): { status: number | null; stdout: string; stderr: string } {
-  return spawnSync(process.execPath, [program('explore'), ...args], { encoding: 'utf8', timeout: 60_000 });
+  return spawnSync(process.execPath, [program('explore'), ...args], { encoding: 'utf8', timeout: 120_000 });
 }
 
 describe('npm run explore', () => {

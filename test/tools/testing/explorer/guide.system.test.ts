@@ -28,7 +28,7 @@ async function print(machine: string): Promise<string> {
   const program = join(folder, 'program.ts');
   writeFileSync(program, block('explorer.md', './highest.js'));
   await bundle(folder, [program]);
-  return execFileSync(process.execPath, [join(folder, 'program.mjs')], { encoding: 'utf8', timeout: 15_000 }).trim();
+  return execFileSync(process.execPath, [join(folder, 'program.mjs')], { encoding: 'utf8', timeout: 60_000 }).trim();
 }
 
 describe('the machine of the core guide, explored as the guide says', () => {

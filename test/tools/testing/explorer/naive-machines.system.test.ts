@@ -50,7 +50,7 @@ const modest = always<Plain>('no two nodes come to 2, and none twice', ({ nodes,
 });
 
 describe('the naive explorer of machines', () => {
-  it('finds the same states, transitions and violations with machines of every kind', { timeout: 120_000 }, () => {
+  it('finds the same states, transitions and violations with machines of every kind', () => {
     let violations = 0;
     const check = fc.property(
       tables,

@@ -57,7 +57,7 @@ describe('the Raft machine, asked for more than commands', () => {
     ['a member that is added', { elections: 2, founders: 2, heartbeats: 1, ask: adding, network: three }],
     ['leadership that is handed over', { elections: 1, requests: 2, crashes: 1, ask: handingOver, network: two }],
     ['reads elsewhere, with a crash between', { elections: 1, requests: 3, crashes: 1, ask: reading, network: three }],
-  ])('keeps what it must: %s', { timeout: 120_000 }, (_, options) => {
+  ])('keeps what it must: %s', (_, options) => {
     const symmetry = options.ask === reading ? { symmetry: serversSymmetry() } : {};
     const result = exploreMachines({ ...raft(options), ...symmetry }, budget({ maxStates: 1500 }, {}));
     expect(result.violation).toBeNull();

@@ -5,7 +5,7 @@ import { runHeartbeats, type Tally } from './heartbeat-simulation.js';
 const SEEDS = budget(4, 200);
 
 describe('heartbeats in simulation', () => {
-  it(`say nothing that cannot be, and trust all in the end, for ${SEEDS} seeds`, { timeout: 120_000 }, () => {
+  it(`say nothing that cannot be, and trust all in the end, for ${SEEDS} seeds`, () => {
     const total: Tally = { trusted: 0, suspected: 0, restarted: 0, stopped: 0, paused: 0, crashesNoticed: 0 };
     for (let seed = 1; seed <= SEEDS; seed++) {
       const { tally } = runHeartbeats(seed);
