@@ -121,7 +121,7 @@ describe('a process that uses dnsEndpoints', () => {
     const source = join(folder, 'program.ts');
     writeFileSync(source, program);
     await bundle(folder, [source]);
-    const { stdout } = await promisify(execFile)(process.execPath, [join(folder, 'program.mjs')], { timeout: 60_000 });
+    const { stdout } = await promisify(execFile)(process.execPath, [join(folder, 'program.mjs')], { timeout: 20_000 });
     return stdout.trim();
   }
 
