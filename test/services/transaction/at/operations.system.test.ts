@@ -140,6 +140,19 @@ onEachDatabase('AT under migrations and settings', (here) => {
       await expect(open(replica)).rejects.toThrow(/session_replication_role/);
     });
 
+    it('refuses a branch that truncates a partition', async () => {
+      await run(
+        'CREATE TABLE parted (id int PRIMARY KEY, v int) PARTITION BY RANGE (id)',
+        'CREATE TABLE part PARTITION OF parted DEFAULT',
+        'INSERT INTO parted VALUES (1, 1), (2, 2)',
+      );
+      await at.install('parted');
+      await expectUndone(at, 'parted');
+      const context = { transaction: 'truncate', branch: 'b', signal: new AbortController().signal };
+      await expect(at.branch((query) => query('TRUNCATE part')).run(context)).rejects.toThrow(/use DELETE/);
+      expect(await rows('parted')).toHaveLength(2);
+    });
+
     it('follows a column to a type that has no cast', async () => {
       await run("CREATE TYPE one AS ENUM ('a', 'b')", "CREATE TYPE two AS ENUM ('a')");
       await run(`ALTER TABLE ${t} ADD state one DEFAULT 'a'`, `ALTER TABLE ${t} ALTER state DROP DEFAULT`);

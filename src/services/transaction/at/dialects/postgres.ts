@@ -46,25 +46,33 @@ const DOUBTS = `
   UNION ALL SELECT 'it is unlogged, so a crash empties it; run ALTER TABLE ... SET LOGGED'
     FROM pg_class WHERE oid = to_regclass($1) AND relpersistence = 'u'`;
 
-/** The locks of the transaction also show tables whose triggers are gone or off. */
+/** The locks of the transaction also show tables whose triggers are gone or off, and partitions, which inherit no trigger for TRUNCATE. */
 const TOUCHED = `
-  SELECT table_name, current_setting('session_replication_role') = 'replica' AND NOT is_logged AS is_off, concat(
+  SELECT table_name, is_truncated, current_setting('session_replication_role') = 'replica' AND NOT is_logged AS is_off, concat(
     (SELECT string_agg(xmin::text, ' ' ORDER BY attnum) FROM pg_attribute WHERE attrelid = id AND attnum > 0), '/',
     (SELECT string_agg(xmin::text, ' ' ORDER BY tgname) FROM pg_trigger WHERE tgrelid = id), '/',
     (SELECT count(*) FROM pg_inherits WHERE inhparent = id)) AS version
   FROM (
-    SELECT id, COALESCE(min(name), (pg_identify_object('pg_class'::regclass, id, 0)).identity) AS table_name, count(name) > 0 AS is_logged
-    FROM (SELECT table_name::text AS name, to_regclass(table_name)::oid AS id FROM ${LOG} WHERE transaction_id = $1 AND branch = $2
-      UNION ALL SELECT NULL, COALESCE(pg_partition_root(relation)::oid, relation)
+    SELECT id, COALESCE(min(name), (pg_identify_object('pg_class'::regclass, id, 0)).identity) AS table_name, count(name) > 0 AS is_logged,
+      bool_or(is_exclusive) AS is_truncated
+    FROM (SELECT table_name::text AS name, to_regclass(table_name)::oid AS id, false AS is_exclusive
+      FROM ${LOG} WHERE transaction_id = $1 AND branch = $2
+      UNION ALL SELECT NULL, COALESCE(pg_partition_root(relation)::oid, relation), mode = 'AccessExclusiveLock'
       FROM pg_lock_status(), pg_identify_object('pg_class'::regclass, relation, 0) o
-      WHERE pid = pg_backend_pid() AND locktype = 'relation' AND mode = 'RowExclusiveLock' AND o.type = 'table'
+      WHERE pid = pg_backend_pid() AND locktype = 'relation' AND o.type = 'table'
+        AND (mode = 'RowExclusiveLock' OR mode = 'AccessExclusiveLock' AND EXISTS (
+          SELECT FROM pg_trigger WHERE tgrelid = relation AND tgparentid <> 0 AND starts_with(tgname, 'quorate_')))
         AND pg_table_is_visible(relation) IS NOT NULL /* not dropped since */
         AND NOT starts_with(o.name, 'quorate_') AND NOT starts_with(o.schema, 'pg_')
         AND has_schema_privilege(to_regnamespace(o.schema), 'USAGE')) written
     GROUP BY id) l
   WHERE length(table_name) <= ${MAX_TEXT_LENGTH}`;
 
-const TRIGGERS_OFF = 'session_replication_role is replica, so its triggers do not run; set it to origin';
+/** By the column of {@link TOUCHED} that shows each. */
+const TOUCHED_DOUBTS = {
+  is_off: 'session_replication_role is replica, so its triggers do not run; set it to origin',
+  is_truncated: 'a branch has truncated or altered one of its partitions, which is not undone; use DELETE',
+};
 
 const LOGS = `
   SELECT (pg_identify_object('pg_class'::regclass, oid, 0)).identity AS name, oid = to_regclass('${LOG}') AS is_own
@@ -223,7 +231,7 @@ export const postgres: Dialect = {
       table: String(row['table_name']),
       version: String(row['version']),
       isWritten: true,
-      doubt: isTrue(row['is_off']) ? TRIGGERS_OFF : undefined,
+      doubt: Object.entries(TOUCHED_DOUBTS).find(([column]) => isTrue(row[column]))?.[1],
     })),
   isUnrecorded: async (query, name) =>
     (await ask(query, RECORDS, name.sql, `quorate_${name.suffix}`)).length === 0 ||
