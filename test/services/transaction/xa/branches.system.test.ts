@@ -159,7 +159,9 @@ onEachDatabase(
     it('fails when the work ended the transaction itself', async () => {
       const context = await start();
       const wrong = xa.branch((query) => query('ROLLBACK'));
-      await expect(wrong.run(context)).rejects.toThrow(here.dialect === 'postgres' ? /leave out BEGIN, COMMIT and ROLLBACK/ : /XA/);
+      await expect(wrong.run(context)).rejects.toThrow(
+        here.dialect === 'postgres' ? /leave out BEGIN, COMMIT and ROLLBACK/ : /XA/,
+      );
       await credit.cancel(context);
       expect(await xa.prepared()).toEqual([]);
     });
