@@ -7,6 +7,7 @@ import { openGossipTransport, type GossipTransportOptions } from '../../../src/e
 import { Envelope } from '../../../src/io/transport/gossip/envelope.js';
 import { Keys } from '../../../src/io/transport/gossip/keyring.js';
 import { encodePacket, parsePacket, type PacketHeader } from '../../../src/io/transport/gossip/packet.js';
+import { freePorts } from '../../process/free-ports.js';
 
 const HOST = '127.0.0.1';
 const secret = 'a secret of more than sixteen bytes';
@@ -82,9 +83,9 @@ describe('a gossip transport refuses', () => {
   });
 
   it('a port at which only datagrams are received already, and frees it for connections', async () => {
-    const socket = createSocket('udp4').bind(0, HOST);
+    const listen = { host: HOST, port: (await freePorts(1))[0]! };
+    const socket = createSocket('udp4').bind(listen.port, HOST);
     await once(socket, 'listening');
-    const listen = { host: HOST, port: socket.address().port };
     await expect(open({ listen })).rejects.toMatchObject({ code: 'address-in-use' });
     await once(socket.close(), 'close');
     expect((await open({ listen })).port).toBe(listen.port);
