@@ -37,7 +37,7 @@ export const branchesMutants: readonly Mutant[] = [
   },
   {
     name: 'XA: PREPARE counts as done when PostgreSQL has rolled back',
-    suite: xa,
+    suite: 'test/services/transaction/xa/branches.system.test.ts',
     file: 'services/transaction/xa/postgres.ts',
     find: 'if (found.length > 0) return;',
     replace: 'return;',

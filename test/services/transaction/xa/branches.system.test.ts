@@ -1,5 +1,6 @@
-import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { XaBranches, type Branch, type Query } from '../../../../src/entries/transaction.js';
+import pg from 'pg';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { postgresDatabase, XaBranches, type Branch, type Query } from '../../../../src/entries/transaction.js';
 import { onEachDatabase, serversHere } from '../databases.js';
 import { TestCoordinator } from '../test-coordinator.js';
 
@@ -164,6 +165,15 @@ onEachDatabase(
       );
       await credit.cancel(context);
       expect(await xa.prepared()).toEqual([]);
+    });
+
+    it.runIf(here.dialect === 'postgres')('fails when its transaction was rolled back through the driver', async () => {
+      let client: pg.PoolClient;
+      const pool = new pg.Pool({ connectionString: here.address }).on('acquire', (taken) => (client = taken));
+      onTestFinished(() => pool.end());
+      const own = new XaBranches(postgresDatabase(pool), { coordinator: coordinator.id });
+      const wrong = own.branch(async () => void (await client.query('ROLLBACK')));
+      await expect(wrong.run(await start())).rejects.toMatchObject({ code: 'transaction-over' });
     });
 
     it('takes names with any characters, and says when they are too long', async () => {
