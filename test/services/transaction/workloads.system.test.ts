@@ -16,7 +16,7 @@ onEachDatabase(
     let bank: Bank;
 
     const byXa = (database: Database): MakeBranch => {
-      const branches = new XaBranches(database, { coordinator: id, lockTimeoutMs: 200 });
+      const branches = new XaBranches(database, { coordinator: id, lockTimeoutMs: 200, formatId: 1 });
       return (work) => branches.branch(work);
     };
     const byUndo = (database: Database): MakeBranch => {

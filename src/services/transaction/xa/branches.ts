@@ -30,6 +30,13 @@ export interface XaOptions {
    * @defaultValue 4
    */
   readonly maxKept?: number;
+  /**
+   * In MariaDB and MySQL: the `formatID` of new branches. Pass 1 for MySQL, whose crash recovery may roll back prepared branches of any other
+   * format. Set it in all processes together, then run `FLUSH BINARY LOGS`. Version 0.1.0 cannot end such branches.
+   *
+   * @defaultValue a number of this package
+   */
+  readonly formatId?: 1;
   /** The table of the fence. @defaultValue `'quorate_fence'` */
   readonly table?: string;
 }
@@ -88,18 +95,19 @@ export class XaBranches {
   /** @throws InvalidOptionError */
   constructor(database: Database, options: XaOptions) {
     const given = checkOptions('options', options, 'an object with coordinator');
-    checkOptionKeys('XaBranches', given, 'coordinator lockTimeoutMs maxKept table');
-    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = given;
+    checkOptionKeys('XaBranches', given, 'coordinator lockTimeoutMs maxKept formatId table');
+    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, formatId, table = 'quorate_fence' } = given;
     if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
       const allowed = 'a UUID, or another random text of 16 to 36 letters, digits, _ and -';
       throw new InvalidOptionError('coordinator', coordinator, allowed);
     }
+    if (formatId !== undefined && formatId !== 1) throw new InvalidOptionError('formatId', formatId, '1, or left out');
     this.#coordinator = coordinator;
     this.#table = table;
     this.#lockTimeoutMs = checkNumber('lockTimeoutMs', lockTimeoutMs, { min: 1 });
     this.#maxKept = checkNumber('maxKept', maxKept, { min: 0, integer: true });
     this.#fence = new BranchFence(database, { table });
-    this.#engine = engineOf(database, table);
+    this.#engine = engineOf(database, table, formatId);
     this.#admission = Admission.of(database);
     this.#kept = database.dialect === 'mysql' ? KeptConnections.of(database) : null;
   }
@@ -247,10 +255,10 @@ export class XaBranches {
 const keyOf = ({ coordinator, transaction, branch }: BranchId): string =>
   JSON.stringify([coordinator, transaction, branch]);
 
-function engineOf(database: Database, table: string): XaEngine {
+function engineOf(database: Database, table: string, formatId: number | undefined): XaEngine {
   const { dialect } = database;
   if (dialect === 'postgres') return postgresXa;
-  if (dialect === 'mysql') return mysqlXa(table);
+  if (dialect === 'mysql') return mysqlXa(table, formatId);
   const allowed = 'PostgreSQL, MariaDB or MySQL: SQLite has no prepared transactions; use AtBranches';
   throw new InvalidOptionError('the database', dialect, allowed);
 }

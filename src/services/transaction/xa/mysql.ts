@@ -1,5 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
 import { causesOf } from '../../../base/core/reason.js';
+import { warn } from '../../../base/core/report.js';
 import { withAutocommit } from '../../../io/sql/autocommit.js';
 import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.js';
 import type { Query, Row } from '../../../io/sql/query.js';
@@ -7,13 +8,16 @@ import { limitWaits } from '../finish.js';
 import { alreadyPrepared, decode, encode, type BranchId, type PreparedBranch, type XaEngine } from './engine.js';
 import type { BranchBounds } from './kept-connections.js';
 
-/** Says that an id is of this package. */
-const FORMAT = 7_697_013;
+/** The `formatID` that says that an id is of this package. Version 0.1.0 knows no other. */
+const OWN_FORMAT = 7_697_013;
+
+/** The server's default. The crash recovery of MySQL may roll back prepared branches of any other format. */
+const DEFAULT_FORMAT = 1;
 
 /** Each of both parts of an id has so many bytes. */
 const MAX_BYTES = 64;
 
-function nameOf({ coordinator, transaction, branch }: BranchId): string {
+function nameOf({ coordinator, transaction, branch }: BranchId, format: number): string {
   const global = encode('the id of the transaction', transaction);
   const local = encode('the name of the branch', branch);
   const room = MAX_BYTES - coordinator.length - 1;
@@ -22,18 +26,20 @@ function nameOf({ coordinator, transaction, branch }: BranchId): string {
   if (global.length > MAX_BYTES)
     throw new InvalidOptionError('the id of the transaction', transaction, atMost(MAX_BYTES));
   if (local.length > room) throw new InvalidOptionError('the name of the branch', branch, atMost(room));
-  return `'${global}','${coordinator}:${local}',${FORMAT}`;
+  return `'${global}','${coordinator}:${local}',${format}`;
 }
 
 /**
  * `XA` of MariaDB and MySQL.
  *
  * @param fenceTable - tells by a row of each branch how old it is
+ * @param format - of new branches. Those of both formats are listed and ended
  */
-export function mysqlXa(fenceTable: string): XaEngine {
+export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
+  const otherFormat = format === OWN_FORMAT ? DEFAULT_FORMAT : OWN_FORMAT;
   return {
     bounds(id, lockTimeoutMs): BranchBounds {
-      const name = nameOf(id);
+      const name = nameOf(id, format);
       return {
         async begin(query) {
           await limitWaits.mysql.begin(query, lockTimeoutMs);
@@ -54,9 +60,9 @@ export function mysqlXa(fenceTable: string): XaEngine {
     },
     // Where autocommit is off, a connection can end only its own branch.
     end(query, id, decision, isOwn) {
-      const end = async (): Promise<boolean> => {
+      const endAs = async (name: string): Promise<boolean> => {
         try {
-          await query(`XA ${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} ${nameOf(id)}`);
+          await query(`XA ${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} ${name}`);
           // MariaDB says yes and commits nothing if it is just clearing away the connection of the branch.
           return isOwn || decision === 'abort' || (await isCommitted(query, fenceTable, id));
         } catch (error) {
@@ -66,10 +72,22 @@ export function mysqlXa(fenceTable: string): XaEngine {
           throw error;
         }
       };
+      const end = async (): Promise<boolean> => (await endAs(nameOf(id, format))) || endAs(nameOf(id, otherFormat));
       return isOwn ? end() : withAutocommit(query, end);
     },
-    list: (query) => withAutocommit(query, () => list(query, fenceTable)),
+    async list(query) {
+      if (format === OWN_FORMAT) await warnOfLosses(query);
+      return withAutocommit(query, () => list(query, fenceTable));
+    },
   };
+}
+
+async function warnOfLosses(query: Query): Promise<void> {
+  const [row] = await query('SELECT VERSION() AS version, @@log_bin AS has_log');
+  const version = String(row?.['version']);
+  if (version.includes('MariaDB') || parseInt(version, 10) < 9 || Number(row?.['has_log']) !== 1) return;
+  const remedy = 'pass formatId: 1 to XaBranches in all processes together, then run FLUSH BINARY LOGS';
+  warn({}, 'unsafe-setting', `MySQL ${version} may roll back prepared branches after a crash; ${remedy}`);
 }
 
 async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]> {
@@ -78,7 +96,7 @@ async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]>
     const id = parse(row);
     if (id === null) continue;
     const ageMs = await ageOf(query, fenceTable, id);
-    if (ageMs !== null) found.push({ ...id, name: nameOf(id), ageMs, tables: null });
+    if (ageMs !== null) found.push({ ...id, name: nameOf(id, Number(row['formatID'])), ageMs, tables: null });
   }
   return found;
 }
@@ -113,9 +131,9 @@ async function ageOf(query: Query, table: string, { transaction, branch }: Branc
 }
 
 function parse({ formatID, gtrid_length, data }: Row): BranchId | null {
-  if (Number(formatID) !== FORMAT) return null;
+  if (![OWN_FORMAT, DEFAULT_FORMAT].includes(Number(formatID))) return null;
   const text = data instanceof Uint8Array ? new TextDecoder().decode(data) : String(data);
-  const [coordinator, branch] = text.slice(Number(gtrid_length)).split(':') as [string, string];
-  const transaction = decode(text.slice(0, Number(gtrid_length)));
-  return { coordinator, transaction, branch: decode(branch) };
+  const [, coordinator, branch] = /^([\w-]{16,36}):([^:]+)$/.exec(text.slice(Number(gtrid_length))) ?? [];
+  if (coordinator === undefined) return null; // other programs use the default format too
+  return { coordinator, transaction: decode(text.slice(0, Number(gtrid_length))), branch: decode(branch!) };
 }

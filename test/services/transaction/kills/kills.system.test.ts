@@ -44,7 +44,7 @@ onEachDatabase('money is counted after a kill at each write', (here) => {
     await new AtBranches(database).install('accounts');
   });
 
-  it.each(['saga', 'AT', 'XA'] as const)('by %s', { timeout: 3_600_000 }, async (kind) => {
+  it.each(['saga', 'AT', 'XA'] as const)('by %s', { timeout: 600_000 }, async (kind) => {
     if (kind === 'XA' && here.dialect === 'sqlite') return;
     const accounts = [0, 1, 2];
     await here.database.transaction(async (query) => {

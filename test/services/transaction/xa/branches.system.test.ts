@@ -16,6 +16,7 @@ onEachDatabase(
       return Number(row!['balance']);
     };
     const add = (query: Query) => query('UPDATE accounts SET balance = balance + 10 WHERE id = 1');
+    const withFormat1 = () => new XaBranches(here.database, { coordinator: coordinator.id, formatId: 1 });
     const start = async () => coordinator.context(await coordinator.begin(), 'credit');
 
     beforeAll(async () => {
@@ -84,17 +85,29 @@ onEachDatabase(
       await credit.cancel(context);
     });
 
-    it('survives a crash of the server', async () => {
+    it('survives two crashes of the server', async () => {
+      // Its log has branches of the other format.
+      if (here.name === 'mysql') await here.database.connection((query) => query('FLUSH BINARY LOGS'));
       const [done, undone] = [await start(), await start()];
-      await credit.run(done);
-      const insert = xa.branch((query) => query('INSERT INTO accounts VALUES (2, 5)'));
+      await withFormat1().branch(add).run(done);
+      const insert = withFormat1().branch((query) => query('INSERT INTO accounts VALUES (2, 5)'));
       await insert.run(undone);
+      await here.server!.restart();
+      await credit.cancel(await start()); // a write just before the crash
       await here.server!.restart();
       expect(await xa.prepared()).toHaveLength(2);
       await credit.confirm(done);
       await insert.cancel(undone);
       expect(await balance()).toBe(110);
       expect(await xa.prepared()).toEqual([]);
+    });
+
+    it('is listed and confirmed after formatId was set', async () => {
+      const context = await start();
+      await new XaBranches(here.database, { coordinator: coordinator.id, maxKept: 0 }).branch(add).run(context);
+      expect(await withFormat1().prepared()).toMatchObject([{ transaction: context.transaction }]);
+      await withFormat1().branch(add).confirm(context);
+      expect(await balance()).toBe(110);
     });
 
     it('takes a branch that is gone for cancelled, and asks the fence whether it was committed', async () => {
