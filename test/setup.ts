@@ -1,6 +1,7 @@
 import fc from 'fast-check';
-import { afterEach, beforeEach, expect } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect } from 'vitest';
 import { seededRandom, streamOf } from '../src/base/core/random.js';
+import { forgetWarnings } from '../src/base/core/report.js';
 import { isThorough } from './budget.js';
 
 // The same cases each time: what fails can be seen again, and what passes does so for everybody.
@@ -14,6 +15,9 @@ fc.configureGlobal({
 beforeEach(({ task }) => {
   Math.random = seededRandom(1, streamOf(`${task.file.name} ${task.fullTestName}`));
 });
+
+// A process prints a warning once, and files share their process.
+beforeAll(forgetWarnings);
 
 // A part that passes its own options on to another would warn users of options that are right.
 const unknownOptions: string[] = [];

@@ -73,7 +73,12 @@ function onceInAWhile(ms: number): (kind: string, now: number) => boolean {
   };
 }
 
-const isNew = /* @__PURE__ */ onceInAWhile(Infinity);
+let isNew = /* @__PURE__ */ onceInAWhile(Infinity);
+
+/** Lets {@link warn} print each message once more: for tests that share a process. */
+export function forgetWarnings(): void {
+  isNew = onceInAWhile(Infinity);
+}
 
 /** Warns of a mistake in the program, such as an unknown option: by `log` if given, else once as a warning of the process. */
 export function warn({ log }: LogOptions, code: string, message: string): void {
