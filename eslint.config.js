@@ -48,7 +48,7 @@ const platformFiles = [
   'src/base/{core/{system,report},waiting/process-hold}.ts',
   'src/services/coordination/requests/{,tls-}fetch.ts',
   'src/traffic/http/balanced-fetch.ts',
-  'src/replication/state/log-platform.ts',
+  'src/replication/state/calls/log-platform.ts',
   'src/tools/metrics/opentelemetry/api.ts',
 ];
 
@@ -161,7 +161,7 @@ export default defineConfig(
   },
   { files: nodeFiles, ignores: memberFiles, rules: { 'no-restricted-globals': 'off', ...importsOnly(['node:.*']) } },
   ...Object.entries(packages).map(([files, names]) => ({ files: [files], rules: importsOnly(names) })),
-  { files: ['src/replication/state/log-platform.ts'], rules: { 'no-restricted-syntax': ['error', ...rawForms] } },
+  { files: ['src/replication/state/calls/log-platform.ts'], rules: { 'no-restricted-syntax': ['error', ...rawForms] } },
   { files: ['src/base/core/error-table.ts'], rules: { 'max-lines-per-function': 'off' } },
   { files: homes, rules: { 'no-restricted-syntax': ['error', wholeMath] } },
   {

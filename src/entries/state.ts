@@ -7,17 +7,18 @@
 export type { CallResult, Refusal } from '../replication/state/call-result.js';
 export type { CallSettings, TracedCall } from '../replication/state/caller.js';
 export { openClient, type ClientOptions, type ClientSettings, type StateClient } from '../replication/state/client.js';
-export type { CollectionKind } from '../replication/state/collections/collection.js';
+export type { CollectionKind, Expiry } from '../replication/state/collections/collection.js';
 export { counter, type CounterReader, type ReplicatedCounter } from '../replication/state/collections/counter.js';
 export { map, type MapReader, type ReplicatedMap } from '../replication/state/collections/map.js';
 export { orderedMap, type OrderedMap, type OrderedMapReader } from '../replication/state/collections/ordered-map.js';
 export { queue, type QueueReader, type ReplicatedQueue } from '../replication/state/collections/queue.js';
-export type { Range } from '../replication/state/collections/sorted-pages.js';
-export type { CommandContext, QueryContext } from '../replication/state/context.js';
+export type { KeyPrefix, Range, StateKey } from '../replication/state/collections/keys.js';
+export type { CommandContext, QueryContext, ScheduleOptions } from '../replication/state/context.js';
 export { defineState } from '../replication/state/define.js';
 export type {
   AnyState,
   Calls,
+  CollectionOf,
   Collections,
   CommandState,
   Functions,
@@ -25,6 +26,7 @@ export type {
   NotAsync,
   QueryState,
   StateDefinition,
+  VersionOptions,
 } from '../replication/state/define.js';
 export type { Key } from '../base/core/key.js';
 export { openReplica, openReplicaOn } from '../replication/state/replica.js';
@@ -34,5 +36,7 @@ export type {
   Replica,
   ReplicaNode,
   ReplicaOptions,
+  StateStatus,
 } from '../replication/state/replica.js';
 export type { OnRequest } from '../replication/state/service.js';
+export type { ArgumentsOf, QueryWatch, WatchOptions, WatchQuery } from '../replication/state/watches/watches.js';

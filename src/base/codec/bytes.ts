@@ -29,6 +29,11 @@ export class ByteWriter {
     this.#used = 0;
   }
 
+  /** Takes back what was written since {@link length} was this. */
+  truncate(length: number): void {
+    this.#used = Math.min(length, this.#used);
+  }
+
   /** One byte. */
   byte(value: number): void {
     this.#reserve(1);

@@ -208,13 +208,17 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'command-unavailable': REFUSED, // The program of some member lacks the command. Upgrade it, then call again.
   'function-failed': OTHER, // A function of a state threw. Look at `cause`.
   'no-batches': REFUSED, // The member takes one command in each request. Clients adapt by themselves.
+  'migration-failed': REFUSED, // `migrate` or `revert` of a state threw, and changed nothing. Correct it, then restart.
   'not-deterministic': BROKEN, // The same step had different results. Remove clocks, chance and outside data.
   'read-only': { ...WRONG_CALL, inspection: 403 }, // Only a command may change a state; an inspection needs `token`.
   'result-not-kept': unknown(REFUSED), // The command was applied, but its result was not kept. Read the state.
   'session-expired': unknown(OUTDATED), // The session is no longer open. Read the state, then open a new one.
   'session-in-use': WRONG_CALL, // The id of the session was used before. Give each session its own.
   'too-many-sessions': OTHER, // All sessions are in use. Close some, or raise `maxSessions`.
+  'too-many-watches': REFUSED, // There are `maxWatches` watches already. End some, or raise the limit.
+  'too-slow': BROKEN, // A command or migration ran for too long to be committed. Split it, or raise the timeouts.
   'unknown-collection': BROKEN, // The stored state has a collection that this program lacks. Declare it.
+  'version-differs': REFUSED, // The data has another version than this program. Run the version that the message names.
   'unknown-command': { ...REFUSED, inspection: 404 }, // There is no such command here. Check the name, or upgrade.
   'unknown-function': REFUSED, // This member has no such function. Check the name, or upgrade.
   'unknown-rules': BROKEN, // The log uses session rules of a newer version. Upgrade.

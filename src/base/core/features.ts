@@ -3,6 +3,6 @@
  * A newer form of a message or a log entry is used only between nodes that all name its feature, so that servers can be upgraded
  * one at a time. A transport of your own that has a greeting announces these, too.
  *
- * `first-command`: knows commands with which new logs begin.
+ * `first-command`: knows commands with which new logs begin. `state-updates`: knows logs of states that hold what commands did.
  */
-export const FEATURES: readonly string[] = ['first-command'];
+export const FEATURES: readonly string[] = ['first-command', 'state-updates'];

@@ -16,7 +16,8 @@ import type { Member } from '../../io/driver/members.js';
  * - `journal-lost`: the others know this node with another journal;
  * - `disk-stalled`: the disk of this node finishes no write;
  * - `clock-differs`: its time of day is more than a second from that of this node; only members of a state compare;
- * - `state-differs`: a command had a different effect there; only members of a state compare, in development;
+ * - `state-differs`: a command had a different effect there while the log of a state held calls;
+ * - `version-differs`: its program cannot use the data of a state, or a migration has failed;
  * - `failed`: this node is over, for another reason.
  */
 export type MemberProblemReason =
@@ -32,6 +33,7 @@ export type MemberProblemReason =
   | 'disk-stalled'
   | 'clock-differs'
   | 'state-differs'
+  | 'version-differs'
   | 'failed';
 
 /** Something that keeps a member, or the whole cluster, from its work. Plain data, for people; programs compare `reason`. */

@@ -52,6 +52,21 @@ export class SessionTable {
     return [...this.sessions()];
   }
 
+  /** A table that is the same now, and goes its own way. O(sessions and their results). */
+  fork(): SessionTable {
+    const fork = new SessionTable();
+    fork.rules = this.rules;
+    fork.limits = this.limits;
+    Object.assign(fork.time, this.time, { refused: { ...this.time.refused } });
+    for (const session of this.sessions()) fork.add(copyOf(session));
+    return fork;
+  }
+
+  /** The session with a number, which does not count as used by that. */
+  find(number: number): SessionState | undefined {
+    return this.#byNumber.get(number);
+  }
+
   /** Opens a session, or returns the open one with that id: opening may be repeated. `null` when there are too many. */
   open(stampMs: number, id: string, index: number): SessionState | null {
     const known = this.#byId.get(id);
@@ -99,8 +114,7 @@ export class SessionTable {
   #use(number: number): SessionState | undefined {
     const session = this.#byNumber.use(number);
     if (session === undefined || session.epoch === this.#epoch) return session;
-    const copy = { ...session, results: new NumberMap<Remembered>() };
-    for (const remembered of session.results.values()) copy.results.set(remembered.sequence, remembered);
+    const copy = copyOf(session);
     this.add(copy);
     return copy;
   }
@@ -158,6 +172,12 @@ export class SessionTable {
 /** A session in which nothing has happened yet. */
 export function newSession(number: number, id: string, { usedAtMs, aheadMs, furthestMs }: ClientClock): SessionState {
   return { number, id, usedAtMs, aheadMs, furthestMs, lowest: 1, results: new NumberMap(), isSpare: false, epoch: 0 };
+}
+
+function copyOf(session: SessionState): SessionState {
+  const copy = { ...session, results: new NumberMap<Remembered>() };
+  for (const remembered of session.results.values()) copy.results.set(remembered.sequence, remembered);
+  return copy;
 }
 
 /** The client has all answers below `lowest`: their results are forgotten. */

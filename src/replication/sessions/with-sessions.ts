@@ -15,7 +15,12 @@ import type { SessionAnswer, SessionRefusal } from './answer.js';
 import type { SessionLimits } from './limits.js';
 import { NO_RESULT, Remembered } from './remembered.js';
 import { FIRST_RULES, NEWEST_RULES, requireKnown } from './rules.js';
-import { encodeSessionCommand, parseSessionCommand, type OrderedCommand } from './session-command.js';
+import {
+  encodeSessionCommand,
+  parseSessionCommand,
+  type OrderedCommand,
+  type SessionCommand,
+} from './session-command.js';
 import { SnapshotReader } from './snapshot-reader.js';
 import { encodeTable, readTable } from './table-codec.js';
 import { acknowledge, SessionTable, type SessionState } from './table.js';
@@ -138,6 +143,20 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     const results = applyTo(this.#machine, batch.commands);
     if (results instanceof Promise) return results.then((settled) => this.#answers(batch, settled));
     return this.#answers(batch, results);
+  }
+
+  /** The same sessions around another state machine. They decide as these do, given the same commands. */
+  fork(machine: StateMachine<Result>): WrappedMachine<Result> {
+    const fork = new WrappedMachine(machine, this.#codec, { isSmall: this.#isSmall });
+    fork.#table = this.#table.fork();
+    return fork;
+  }
+
+  /** The answer to a command that was applied before; `null` for any other. Changes nothing. */
+  recall(command: SessionCommand | null): SessionAnswer<Result> | null {
+    if (command?.type !== 'command') return null;
+    const remembered = this.#table.find(command.session)?.results.get(command.sequence);
+    return remembered === undefined ? null : this.#recall(remembered.bytes);
   }
 
   checkCommand(data: Uint8Array): void {

@@ -1,7 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { allocateBytes, copyBytes } from '../../base/core/bytes.js';
-import type { Clock } from '../../base/core/clock.js';
-import { stamped } from './stamp.js';
+import { stamped } from './calls/stamp.js';
 
 /*
  * An entry of the log may be a batch of commands, each with its stamp, behind its length in four bytes: to replicate and store an entry costs
@@ -22,8 +21,8 @@ export function encodeBatch(commands: readonly Uint8Array[]): Uint8Array {
 }
 
 /** The batch of a client as an entry: each of its commands gets a stamp, and is copied once. */
-export function stampedBatch(batch: Uint8Array, clock: Pick<Clock, 'wall'>): Uint8Array {
-  const stamp = stamped(NO_COMMAND, clock);
+export function stampedBatch(batch: Uint8Array, timeMs: number): Uint8Array {
+  const stamp = stamped(NO_COMMAND, timeMs);
   const commands = commandsIn(batch);
   const entry = allocateBytes(commands.reduce((sum, { length }) => sum + LENGTH_BYTES + stamp.length + length, 1));
   let at = 0;

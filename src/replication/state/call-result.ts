@@ -1,5 +1,6 @@
-import { QuorateError, type Outcome } from '../../base/core/errors.js';
+import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.js';
 import { RequestError } from '../../io/requests/request.js';
+import type { SessionAnswer } from '../sessions/answer.js';
 import { seal } from './seal.js';
 
 /** Why a function refused a call. */
@@ -12,6 +13,9 @@ export interface Refusal {
 
 /** What came of a command, as members answer it and sessions remember it: nothing for a function that returned nothing. */
 export type CallResult = undefined | { readonly value: unknown } | { readonly error: Refusal };
+
+/** What came of a command of a session. */
+export type Answer = SessionAnswer<CallResult>;
 
 /** What a caller is told of an error that a function threw. */
 export function refusalOf(thrown: unknown): Refusal {
@@ -50,4 +54,15 @@ export function requireSync(name: string, returned: unknown): void {
   (returned as Promise<unknown>).then(undefined, () => {}); // it says here what is wrong
   const remedy = 'do what takes time before the call, and pass the result as an argument';
   throw new QuorateError('async-function', `${name} is async, and functions of a state must not wait; ${remedy}`);
+}
+
+/** Whether the function threw. */
+export function isRefused(result: CallResult): result is { readonly error: Refusal } {
+  return result !== undefined && 'error' in result;
+}
+
+/** The error for commands that have certainly not run, because something failed that had to come first. */
+export function notRun(reason: unknown): unknown {
+  const isUnsure = isQuorateError(reason) && reason.outcome === 'unknown';
+  return isUnsure ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;
 }

@@ -13,7 +13,7 @@ import { valueOf, type CallResult } from './call-result.js';
 import { CommandRequests } from './command-requests.js';
 import { encodeCall, type StateCall } from './command.js';
 import type { AnyState, Calls } from './define.js';
-import type { ServiceRequest } from './service.js';
+import type { QueryRequest } from './service.js';
 
 /** How calls are made. */
 export interface CallSettings {
@@ -39,7 +39,7 @@ export interface CallerOptions {
   /** Whether its session lives while it is idle. Default: no */
   readonly keepAlive?: boolean;
   /** Where queries are answered. Default: where commands go */
-  readonly ask?: (request: ServiceRequest, signal: AbortSignal | undefined) => Promise<unknown>;
+  readonly ask?: (request: QueryRequest, signal: AbortSignal | undefined) => Promise<unknown>;
 }
 
 /** A query, or a read, that waits for its answer. */

@@ -1,43 +1,80 @@
 import { QuorateError } from '../../base/core/errors.js';
 import type { Collection } from './collections/collection.js';
+import type { Range, StateKey } from './collections/keys.js';
+import { lend } from './seal.js';
 
-/** So many notes of the last command stay until the next one writes over them. More could hold much that was replaced. */
-const KEPT_NOTES = 30;
+/**
+ * Changes of collections in their order, five values for each: the collection, the place and what was there for its `undo`, the key and
+ * the new value for its `redo`. An object for each change would cost more than the change.
+ */
+export type Notes = readonly unknown[];
 
-/** What the command under way has changed, so that it can be taken back. One for all collections of a state. */
+const NOTE = 5;
+
+/** So many values of the last command stay until the next one writes over them. More could hold much that was replaced. */
+const KEPT_VALUES = 10 * NOTE;
+
+/** Gets a change. The key is `undefined` in collections that have none, the value where something was removed. */
+export type ChangeVisitor = (collection: Collection, key: StateKey | undefined, value: unknown) => void;
+
+/** Is told what a query reads. */
+export interface Reads {
+  key(collection: Collection, key: StateKey): void;
+  range(collection: Collection, range: Range<StateKey>): void;
+  all(collection: Collection): void;
+}
+
+/** What commands have changed, so that it can be taken back, and made again. One for all collections of a state. */
 export class ChangeLog {
-  /** Collection, key and what was there before, one after the other: an object for each change would cost more than the change. */
+  /** Set while the query of a watch runs. */
+  reads: Reads | null = null;
+  /** Set while a call of the log runs: it must do what it always did, and that may be to change stored bytes in place. */
+  sharesBytes = false;
   #notes: unknown[] = [];
-  /** How many of them belong to this command: to empty an array for each command would cost more than the change. */
+  /** How many of them count: to empty an array for each command would cost more than the change. */
   #noted = 0;
+  /** Where those of the last command begin. */
+  #begun = 0;
   #isOpen = false;
 
-  /** A command begins: from here on collections may be changed. */
-  begin(): void {
+  /** Whether a command is under way. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  /** Runs a command: meanwhile collections may be changed. */
+  during<Result>(command: () => Result): Result {
     this.#isOpen = true;
+    this.#begun = this.#noted;
+    try {
+      return command();
+    } finally {
+      this.#isOpen = false;
+    }
   }
 
-  /** The command has ended well. */
-  keep(): void {
-    this.#isOpen = false;
-    if (this.#noted > KEPT_NOTES) this.#notes = [];
-    this.#noted = 0;
-  }
-
-  /** Takes back all that the command has changed, and ends it. */
+  /** Takes back all that the last command has changed. */
   takeBack(): void {
-    const notes = this.#notes;
-    for (let at = this.#noted - 3; at >= 0; at -= 3) (notes[at] as Collection).undo(notes[at + 1], notes[at + 2]);
-    this.keep();
+    undo(this.#notes, this.#begun, this.#noted);
+    this.#noted = this.#begun;
   }
 
-  /** What is by now in the places that were changed, with the place of each collection in this list. */
-  effects(collections: readonly Collection[]): unknown[] {
-    const notes = this.#notes;
-    return Array.from({ length: this.#noted / 3 }, (_, i) => {
-      const [collection, key] = [notes[3 * i] as Collection, notes[3 * i + 1]];
-      return [collections.indexOf(collection), key, collection.current(key) ?? null];
-    });
+  /** Goes through the changes of the last command. */
+  visitLast(visitor: ChangeVisitor): void {
+    visit(this.#notes, visitor, this.#begun, this.#noted);
+  }
+
+  /** Returns the changes of all commands since the last call, and forgets them. */
+  take(): Notes {
+    const notes = this.#notes.slice(0, this.#noted);
+    this.forget();
+    return notes;
+  }
+
+  /** The changes so far stay for good. */
+  forget(): void {
+    if (this.#notes.length > KEPT_VALUES) this.#notes = [];
+    this.#noted = this.#begun = 0;
   }
 
   /** @throws QuorateError with code `read-only` when no command is under way */
@@ -47,12 +84,39 @@ export class ChangeLog {
     throw new QuorateError('read-only', `no command is under way; ${remedy}`);
   }
 
-  /** A collection has changed something; what is loaded from a snapshot is never taken back. */
-  note(collection: Collection, key: unknown, before: unknown): void {
+  /** A collection has changed something. Outside of a command, as when it loads a snapshot, that is never taken back. */
+  note(collection: Collection, place: unknown, before: unknown, key?: StateKey, value?: unknown): void {
     if (!this.#isOpen) return;
     const notes = this.#notes;
     notes[this.#noted++] = collection;
-    notes[this.#noted++] = key;
+    notes[this.#noted++] = place;
     notes[this.#noted++] = before;
+    notes[this.#noted++] = key;
+    notes[this.#noted++] = value;
   }
+
+  /** A stored value, for a function of the user. */
+  lend<V>(value: V): V {
+    return this.sharesBytes ? value : lend(value);
+  }
+}
+
+/** Takes changes back, the last one first. */
+export function undo(notes: Notes, begin = 0, end = notes.length): void {
+  for (let at = end - NOTE; at >= begin; at -= NOTE) (notes[at] as Collection).undo(notes[at + 1], notes[at + 2]);
+}
+
+/** Goes through changes in their order. */
+export function visit(notes: Notes, visitor: ChangeVisitor, begin = 0, end = notes.length): void {
+  for (let at = begin; at < end; at += NOTE) {
+    visitor(notes[at] as Collection, notes[at + 3] as StateKey | undefined, notes[at + 4]);
+  }
+}
+
+/** Makes a change. */
+export const redo: ChangeVisitor = (collection, key, value) => collection.redo!(key, value);
+
+/** Adds a change that was made elsewhere: it can be made here, and not taken back. */
+export function addChange(notes: unknown[], collection: Collection, key: StateKey | undefined, value: unknown): void {
+  notes.push(collection, undefined, undefined, key, value);
 }

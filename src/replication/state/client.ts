@@ -13,6 +13,8 @@ import { Caller, type CallSettings } from './caller.js';
 import type { AnyState, Calls } from './define.js';
 import { every } from './every.js';
 import { openStateRequests } from './service.js';
+import { READ } from './watches/protocol.js';
+import { Watches, type WatchQuery } from './watches/watches.js';
 
 /** What members and clients have in common. */
 export interface ClientSettings<State extends AnyState = AnyState> extends ReportOptions {
@@ -26,6 +28,12 @@ export interface ClientSettings<State extends AnyState = AnyState> extends Repor
    * @defaultValue 30,000: longer than a new leader takes, and a wrong address shows
    */
   readonly callTimeoutMs?: number;
+  /**
+   * How many watches it may have open, 1 to 60,000. A member also refuses new watches of clients while so many wait there.
+   *
+   * @defaultValue 50,000
+   */
+  readonly maxWatches?: number;
   /** @defaultValue `systemClock` */
   readonly clock?: Clock;
   /** Spreads the pauses between attempts, uniform in [0, 1). @defaultValue `systemRandom` */
@@ -33,7 +41,7 @@ export interface ClientSettings<State extends AnyState = AnyState> extends Repor
 }
 
 /** The keys of {@link ClientSettings}, without `state`. */
-export const CLIENT_KEYS = 'group callTimeoutMs clock random onError log';
+export const CLIENT_KEYS = 'group callTimeoutMs maxWatches clock random onError log';
 
 /** {@link ClientSettings}, checked and complete. */
 export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>> & {
@@ -54,6 +62,8 @@ export interface StateClient<State extends AnyState = AnyState> extends AsyncDis
   readonly state: Calls<State>;
   /** The same calls with a signal, or with local reads: `await client.with({ reads: 'local' }).get('a')`. */
   with(settings: CallSettings): Calls<State>;
+  /** Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. */
+  readonly watch: WatchQuery<State>;
   /**
    * Asks the member that leads for something else than a call, once: its `onRequest` answers. After an error the next request goes to
    * another member, or to the one that leads by then.
@@ -73,10 +83,13 @@ export interface StateClient<State extends AnyState = AnyState> extends AsyncDis
 /** How often a client that meets with no refusal asks who the members are, in milliseconds. */
 const LEARN_EVERY_MS = 60_000;
 
+/** A member serves 65,536 requests of one peer at a time, and commands need some of them. */
+const MOST_WATCHES = 60_000;
+
 /** Checks the settings and fills in the defaults. @throws InvalidOptionError */
 export function checkClientSettings(options: ClientSettings): CheckedSettings {
   checkOptions('options', options);
-  const { state, group = 'raft', callTimeoutMs = 30_000, random = systemRandom } = options;
+  const { state, group = 'raft', callTimeoutMs = 30_000, maxWatches = 50_000, random = systemRandom } = options;
   if (typeof (Object(state) as Partial<AnyState>).commands !== 'object') {
     throw new InvalidOptionError('state', state, 'what defineState returned');
   }
@@ -84,6 +97,7 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
     state,
     group: checkGroup(group),
     callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: 2 ** 31 - 1, integer: false }),
+    maxWatches: checkNumber('maxWatches', maxWatches, { min: 1, max: MOST_WATCHES }),
     clock: checkClock(options.clock),
     random,
     reporting: checkReporting(options),
@@ -111,15 +125,27 @@ export function openClient<State extends AnyState>(options: ClientOptions<State>
     throw error;
   }
   const caller = new Caller({ ...settings, definition, route });
+  const watches = new Watches({
+    ...settings,
+    definition,
+    ask(request, { signal, timeoutMs }) {
+      const ask = (): Promise<unknown> => route.ask(request, signal, timeoutMs);
+      return request === READ ? requests.inBackground(ask) : ask();
+    },
+    asked: () => route.leader,
+    repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
+  });
   const stopLearning = every(clock, LEARN_EVERY_MS, () => requests.inBackground(() => route.learnMembers()));
   const close = async (): Promise<void> => {
     stopLearning();
+    watches.close();
     await caller.close();
     await requests.close();
   };
   return {
     state: caller.calls(),
     with: (given) => caller.calls(given),
+    watch: watches.open.bind(watches) as WatchQuery<State>,
     ask: (body, given) => caller.ask(body, given),
     status: () => ({ members: route.members, leader: route.leader, knownLeader: route.knownLeader }),
     close,

@@ -1,12 +1,16 @@
+import { JUMP_MS } from '../../base/clock/steady.js';
 import type { Cancel, Clock } from '../../base/core/clock.js';
 import type { NodeId } from '../../base/core/node-id.js';
+import { deferred, waitAtMost } from '../../base/waiting/index.js';
 import type { MemberProblem } from '../log/problems.js';
 import { every } from './every.js';
+import type { StateClock } from './state-clock.js';
 
 /** What a {@link ClockCheck} needs. */
 export interface ClockCheckOptions {
   readonly id: NodeId;
   readonly clock: Clock;
+  readonly time: StateClock;
   /** The other members. */
   readonly others: () => readonly NodeId[];
   /** Asks one of them for its time of day. */
@@ -17,40 +21,93 @@ export interface ClockCheckOptions {
 const FIRST_MS = 2000;
 const EVERY_MS = 30_000;
 
-/** A larger difference is a problem, in milliseconds, as in etcd. */
-const TOLERATED_MS = 1000;
+/** How often a member looks whether its clock was set, and how often it compares then. */
+const LOOK_EVERY_MS = 1000;
+const DISAGREEING_EVERY_MS = 5000;
 
-/** Finds members whose clocks differ from this one. The time of a state jumps or stands still when one of them begins to lead. */
+/** How long commands wait for the clocks of silent members. */
+const PATIENCE_MS = 1000;
+
+/** Compares the clocks of the members: tells the time of the state what most of them say, and finds those that differ from this one. */
 export class ClockCheck {
   readonly #options: ClockCheckOptions;
   readonly #cancel: Cancel;
-  /** What the last comparison found. */
-  problems: readonly MemberProblem[] = [];
+  #differences: readonly MemberProblem[] = [];
+  #comparedAt: number;
+  #disagreed = false;
 
   constructor(options: ClockCheckOptions) {
-    this.#options = options;
-    const check = async (): Promise<void> => {
-      this.problems = (await Promise.all(options.others().map((member) => this.#compare(member)))).flat();
+    const { clock, time } = (this.#options = options);
+    this.#comparedAt = clock.now() + FIRST_MS - EVERY_MS;
+    this.#cancel = every(clock, LOOK_EVERY_MS, async () => {
+      const { disagrees } = time;
+      const everyMs = !disagrees ? EVERY_MS : this.#disagreed ? DISAGREEING_EVERY_MS : 0;
+      this.#disagreed = disagrees;
+      if (clock.now() - this.#comparedAt >= everyMs) await this.#compare();
+    });
+  }
+
+  /** The clocks that differed at the last comparison, and the time of the state if it is ahead of all. */
+  get problems(): MemberProblem[] {
+    const { id, time } = this.#options;
+    if (time.aheadMs <= JUMP_MS) return [...this.#differences];
+    const message = `context.time is ${seconds(time.aheadMs)} s ahead of the clocks, since those of most members were wrong`;
+    const remedy =
+      'it cannot go back, and runs 1 % slower until they catch up; meanwhile give durations, not times of day';
+    return [...this.#differences, { member: id, reason: 'clock-differs', message, remedy }];
+  }
+
+  /** Before this member moves the time of the log far forward, it asks the others. */
+  async confirm(): Promise<void> {
+    const { clock, time } = this.#options;
+    if (time.aheadMs >= -JUMP_MS) return;
+    const confirmed = deferred();
+    void this.#compare(confirmed.resolve).then(confirmed.resolve);
+    await waitAtMost({ clock, timeoutMs: PATIENCE_MS, letsProcessEnd: true }, confirmed.promise);
+  }
+
+  /** @param agreed - is called when the answers so far are enough */
+  async #compare(agreed = (): void => {}): Promise<void> {
+    const { id, clock, time } = this.#options;
+    const others = this.#options.others();
+    this.#comparedAt = clock.now();
+    const ahead = new Map<NodeId, number>();
+    const isMajority = (count: number): boolean => 2 * (count + 1) > others.length + 1;
+    const measure = async (member: NodeId): Promise<void> => {
+      const aheadMs = await this.#aheadMs(member);
+      if (aheadMs !== null) ahead.set(member, aheadMs);
+      if (aheadMs === null || !isMajority(ahead.size)) return;
+      time.agree([...ahead.values()]);
+      if (isMajority([...ahead.values()].filter((ms) => Math.abs(ms) <= JUMP_MS).length)) agreed();
     };
-    this.#cancel = every(options.clock, EVERY_MS, check, FIRST_MS);
+    if (others.length === 0) time.agree([]);
+    await Promise.all(others.map(measure));
+    this.#differences = others.flatMap((member) => difference(id, member, ahead.get(member) ?? 0));
   }
 
   /** The member read its clock between question and answer, so a slow answer is never taken for a wrong clock. */
-  async #compare(member: NodeId): Promise<MemberProblem[]> {
-    const { id, clock, timeOf } = this.#options;
-    const askedAt = clock.wall();
+  async #aheadMs(member: NodeId): Promise<number | null> {
+    const { time, timeOf } = this.#options;
+    const askedAt = time.own();
     const theirs = await timeOf(member).catch(() => null); // it may be away, or of an older version
-    if (typeof theirs !== 'number') return [];
-    const [aheadMs, behindMs] = [theirs - clock.wall(), askedAt - theirs];
-    if (Math.max(aheadMs, behindMs) <= TOLERATED_MS) return [];
-    const seconds = (Math.max(aheadMs, behindMs) / 1000).toFixed(1);
-    const message = `its clock is ${seconds} s ${aheadMs > behindMs ? 'ahead of' : 'behind'} that of ${id}`;
-    const remedy = 'set the clocks of all members, as by NTP: context.time comes from the one that leads';
-    return [{ member, reason: 'clock-differs', message, remedy }];
+    if (typeof theirs !== 'number' || !Number.isFinite(theirs)) return null;
+    return theirs < askedAt ? theirs - askedAt : Math.max(theirs - time.own(), 0);
   }
 
   close(): void {
     this.#cancel();
-    this.problems = [];
+    this.#differences = [];
   }
+}
+
+/** More than a second is a problem, as in etcd. */
+function difference(id: NodeId, member: NodeId, aheadMs: number): MemberProblem[] {
+  if (Math.abs(aheadMs) <= JUMP_MS) return [];
+  const message = `its clock is ${seconds(aheadMs)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} that of ${id}`;
+  const remedy = 'set the clocks of all members, as by NTP: context.time follows most of them';
+  return [{ member, reason: 'clock-differs', message, remedy }];
+}
+
+function seconds(ms: number): string {
+  return (Math.abs(ms) / 1000).toFixed(1);
 }

@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter } from '../../base/codec/bytes.js';
 import { copyBytes } from '../../base/core/bytes.js';
-import { QuorateError } from '../../base/core/errors.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import { refusalOf, type Refusal } from './call-result.js';
 import { readValue, skipValue, writeValue } from './values.js';
 
 /** The call of a function, as it crosses the network and stands in the log. */
@@ -60,4 +61,20 @@ function readName(reader: ByteReader): string {
   if (format === FORMAT) return (lastName = reader.ascii(lastName));
   const remedy = 'the caller has a newer version of quorate: upgrade the members first';
   throw new QuorateError('unknown-format', `a call has format ${format}, and this version reads ${FORMAT}; ${remedy}`);
+}
+
+/** The caller's program has a function that this member lacks, or lacks one that it had. Code `unknown-function`. */
+export function unknownFunction(name: string): QuorateError {
+  const remedy = 'the program of the caller differs: upgrade the members first';
+  return new QuorateError('unknown-function', `this member has no function ${name}; ${remedy}`);
+}
+
+/** As {@link decodeCall}, for a call of the log: what cannot be read is refused. A later format is not, which other versions may understand. */
+export function readCall(data: Uint8Array): StateCall | { readonly error: Refusal } {
+  try {
+    return decodeCall(data);
+  } catch (error) {
+    if (!isQuorateError(error, 'malformed')) throw error;
+    return { error: refusalOf(error) };
+  }
 }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.js';
-import { checkFunction, checkOptions } from '../../base/core/options.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.js';
 import type { CollectionKind } from './collections/collection.js';
 import type { CommandContext, QueryContext } from './context.js';
 
@@ -22,12 +22,42 @@ export type NotAsync = undefined | null | boolean | number | string | (object & 
 /** Functions that get the state and the arguments of the call. */
 export type Functions<State> = Readonly<Record<string, (state: State, ...args: never[]) => NotAsync | void>>;
 
+/**
+ * Gives a migration a collection as another version has it: `collection('seats', map<string, OldSeat>())`. With the name and kind of a
+ * collection of this version it is that one, with other types.
+ */
+export type CollectionOf = <Writer>(name: string, kind: CollectionKind<Writer>) => Writer;
+
+/** The version of a state, and how data gets from one version to another. */
+export interface VersionOptions<C extends Collections = Collections> {
+  /**
+   * The shape of the data that the functions expect. Raise it when functions of the last release could not work with the new data.
+   *
+   * @defaultValue 1
+   */
+  readonly version?: number;
+  /**
+   * Brings data of the older version `from` to this one. It runs once, like a command, when most members have this version. If it throws,
+   * nothing changes. A new cluster begins with this version, and runs no migration.
+   *
+   * @defaultValue none: the data stays as it is
+   */
+  migrate?(state: CommandState<C>, from: number, collection: CollectionOf): NotAsync | void;
+  /**
+   * Brings the data back to the older version `to`, when most members have gone back to that. A member of this version runs it, so roll
+   * back one member at a time.
+   *
+   * @defaultValue none: members of older versions cannot use the data
+   */
+  revert?(state: CommandState<C>, to: number, collection: CollectionOf): NotAsync | void;
+}
+
 /** What `defineState` returns: what members replicate, and what clients call. */
 export interface StateDefinition<
   C extends Collections = Collections,
   Commands = Functions<CommandState<C>>,
   Queries = Functions<QueryState<C>>,
-> {
+> extends VersionOptions<C> {
   readonly collections: C;
   readonly commands: Commands;
   readonly queries: Queries;
@@ -64,12 +94,11 @@ export type LocalQueries<State extends AnyState> = {
  * Defines a state that all members of a cluster have: its collections, the commands that change them, and the queries that read
  * them. Members and clients get a typed call for each function.
  *
- * All members run each command, so it must do the same everywhere: it sees the collections, its arguments and `context`, and
- * nothing else. What it throws rejects the call, and nothing of it has happened. Arguments, values and results are plain data:
- * null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects.
+ * The leader runs a command, and all members get what it changed and returned. So a later release may edit or remove any function:
+ * what was acknowledged stays. What a command throws rejects the call, and nothing of it has happened. Arguments, values and results
+ * are plain data: null, booleans, numbers, strings, `Uint8Array`s, arrays and plain objects.
  *
- * A command that was ever called must keep its name and do what it did: members run it again when they start. For other behaviour
- * add a command with another name; it can be called once all members have a program that has it.
+ * A command must not act on the world outside: if its leader fails before the commit, that run is void and it runs again.
  *
  * @typeParam C - the collections by name
  * @typeParam Commands - the functions that change them
@@ -84,8 +113,18 @@ export function defineState<
   C extends Collections,
   Commands extends Functions<CommandState<C>>,
   Queries extends Functions<QueryState<C>>,
->(collections: C, commands: Commands, queries: Queries): StateDefinition<C, Commands, Queries>;
-export function defineState(collections: Collections, commands: object, queries: object = {}): AnyState {
+>(
+  collections: C,
+  commands: Commands,
+  queries: Queries,
+  options?: VersionOptions<NoInfer<C>>,
+): StateDefinition<C, Commands, Queries>;
+export function defineState(
+  collections: Collections,
+  commands: object,
+  queries: object = {},
+  options: VersionOptions = {},
+): AnyState {
   checkNames('collections', collections, '{ values: map() }');
   for (const [name, kind] of Object.entries(collections)) {
     const isKind = typeof (kind as Partial<CollectionKind> | null)?.create === 'function';
@@ -97,7 +136,17 @@ export function defineState(collections: Collections, commands: object, queries:
     if (Object.hasOwn(commands, name))
       throw new InvalidOptionError('queries', name, 'named otherwise than the commands');
   }
-  return Object.freeze({ collections, commands, queries });
+  return Object.freeze({ collections, commands, queries, ...checkVersion(options) });
+}
+
+function checkVersion(options: VersionOptions): VersionOptions {
+  const given = checkOptionKeys('defineState', checkOptions('options', options), 'version migrate revert');
+  const version = checkNumber('version', given.version ?? 1, { min: 1 });
+  const migrations = (['migrate', 'revert'] as const).filter((name) => given[name] !== undefined);
+  if (version === 1 && migrations.length > 0) {
+    throw new InvalidOptionError('version', given.version, `2 or more, for ${migrations[0]} to run`);
+  }
+  return { version, ...Object.fromEntries(migrations.map((name) => [name, checkFunction(name, given[name]!)])) };
 }
 
 /** Commands and snapshots hold names with a byte for their length. */
@@ -106,9 +155,14 @@ const NAME = /^[a-zA-Z_][a-zA-Z0-9_]{0,63}$/;
 /** What has a meaning of its own: a promise has `then`, and functions get `context` beside the collections. */
 const RESERVED: readonly string[] = ['then', 'context'];
 
+/** Whether a text can be the name of a collection or a function. */
+export function isName(name: unknown): boolean {
+  return typeof name === 'string' && NAME.test(name) && !RESERVED.includes(name);
+}
+
 function checkNames(option: string, record: object, such: string): void {
   for (const name of Object.keys(checkOptions(option, record, `an object such as ${such}`))) {
-    if (NAME.test(name) && !RESERVED.includes(name)) continue;
+    if (isName(name)) continue;
     const allowed = `1 to 64 letters, digits and underscores, not ${RESERVED.join(' or ')}, and begin with a letter`;
     throw new InvalidOptionError(`a name in ${option}`, name, allowed);
   }

@@ -1,21 +1,27 @@
 import { messagePackCodec } from '../../base/codec/messagepack.js';
 import type { Clock } from '../../base/core/clock.js';
-import { isQuorateError, QuorateError } from '../../base/core/errors.js';
 import { checkClock } from '../../base/core/system.js';
 import { soon } from '../../base/waiting/index.js';
+import { lostError } from '../log/log-errors.js';
 import type { CommittedCommand, StateMachine } from '../log/state-machine.js';
-import type { SessionAnswer } from '../sessions/answer.js';
-import { isSmall, WrappedMachine, type SessionMachine, type SessionMachineStatus } from '../sessions/with-sessions.js';
+import { requireKnown } from '../sessions/rules.js';
+import { parseSessionCommand } from '../sessions/session-command.js';
+import { isSmall, WrappedMachine, type SessionMachineStatus } from '../sessions/with-sessions.js';
 import { commandsIn, isBatch } from './batch.js';
-import { refusalOf, type CallResult, type Refusal } from './call-result.js';
-import { decodeCall, nameOfCall, type StateCall } from './command.js';
+import type { Answer, CallResult } from './call-result.js';
+import { CallLog } from './calls/call-log.js';
+import type { Effects } from './calls/comparison.js';
+import { stamped, startOfCommand } from './calls/stamp.js';
+import type { ChangeVisitor, Reads } from './change-log.js';
+import { nameOfCall, unknownFunction, type StateCall } from './command.js';
+import { Contents } from './contents.js';
 import type { AnyState } from './define.js';
-import { Effects } from './effects.js';
-import { withLogPlatform } from './log-platform.js';
-import { ANNOUNCEMENT, BATCHES, Programs } from './programs.js';
-import { encodeSnapshot, readSnapshot } from './snapshot.js';
-import { stamped, Stamps, startOfCommand } from './stamp.js';
-import { Store, type Warn } from './store.js';
+import { ANNOUNCEMENT, BATCHES, UPDATES, type Programs } from './programs.js';
+import { StateClock } from './state-clock.js';
+import { isEmpty, type Warn } from './store.js';
+import { beginChangeover, type Changeover } from './updates/changeover.js';
+import { UpdateLog, VOID } from './updates/update-log.js';
+import { isBeginning, isPart } from './updates/update.js';
 
 /** Options of a {@link CollectionMachine}. */
 export interface StateMachineOptions {
@@ -27,27 +33,93 @@ export interface StateMachineOptions {
   readonly onApplied?: () => void;
 }
 
-/** What came of a command of a client. */
-type Answer = SessionAnswer<CallResult>;
+/** Is told of changes when they are committed. It must not look at the state at once. */
+export interface Observer {
+  /** Whether it wants to be told of single changes. */
+  readonly isWatching: boolean;
+  readonly changed: ChangeVisitor;
+  /** Anything may have changed. */
+  changedAll(): void;
+}
 
-/** The state machine of a state. Hands the stamps of the commands to the state, and what is behind them to the sessions. */
+/** Is told what a query reads. */
+export interface QueryReads extends Reads {
+  time(): void;
+}
+
+/** What both kinds of logs need of their machine. */
+export interface MachineParts {
+  readonly contents: () => Contents;
+  readonly observer: () => Observer;
+  /** Has the sessions decide on commands. `run` gets those that are applied, with their payloads. */
+  readonly throughSessions: (commands: readonly CommittedCommand[], run: Run) => readonly Answer[];
+}
+
+type Run = (command: CommittedCommand) => CallResult;
+
+/** The state machine of a state. Its log holds calls at first, and updates once it has changed over. */
 export class CollectionMachine implements StateMachine<Answer> {
-  readonly #stamps = new Stamps();
-  readonly #calls: CallMachine;
-  readonly #sessions: SessionMachine<CallResult>;
+  readonly time: StateClock;
+  contents: Contents;
+  observer: Observer = { isWatching: false, changed() {}, changedAll() {} };
+  /** Set when the log has changed over in either direction, for the member to finish that. */
+  changeover: Changeover | null = null;
+  readonly #definition: AnyState;
+  readonly #clock: Clock;
+  readonly #warn: Warn | null;
   readonly #onApplied: () => void;
+  readonly #sessions: WrappedMachine<CallResult>;
+  readonly #calls: CallLog;
+  readonly #updates: UpdateLog;
+  #run: Run = () => undefined;
 
   constructor(definition: AnyState, { clock, onWarning, onApplied = () => {} }: StateMachineOptions) {
+    this.#definition = definition;
+    this.#clock = checkClock(clock);
+    this.#warn = onWarning ?? null;
     this.#onApplied = onApplied;
-    this.#calls = new CallMachine(definition, this.#stamps, checkClock(clock), onWarning ?? null);
-    this.#sessions = new WrappedMachine(this.#calls, messagePackCodec(), {
-      startOf: startOfCommand,
-      isSmall: (result) => result !== undefined && 'value' in result && isSmall(result.value),
-    });
+    this.time = new StateClock(this.#clock);
+    this.contents = new Contents(definition, this.#warn);
+    this.#sessions = new WrappedMachine(
+      this.#inside((command) => this.#run(command)),
+      messagePackCodec(),
+      {
+        startOf: (data) => (this.contents.chain === null ? startOfCommand(data) : 0),
+        isSmall: (result) => result !== undefined && 'value' in result && isSmall(result.value),
+      },
+    );
+    const parts = this.#parts();
+    this.#calls = new CallLog(parts, definition.version ?? 1, onWarning);
+    this.#updates = new UpdateLog(parts);
+  }
+
+  #parts(): MachineParts {
+    return {
+      contents: () => this.contents,
+      observer: () => this.observer,
+      throughSessions: (commands, run) => {
+        this.#run = run;
+        return this.#sessions.apply(commands) as readonly Answer[]; // no function waits for anything
+      },
+    };
+  }
+
+  /** What stands inside the sessions. */
+  #inside(run: Run): StateMachine<CallResult> {
+    return {
+      apply: (commands) => commands.map(run),
+      snapshot: () => this.contents.snapshot(),
+      restore: async (chunks) => {
+        const contents = new Contents(this.#definition, this.#warn);
+        await contents.restore(chunks, () => new Promise((resolve) => soon(this.#clock, resolve)));
+        this.contents.speculation.drop(lostError());
+        this.contents = contents;
+      },
+    };
   }
 
   get programs(): Programs {
-    return this.#calls.programs;
+    return this.contents.programs;
   }
 
   get effects(): Effects {
@@ -58,46 +130,72 @@ export class CollectionMachine implements StateMachine<Answer> {
     return this.#sessions.status();
   }
 
+  /** The sessions as of now, for a primary to go ahead with. `run` gets the commands that they apply. */
+  forkSessions(run: Run): (commands: readonly CommittedCommand[]) => readonly Answer[] {
+    const fork = this.#sessions.fork(this.#inside(run));
+    return (commands) => fork.apply(commands) as readonly Answer[];
+  }
+
   apply(entries: readonly CommittedCommand[]): readonly Answer[] {
-    const answers = this.#applyEntries(entries);
-    this.#onApplied();
+    const answers: Answer[] = [];
+    while (answers.length < entries.length) {
+      if (this.contents.chain !== null) answers.push(this.#applyToChain(entries[answers.length]!));
+      else if (this.#calls.apply(entries, answers)) this.#beginUpdates(entries[answers.length - 1]!.index);
+    }
+    this.#applied();
     return answers;
   }
 
-  /** Whether an entry may be a batch follows from the commands before it, some of which may come in the same call. */
-  #applyEntries(entries: readonly CommittedCommand[]): readonly Answer[] {
-    if (this.#calls.programs.batches === true) return this.#applyBatches(entries);
-    const first = entries.findIndex(({ data }) => isBatch(data));
-    if (first < 0) return this.#applyCommands(entries);
-    const end = Math.max(first, 1); // one that is no batch yet counts as a command, which nobody can read
-    return [...this.#applyCommands(entries.slice(0, end)), ...this.#applyEntries(entries.slice(end))];
+  #beginUpdates(index: number): void {
+    const { contents } = this;
+    const isNew = contents.store.collections.every(({ collection }) => isEmpty(collection));
+    contents.chain = { epoch: 0, sequence: 0, version: isNew ? 0 : 1, origin: null };
+    this.changeover = beginChangeover(contents, index, this.#calls.hasRun);
   }
 
-  #applyBatches(entries: readonly CommittedCommand[]): readonly Answer[] {
-    const commands: CommittedCommand[] = [];
-    const ends = entries.map(({ index, data }) => {
-      for (const command of commandsIn(data)) commands.push({ index: this.#calls.numberOf(index), data: command });
-      return commands.length;
-    });
-    const answers = this.#applyCommands(commands);
-    return entries.map(({ data }, i) => {
-      const start = i === 0 ? 0 : ends[i - 1]!;
-      // The log carries it to whoever proposed the batch, which knows that there is a list.
-      return isBatch(data) ? (answers.slice(start, ends[i]) as unknown as Answer) : answers[start]!;
-    });
+  #applyToChain(entry: CommittedCommand): Answer {
+    if (!isBeginning(entry.data) && !isPart(entry.data)) return this.#answerCalls(entry.data);
+    const answer = this.#updates.apply(entry);
+    if (this.contents.chain === null) this.changeover = { needsSnapshot: true, work: [] };
+    return answer;
   }
 
-  #applyCommands(commands: readonly CommittedCommand[]): readonly Answer[] {
-    this.#stamps.begin(commands);
-    return this.#sessions.apply(commands) as readonly Answer[]; // no function waits for anything
+  /** A leader may propose calls before it learns that the log holds updates. They do not run, and their clients send them again. */
+  #answerCalls(entry: Uint8Array): Answer {
+    const answers = commandsIn(entry).map(
+      (command) => this.#sessions.recall(parseSessionCommand(command, startOfCommand(command))) ?? VOID,
+    );
+    return isBatch(entry) ? (answers as unknown as Answer) : answers[0]!;
+  }
+
+  #applied(): void {
+    this.time.reached(this.contents.time);
+    this.#onApplied();
   }
 
   checkCommand(entry: Uint8Array): void {
-    for (const command of commandsIn(entry)) this.#sessions.checkCommand!(command);
+    if (isBeginning(entry) || isPart(entry)) return;
+    for (const command of commandsIn(entry)) this.callsFunction(command, startOfCommand(command));
+  }
+
+  /**
+   * Whether a command of a session calls a function of the user.
+   *
+   * @throws QuorateError when it must not get into the log, such as with code `unknown-function`
+   */
+  callsFunction(data: Uint8Array, start = 0): boolean {
+    const command = parseSessionCommand(data, start);
+    if (command?.type === 'rules') requireKnown(command.rules); // it would end all members
+    if (command === null || !('payload' in command) || command.payload === null) return false;
+    const name = nameOfCall(command.payload);
+    const { store } = this.contents;
+    if (store.hasCommand(name)) return true;
+    if (name === ANNOUNCEMENT || name === BATCHES || (name === UPDATES && store.canRedo)) return false;
+    throw unknownFunction(name);
   }
 
   firstCommand(): Uint8Array {
-    return stamped(this.#sessions.firstCommand(), { wall: () => 0 }); // the same on all members
+    return stamped(this.#sessions.firstCommand(), 0); // the same on all members
   }
 
   snapshot(): ReturnType<StateMachine['snapshot']> {
@@ -106,104 +204,36 @@ export class CollectionMachine implements StateMachine<Answer> {
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await this.#sessions.restore(chunks);
-    this.#onApplied();
+    this.observer.changedAll();
+    this.#applied();
   }
 
-  query(call: StateCall): CallResult {
-    return this.#calls.query(call);
-  }
-}
-
-/** Applies calls of functions. */
-class CallMachine implements StateMachine<CallResult> {
-  programs = new Programs({}, false);
-  readonly effects = new Effects();
-  readonly #definition: AnyState;
-  readonly #stamps: Stamps;
-  readonly #clock: Clock;
-  readonly #warn: Warn | null;
-  #store: Store;
-  /** Of the last command. */
-  #time = 0;
-  /** The number of the last command, once the log may hold batches. */
-  #number = 0;
-
-  constructor(definition: AnyState, stamps: Stamps, clock: Clock, warn: Warn | null) {
-    this.#definition = definition;
-    this.#stamps = stamps;
-    this.#clock = clock;
-    this.#warn = warn;
-    this.#store = new Store(definition, warn, this.effects);
-  }
-
-  /** The number of the next command: its place in the log, or the next one that is free where batches have taken that. */
-  numberOf(index: number): number {
-    return (this.#number = Math.max(this.#number + 1, index));
-  }
-
-  apply(commands: readonly CommittedCommand[]): readonly CallResult[] {
-    return withLogPlatform(this.#store.context, () => commands.map((command) => this.#apply(command)));
-  }
-
-  #apply({ index, data }: CommittedCommand): CallResult {
-    this.#time = Math.max(this.#time, this.#stamps.at(index));
-    const call = readCall(data);
-    if ('error' in call) return call;
-    if (call.name === ANNOUNCEMENT) return void this.programs.announce(call);
-    const refusal = this.programs.refusalOf(call.name);
-    if (refusal !== null) return { error: refusal };
-    if (call.name === BATCHES) return void this.programs.beginBatches();
-    this.#require(call.name);
-    return this.#store.run(call, index, this.#time);
-  }
-
-  /** Members with other programs would come to other states: this one must not go on. */
-  #require(name: string): void {
-    if (Object.hasOwn(this.#definition.commands as object, name)) return;
-    const remedy = 'install the program that the other members have';
-    throw new QuorateError('unknown-command', `the log has a call of ${name}, which this program lacks; ${remedy}`);
-  }
-
-  checkCommand(data: Uint8Array): void {
-    const name = nameOfCall(data);
-    if (name === ANNOUNCEMENT || name === BATCHES || Object.hasOwn(this.#definition.commands as object, name)) return;
-    throw unknownFunction(name);
-  }
-
-  query(call: StateCall): CallResult {
+  /** Runs a query on what is committed. @param reads - is told what it reads */
+  query(call: StateCall, reads: QueryReads | null = null): CallResult {
     if (!Object.hasOwn(this.#definition.queries as object, call.name)) throw unknownFunction(call.name);
-    return this.#store.query(call, Math.max(this.#time, this.#clock.wall()));
-  }
-
-  snapshot(): Iterable<Uint8Array> {
-    const { all: programs, batches } = this.programs;
-    const head = { time: this.#time, programs, ...(batches !== undefined && { batches, number: this.#number }) };
-    return encodeSnapshot(head, this.#store.collections);
-  }
-
-  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const store = new Store(this.#definition, this.#warn, this.effects);
-    const rest = (): Promise<void> => new Promise((resolve) => soon(this.#clock, resolve));
-    const { time, programs, batches, number = 0 } = await readSnapshot(chunks, store.collections, rest);
-    this.#store = store;
-    this.#number = number;
-    this.#time = time;
-    this.programs = new Programs(programs, batches);
+    const { store, speculation } = this.contents;
+    if (!store.changes.isOpen) speculation.hide(); // a command may ask its own member
+    const outer = store.changes.reads;
+    store.changes.reads = reads ?? outer;
+    const result = store.query(call, new QueryTime(this, reads));
+    store.changes.reads = outer;
+    return result;
   }
 }
 
-/** What cannot be read is refused alike by all members: a later format is not, which other versions may understand. */
-function readCall(data: Uint8Array): StateCall | { readonly error: Refusal } {
-  try {
-    return decodeCall(data);
-  } catch (error) {
-    if (!isQuorateError(error, 'malformed')) throw error;
-    return { error: refusalOf(error) };
-  }
-}
+/** The context of a query. Most never ask for the time, which costs more than they do. */
+class QueryTime {
+  readonly #machine: CollectionMachine;
+  readonly #reads: QueryReads | null;
+  #time: number | undefined;
 
-/** The caller's program has a function that this member lacks, or lacks one that it had. Code `unknown-function`. */
-function unknownFunction(name: string): QuorateError {
-  const remedy = 'the program of the caller differs: upgrade the members first';
-  return new QuorateError('unknown-function', `this member has no function ${name}; ${remedy}`);
+  constructor(machine: CollectionMachine, reads: QueryReads | null) {
+    this.#machine = machine;
+    this.#reads = reads;
+  }
+
+  get time(): number {
+    this.#reads?.time();
+    return (this.#time ??= Math.max(this.#machine.contents.time, this.#machine.time.read()));
+  }
 }

@@ -11,28 +11,54 @@ export const ANNOUNCEMENT = '$program';
  */
 export const BATCHES = '$batches';
 
+/**
+ * Announced by programs that can replicate what commands did. When no program lacks it, the call of it says that the log holds updates from
+ * there on, and no calls; programs that cannot read them end there.
+ */
+export const UPDATES = '$updates';
+
+/** What a member announces besides its commands. */
+export interface ProgramFacts {
+  /** The version of its state. */
+  readonly version: number;
+  /** Whether it can bring the data back to an older version. */
+  readonly reverts: boolean;
+  /** Why its migration has failed; `null` when it has not. */
+  readonly failure: string | null;
+  /** See `Chain.origin`. */
+  readonly origin: string | null;
+}
+
 /** Far more than a cluster has members: whoever can call commands could announce any number. */
 const MOST_MEMBERS = 256;
 
 /** Which commands the program of each member has, or `null` to forget a member that was removed. */
-export function announcement(member: NodeId, commands: readonly string[] | null): StateCall {
-  return { name: ANNOUNCEMENT, args: [member, commands] };
+export function announcement(member: NodeId, commands: readonly string[] | null, facts?: ProgramFacts): StateCall {
+  return { name: ANNOUNCEMENT, args: facts === undefined ? [member, commands] : [member, commands, facts] };
 }
 
 /**
- * The commands that the program of each member has. Part of the replicated state: a command is run once all members have it, also
- * those that are away, so that servers can be upgraded one at a time.
+ * The program of each member. Part of the replicated state. In a log of calls a command is run once all members have it, also those that
+ * are away, so that servers can be upgraded one at a time.
  */
 export class Programs {
   readonly #commands = new Map<NodeId, ReadonlySet<string>>();
   /** Commands that were asked for, and that all members have. */
   readonly #available = new Set<string>();
+  readonly #facts: Map<NodeId, ProgramFacts>;
   #batches: boolean | undefined;
+  /** Counts the announcements that were applied here. */
+  announcements = 0;
 
   /** @param batches - see {@link Programs.batches}; `false` for a new log */
-  constructor(all: Readonly<Record<NodeId, readonly string[]>>, batches: boolean | undefined) {
+  constructor(
+    all: Readonly<Record<NodeId, readonly string[]>>,
+    batches: boolean | undefined,
+    facts: Readonly<Record<NodeId, ProgramFacts>> = {},
+  ) {
     for (const [member, commands] of Object.entries(all)) this.#commands.set(member, new Set(commands));
     this.#batches = batches;
+    this.#facts = new Map(Object.entries(facts));
   }
 
   /**
@@ -54,13 +80,17 @@ export class Programs {
   }
 
   /** Takes in an {@link announcement}; what is none changes nothing. */
-  announce({ args: [member, commands] }: StateCall): void {
+  announce({ args: [member, commands, facts] }: StateCall): void {
     if (typeof member !== 'string') return;
+    this.announcements++;
     this.#available.clear();
+    this.#facts.delete(member);
     if (commands === null) this.#commands.delete(member);
     if (!Array.isArray(commands)) return;
     if (this.#batches === false && !commands.includes(BATCHES)) this.#batches = undefined;
-    if (this.#commands.size < MOST_MEMBERS || this.#commands.has(member)) this.#commands.set(member, new Set(commands));
+    if (this.#commands.size >= MOST_MEMBERS && !this.#commands.has(member)) return;
+    this.#commands.set(member, new Set(commands));
+    if (isFacts(facts)) this.#facts.set(member, facts);
   }
 
   /** Why a command cannot be run yet; `null` when all members have it. */
@@ -86,8 +116,24 @@ export class Programs {
     return known?.size === commands.length && commands.every((name) => known.has(name));
   }
 
+  /** What a member has announced besides its commands; `undefined` when it has not. */
+  factsOf(member: NodeId): ProgramFacts | undefined {
+    return this.#facts.get(member);
+  }
+
+  /** Plain data, for a snapshot. */
+  get allFacts(): Record<NodeId, ProgramFacts> {
+    return Object.fromEntries(this.#facts);
+  }
+
   /** Plain data, for a snapshot. */
   get all(): Record<NodeId, string[]> {
     return Object.fromEntries(Array.from(this.#commands, ([member, commands]) => [member, [...commands]]));
   }
+}
+
+function isFacts(value: unknown): value is ProgramFacts {
+  const { version, reverts, failure, origin } = Object(value) as Partial<Record<keyof ProgramFacts, unknown>>;
+  const areTexts = [failure, origin].every((text) => text === null || typeof text === 'string');
+  return Number.isSafeInteger(version) && typeof reverts === 'boolean' && areTexts;
 }

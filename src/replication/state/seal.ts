@@ -6,6 +6,10 @@ import { wellFormed } from '../../base/core/key.js';
 /** As deep as the codec goes. */
 const MAX_DEPTH = 64;
 
+/** Sealed objects with bytes somewhere inside; `null` until there is one, so that most programs never look here. */
+let holdersOfBytes: WeakSet<object> | null = null;
+let sealedBytes = 0;
+
 /**
  * A copy of a value as a state holds it. Encoding changes nothing about it, so that a member which was restored from a snapshot has
  * the same; and nobody can change it in place, which neither undo nor an open snapshot would notice.
@@ -13,7 +17,16 @@ const MAX_DEPTH = 64;
  * @throws NotEncodableError for what is not plain data
  */
 export function seal<V>(value: V): V {
-  return sealPart(value, '', MAX_DEPTH) as V;
+  const before = sealedBytes;
+  const sealed = sealPart(value, '', MAX_DEPTH) as V;
+  if (sealedBytes !== before && !isBytes(sealed)) (holdersOfBytes ??= new WeakSet()).add(sealed as object);
+  return sealed;
+}
+
+/** A sealed value for a function of the user. Bytes cannot be frozen, so a value that has some is copied. */
+export function lend<V>(value: V): V {
+  if (typeof value !== 'object' || value === null) return value;
+  return isBytes(value) || holdersOfBytes?.has(value) === true ? (sealPart(value, '', MAX_DEPTH) as V) : value;
 }
 
 function sealPart(value: unknown, path: string, depthLeft: number): unknown {
@@ -28,7 +41,9 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
     case 'object':
       if (value === null) return value;
       if (depthLeft === 0) throw new NotEncodableError(path, 'is nested too deep, or holds itself');
-      return isBytes(value) ? new Uint8Array(value) : Object.freeze(sealObject(value, path, depthLeft - 1));
+      if (!isBytes(value)) return Object.freeze(sealObject(value, path, depthLeft - 1));
+      sealedBytes++;
+      return new Uint8Array(value);
     case 'undefined':
       throw new NotEncodableError(path, 'is undefined; store null, or delete the key');
     default:

@@ -1,108 +1,164 @@
-import { messagePackCodec } from '../../base/codec/messagepack.js';
-import { QuorateError } from '../../base/core/errors.js';
-import { refusalOf, requireSync, type CallResult } from './call-result.js';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.js';
+import { Agenda } from './agenda.js';
+import { isRefused, refusalOf, requireSync, type CallResult } from './call-result.js';
 import { ChangeLog } from './change-log.js';
+import type { Collection, CollectionKind } from './collections/collection.js';
+import { counter } from './collections/counter.js';
+import { map } from './collections/map.js';
+import { orderedMap } from './collections/ordered-map.js';
+import { queue } from './collections/queue.js';
 import type { StateCall } from './command.js';
-import { StateContext } from './context.js';
-import type { AnyState, Collections } from './define.js';
-import type { Effects } from './effects.js';
-import { takeUsed } from './log-platform.js';
+import { StateContext, type QueryContext } from './context.js';
+import { isName, type AnyState, type CollectionOf, type Collections } from './define.js';
 import { seal } from './seal.js';
 import type { NamedCollection } from './snapshot.js';
 
-/** Told of a function that may do something else on other members. */
+/** Told of a mistake in a function. */
 export type Warn = (warning: QuorateError) => void;
-
-/** How often each command is run twice: mistakes show early, and later runs cost nothing. */
-const CHECKED_RUNS = 100;
-
-const codec = /* @__PURE__ */ messagePackCodec();
 
 type Functions = Readonly<Record<string, (state: object, ...args: readonly unknown[]) => unknown>>;
 
+/** The kinds of the library. A member can hold such a collection though its program does not know it. */
+const KINDS: readonly (() => CollectionKind)[] = [map, orderedMap, queue, counter];
+
 /** The collections of a state, and the functions that run on them. */
 export class Store {
-  readonly collections: readonly NamedCollection[];
-  readonly context = new StateContext();
+  readonly changes = new ChangeLog();
+  readonly context = new StateContext(() => this.agenda);
+  readonly agenda: Agenda;
+  /** Whether the changes of all its collections can be replicated. */
+  readonly canRedo: boolean;
   readonly #definition: AnyState;
-  readonly #changes = new ChangeLog();
-  /** What functions get first. */
+  /** By kind and name. */
+  readonly #all = new Map<string, NamedCollection>();
+  readonly #names = new Map<Collection, NamedCollection>();
+  /** Those that the program declares, by name. */
+  readonly #declared: Readonly<Record<string, Collection>>;
+  /** Those that another release declares. */
+  readonly #foreign: NamedCollection[] = [];
+  /** What commands get first. */
   readonly #state: object;
   readonly #warn: Warn | null;
-  /** How often each command was run twice. */
-  readonly #checked = new Map<string, number>();
-
-  readonly #effects: Effects;
   /** Functions whose mistake was told. */
   readonly #mistakes = new Set<string>();
 
-  /** @param effects - is told what commands did that were checked */
-  constructor(definition: AnyState, warn: Warn | null, effects: Effects) {
+  constructor(definition: AnyState, warn: Warn | null) {
     this.#definition = definition;
     this.#warn = warn;
-    this.#effects = effects;
+    this.agenda = new Agenda({
+      collection: (name, kind) => this.collection(name, kind),
+      context: this.context,
+      hasCommand: (name) => this.hasCommand(name),
+    });
     const kinds = Object.entries(definition.collections as Collections);
-    this.collections = kinds.map(([name, { kind, create }]) => ({ name, kind, collection: create(this.#changes) }));
-    const byName = Object.fromEntries(this.collections.map(({ name, collection }) => [name, collection]));
-    this.#state = Object.freeze({ ...byName, context: this.context });
+    this.#declared = Object.fromEntries(kinds.map(([name, kind]) => [name, this.#add(name, kind).collection]));
+    this.#state = Object.freeze({ ...this.#declared, context: this.context });
+    this.canRedo = this.collections.every(({ collection }) => collection.redo !== undefined);
   }
 
-  /** Runs a command. What it throws is a result, too: then nothing has changed. */
+  /** All collections: those of the program, of other releases, and of the library, whose names begin with `$`. */
+  get collections(): NamedCollection[] {
+    return [...this.#all.values()];
+  }
+
+  /** A collection, which is made if the program does not declare it. @throws QuorateError with code `unknown-collection` */
+  collection(name: string, kind: string): Collection {
+    const known = this.#all.get(`${kind} ${name}`);
+    if (known !== undefined) return known.collection;
+    const made = KINDS.map((make) => make()).find((one) => one.kind === kind);
+    if (made === undefined) throw unknownCollection(name, kind);
+    const added = this.#add(name, made);
+    if (!name.startsWith('$')) this.#foreign.push(added);
+    return added.collection;
+  }
+
+  /** A collection of the program. @throws QuorateError with code `unknown-collection` */
+  declared(name: string, kind: string): Collection {
+    const known = this.#all.get(`${kind} ${name}`);
+    if (known === undefined || this.#foreign.includes(known)) throw unknownCollection(name, kind);
+    return known.collection;
+  }
+
+  #add(name: string, { kind, create }: CollectionKind): NamedCollection {
+    const expiries = name === '$agenda' ? undefined : this.agenda.expiriesOf(name, kind);
+    const named = { name, kind, collection: create(this.changes, expiries) };
+    this.#all.set(`${kind} ${name}`, named);
+    this.#names.set(named.collection, named);
+    return named;
+  }
+
+  nameOf(collection: Collection): NamedCollection {
+    return this.#names.get(collection)!;
+  }
+
+  /** The collections that hold data, and that the program does not declare. */
+  get foreign(): NamedCollection[] {
+    return this.#foreign.filter(({ collection }) => !isEmpty(collection));
+  }
+
+  /** Why the functions must not run: they would find a collection empty, because its data is in one of another kind. */
+  get clash(): QuorateError | null {
+    const named = this.#foreign.find(
+      ({ name, collection }) => Object.hasOwn(this.#declared, name) && !isEmpty(collection),
+    );
+    if (named === undefined) return null;
+    const { name, kind } = named;
+    const remedy = `keep its kind, or raise the version and let migrate move all entries out of collection('${name}', ${kind}())`;
+    return new QuorateError(
+      'unknown-collection',
+      `${name} holds data as a ${kind}, and this program gives it another kind; ${remedy}`,
+    );
+  }
+
+  hasCommand(name: string): boolean {
+    return Object.hasOwn(this.#definition.commands as object, name);
+  }
+
+  /** Runs a command, whose changes are noted. What it throws is a result, too: then nothing has changed. */
   run(call: StateCall, index: number, time: number): CallResult {
-    const isChecked = this.#warn !== null && (this.#checked.get(call.name) ?? 0) < CHECKED_RUNS;
-    const result = isChecked ? this.#attemptTwice(call, index, time) : this.#attempt(call, index, time);
-    if (result !== undefined && 'error' in result) this.#changes.takeBack();
-    else this.#changes.keep();
+    return this.#change(this.#definition.commands as Functions, call, index, time);
+  }
+
+  /** Runs `migrate` or `revert`, as a command. @param other - the version that the data comes from, or goes back to */
+  migrate(name: 'migrate' | 'revert', other: number, index: number, time: number): CallResult {
+    const collectionOf = ((given: string, { kind }: CollectionKind) => {
+      if (!isName(given)) throw new InvalidOptionError('name', given, 'the name of a collection');
+      return this.collection(given, kind);
+    }) as CollectionOf;
+    const migration = (state: object): void => {
+      requireSync(name, this.#definition[name]?.(state as never, other, collectionOf));
+      this.#requireMoved(name);
+    };
+    this.agenda.keepsExpiries = true;
+    const result = this.#change({ [name]: migration }, { name, args: [] }, index, time);
+    this.agenda.keepsExpiries = false;
     return result;
   }
 
-  #attempt({ name, args }: StateCall, index: number, time: number): CallResult {
-    this.context.begin(index, time);
-    this.#changes.begin();
-    return this.#resultOf(this.#definition.commands as Functions, name, args);
-  }
-
-  /** What depends on something else than the state, the arguments and the context shows when it runs again. */
-  #attemptTwice(call: StateCall, index: number, time: number): CallResult {
-    const { name } = call;
-    this.#checked.set(name, (this.#checked.get(name) ?? 0) + 1);
-    takeUsed();
-    const first = this.#effectOf(this.#attempt(call, index, time));
-    this.#changes.takeBack();
-    const result = this.#attempt(call, index, time);
-    const [used, second] = [takeUsed(), this.#effectOf(result)];
-    this.#effects.note(index, name, second);
-    if (used !== null) {
-      const remedy = 'use context.time or context.random()';
-      this.#warnOf(name, `${name} calls ${used}, and got the time or randomness of the log; ${remedy}`);
-    } else if (!sameBytes(first, second)) {
-      const why = 'so members will differ; let it depend on the state, its arguments and its context only';
-      this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
+  /** Data that is left in the collection of the other version would keep the functions from running. */
+  #requireMoved(name: 'migrate' | 'revert'): void {
+    for (const { name: twin, collection } of this.#foreign) {
+      if (!Object.hasOwn(this.#declared, twin) || isEmpty(collection)) continue;
+      const left = name === 'migrate' ? collection : this.#declared[twin]!;
+      if (!isEmpty(left)) throw new Error(`it left data in the ${this.nameOf(left).kind} ${twin}, whose kind changes`);
     }
+  }
+
+  #change(functions: Functions, call: StateCall, index: number, time: number): CallResult {
+    this.context.begin(index, time);
+    const result = this.changes.during(() => this.#resultOf(functions, call, this.#state));
+    if (isRefused(result)) this.changes.takeBack();
     return result;
   }
 
-  /** Once for each function. */
-  #warnOf(name: string, message: string): void {
-    this.#checked.set(name, CHECKED_RUNS);
-    this.#warn!(new QuorateError('not-deterministic', message));
-  }
-
-  /** What a command returned, and left where it changed something. */
-  #effectOf(result: CallResult): Uint8Array {
-    const collections = this.collections.map(({ collection }) => collection);
-    return codec.encode([result ?? null, this.#changes.effects(collections)]);
-  }
-
-  query({ name, args }: StateCall, time: number): CallResult {
-    this.context.begin(0, time);
-    return this.#resultOf(this.#definition.queries as Functions, name, args);
+  query(call: StateCall, context: QueryContext): CallResult {
+    return this.#resultOf(this.#definition.queries as Functions, call, { ...this.#declared, context });
   }
 
   /** What a function returns, or why it throws. */
-  #resultOf(functions: Functions, name: string, args: readonly unknown[]): CallResult {
+  #resultOf(functions: Functions, { name, args }: StateCall, state: object): CallResult {
     try {
-      const value = functions[name]!(this.#state, ...args);
+      const value = functions[name]!(state, ...args);
       requireSync(name, value);
       return value === undefined ? undefined : { value: seal(value) };
     } catch (error) {
@@ -119,6 +175,16 @@ export class Store {
   }
 }
 
-function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+/** Whether a collection holds nothing. */
+export function isEmpty(collection: Collection): boolean {
+  for (const _ of collection.records()) return false;
+  return true;
+}
+
+function unknownCollection(name: string, kind: string): QuorateError {
+  const remedy = 'install the program that the other members have, and give a collection of another kind a new name';
+  return new QuorateError(
+    'unknown-collection',
+    `this program has no ${kind} called ${name}, and the state has; ${remedy}`,
+  );
 }

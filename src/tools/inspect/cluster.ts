@@ -90,7 +90,7 @@ function leaderOf(all: readonly LogStatus[]): NodeId | null {
 const ofAll: readonly string[] = ['no-majority', 'no-leader'];
 
 /** A member with these problems takes part all the same. */
-const differences: readonly string[] = ['clock-differs', 'state-differs'];
+const differences: readonly string[] = ['clock-differs', 'state-differs', 'version-differs'];
 
 function memberOf(id: NodeId, leader: NodeId | null, seen: LogStatus, own: LogStatus | null): MemberView {
   const peer = seen.peers.get(id);

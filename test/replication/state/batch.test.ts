@@ -5,7 +5,7 @@ import { defineState, orderedMap } from '../../../src/entries/state.js';
 import { commandsIn, encodeBatch, stampedBatch } from '../../../src/replication/state/batch.js';
 import type { CallResult } from '../../../src/replication/state/call-result.js';
 import { BATCHES } from '../../../src/replication/state/programs.js';
-import { stamped } from '../../../src/replication/state/stamp.js';
+import { stamped } from '../../../src/replication/state/calls/stamp.js';
 import { StateLog } from './state-log.js';
 
 const state = defineState(
@@ -149,14 +149,14 @@ describe('a log begins to hold batches', () => {
 });
 
 describe('the batch of a client as an entry', () => {
-  const clock = { wall: () => 1_798_000_000_123 };
+  const time = 1_798_000_000_123;
 
   it.each([[[]], [[0]], [[1, 248, 249, 70_000, 3]]])(
     'has each command behind a stamp, for lengths of %j',
     (lengths) => {
       const commands = lengths.map((length, i) => new Uint8Array(length).fill(i + 1));
-      const expected = encodeBatch(commands.map((command) => stamped(command, clock)));
-      expect(stampedBatch(encodeBatch(commands), clock)).toEqual(expected);
+      const expected = encodeBatch(commands.map((command) => stamped(command, time)));
+      expect(stampedBatch(encodeBatch(commands), time)).toEqual(expected);
     },
   );
 });

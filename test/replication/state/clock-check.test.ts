@@ -3,6 +3,7 @@ import type { Clock } from '../../../src/entries/core.js';
 import { counter, defineState } from '../../../src/entries/state.js';
 import { VirtualClock } from '../../../src/entries/testing.js';
 import { ClockCheck } from '../../../src/replication/state/clock-check.js';
+import { StateClock } from '../../../src/replication/state/state-clock.js';
 import { StateCluster } from './cluster.js';
 
 const state = defineState({ sum: counter() }, { add: ({ sum }) => sum.add() });
@@ -50,7 +51,7 @@ it.each([0, 4000])('a slow answer is not taken for a wrong clock, if it was read
     const time = clock.wall() + readAfterMs;
     return new Promise((resolve) => clock.after(4000, () => resolve(time)));
   };
-  const check = new ClockCheck({ id: 'a', clock, others: () => ['b'], timeOf });
+  const check = new ClockCheck({ id: 'a', clock, time: new StateClock(clock), others: () => ['b'], timeOf });
   await clock.run(10_000);
   expect(check.problems).toEqual([]);
 });

@@ -6,6 +6,9 @@ import { VirtualTime } from '../../virtual-time.js';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];
 
+/** Options of members whose log holds calls. */
+export const CALLS = { replicate: 'calls' } as const;
+
 /** Members of a state on one virtual clock, and their clients. */
 export class StateCluster<State extends AnyState> extends VirtualTime {
   readonly network = new MemoryNetwork({ clock: this.clock });
@@ -14,9 +17,9 @@ export class StateCluster<State extends AnyState> extends VirtualTime {
   readonly #random = seededRandom(1);
 
   /** Starts three members that know each other. */
-  static async start<State extends AnyState>(state: State): Promise<StateCluster<State>> {
+  static async start<State extends AnyState>(state: State, options: object = {}): Promise<StateCluster<State>> {
     const cluster = new StateCluster<State>();
-    for (const id of ids) await cluster.open(id, state);
+    for (const id of ids) await cluster.open(id, state, options);
     await cluster.until(() => cluster.leader !== undefined);
     return cluster;
   }

@@ -138,7 +138,9 @@ describe('collections', () => {
       { set: (all, key: number) => all.map.set(key, 1), add: (all, amount: number) => all.counter.add(amount) },
     );
     const log = new StateLog(state);
-    expect(() => log.call('set', { a: 1 })).toThrow('the key is an object; it must be a string or a finite number');
+    expect(() => log.call('set', { a: 1 })).toThrow(
+      'the key is an object; it must be a string, a finite number, or an array of these',
+    );
     log.call('add', Number.MAX_SAFE_INTEGER);
     expect(() => log.call('add', 1)).toThrow('the sum of a counter');
     expect(log.call('add', -1)).toBe(Number.MAX_SAFE_INTEGER - 1);

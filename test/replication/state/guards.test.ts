@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { counter, defineState, map, orderedMap, queue, type AnyState } from '../../../src/entries/state.js';
-import { StateCluster } from './cluster.js';
+import { CALLS, StateCluster } from './cluster.js';
 import { StateLog } from './state-log.js';
 
 const state = defineState(
@@ -59,13 +59,13 @@ describe('a snapshot', () => {
 it.each([
   ['fewer commands', defineState({}, { kept() {} })],
   ['as many commands, but another one', defineState({}, { kept() {}, other() {} })],
-])('a command is unavailable once a member comes back with %s', async (_, program) => {
-  const cluster = await StateCluster.start<AnyState>(defineState({}, { kept() {}, dropped() {} }));
+])('in a log of calls a command is unavailable once a member comes back with %s', async (_, program) => {
+  const cluster = await StateCluster.start<AnyState>(defineState({}, { kept() {}, dropped() {} }), CALLS);
   await cluster.clock.run(1000);
   const leader = cluster.leader!;
   const id = leader.transport.id === 'c' ? 'b' : 'c';
   await cluster.crash(id);
-  await cluster.open(id, program);
+  await cluster.open(id, program, CALLS);
   await cluster.clock.run(1500);
   const { dropped } = leader.state as unknown as { dropped: () => Promise<void> };
   expect(await cluster.rejection(dropped())).toMatchObject({ code: 'command-unavailable' });

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.js';
 import { counter, defineState, map, openClient, orderedMap, queue } from '../../../src/entries/state.js';
-import { Effects } from '../../../src/replication/state/effects.js';
+import { Effects } from '../../../src/replication/state/calls/comparison.js';
 import { announcement, Programs } from '../../../src/replication/state/programs.js';
 import { CountingClock } from '../../io/driver/counting-clock.js';
 import { intercept } from '../../io/requests/intercept.js';

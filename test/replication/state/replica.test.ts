@@ -3,7 +3,7 @@ import type { QuorateError } from '../../../src/entries/core.js';
 import { NotLeaderError } from '../../../src/entries/host.js';
 import { counter, defineState, map, openClient } from '../../../src/entries/state.js';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
-import { ids, StateCluster } from './cluster.js';
+import { CALLS, ids, StateCluster } from './cluster.js';
 
 const store = defineState(
   { values: map<string, number>(), adds: counter() },
@@ -108,7 +108,7 @@ describe('members that serve another network too', () => {
   });
 });
 
-describe('members in development', () => {
+describe('members in development, whose log holds calls', () => {
   it('find a command that goes through a map of its process in another order than elsewhere', async () => {
     const orders = new Map(ids.map((id, i) => [id, i === 0 ? ['x', 'y'] : ['y', 'x']]));
     const cluster = new StateCluster();
@@ -118,6 +118,7 @@ describe('members in development', () => {
         values.set('first', orders.get(id)![0]!);
       const state = defineState({ values: map<string, string>() }, { first });
       await cluster.open(id, state, {
+        ...CALLS,
         onWarning: ({ code, message }: QuorateError) => warnings.push(`${code} ${message}`),
       });
     }
@@ -145,7 +146,7 @@ describe('members in development', () => {
     const cluster = new StateCluster<ReturnType<typeof stateOf>>();
     const warnings: string[] = [];
     const onWarning = ({ message }: QuorateError): number => warnings.push(message);
-    for (const id of ids) await cluster.open(id, stateOf(id), { onWarning });
+    for (const id of ids) await cluster.open(id, stateOf(id), { ...CALLS, onWarning });
     const { state } = cluster.client(stateOf('a'));
     await cluster.settled(Promise.all([state.fill(), state.put('soon')]));
     await cluster.clock.run(5000);
@@ -317,22 +318,22 @@ describe('an upgrade of the program, one member at a time', () => {
     store.queries,
   );
 
-  it('makes a new command available once all members have it', async () => {
-    const cluster = await StateCluster.start(store as unknown as typeof newer);
+  it('makes a new command available in a log of calls once all members have it', async () => {
+    const cluster = await StateCluster.start(store as unknown as typeof newer, CALLS);
     const client = cluster.client(newer);
     await cluster.settled(client.state.add());
     for (const id of ids) {
       await cluster.crash(id);
       const refused = client.state.sum().catch((error: unknown) => error);
       expect(await cluster.settled(refused)).toMatchObject({ outcome: 'failed' });
-      await cluster.open(id, newer);
+      await cluster.open(id, newer, CALLS);
       await cluster.clock.run(3000);
     }
     expect(await cluster.settled(client.state.sum())).toBe(1);
   });
 
   it('forgets what a member has that was removed', async () => {
-    const cluster = await StateCluster.start(store as unknown as typeof newer);
+    const cluster = await StateCluster.start(store as unknown as typeof newer, CALLS);
     await cluster.clock.run(3000);
     const gone = ids.find((id) => id !== cluster.leader!.node.status().id)!;
     await cluster.settled(cluster.leader!.node.changeMembers({ type: 'remove', member: gone }));
@@ -341,7 +342,7 @@ describe('an upgrade of the program, one member at a time', () => {
     expect(replica.node.status().members).toHaveLength(2);
     for (const id of ids.filter((one) => one !== gone)) {
       await cluster.crash(id);
-      await cluster.open(id, newer);
+      await cluster.open(id, newer, CALLS);
       await cluster.clock.run(3000);
     }
     expect(await cluster.settled(cluster.leader!.state.sum())).toBe(0);

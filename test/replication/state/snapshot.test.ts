@@ -1,21 +1,25 @@
 import { describe, expect, it } from 'vitest';
 import { ChangeLog } from '../../../src/replication/state/change-log.js';
 import { map, type ReplicatedMap } from '../../../src/replication/state/collections/map.js';
+import { defineState } from '../../../src/replication/state/define.js';
+import { Store } from '../../../src/replication/state/store.js';
 import { encodeSnapshot, readSnapshot, type NamedCollection } from '../../../src/replication/state/snapshot.js';
 
 const head = { time: 5, programs: { a: ['put'] } };
 
 /** An open collection with entries that take so many bytes each. */
 function valuesWith(entries: number, bytes: number): NamedCollection & { readonly collection: ReplicatedMap } {
-  const changes = new ChangeLog();
-  const collection = map().create(changes);
-  changes.begin();
+  const collection = map().create(Object.assign(new ChangeLog(), { requireOpen() {} }));
   for (let i = 0; i < entries; i++) collection.set(`${i}`, 'x'.repeat(bytes));
   return { name: 'values', kind: 'map', collection };
 }
 
 async function* from(chunks: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   yield* chunks;
+}
+
+function into(named: NamedCollection) {
+  return { collections: [named], collection: () => named.collection, declared: () => named.collection };
 }
 
 const rest = async (): Promise<void> => {};
@@ -40,7 +44,7 @@ describe('a snapshot of a state', () => {
         yield chunk;
       }
     };
-    expect(await readSnapshot(changing(), [read], rest)).toEqual(head);
+    expect(await readSnapshot(changing(), into(read), rest)).toEqual(head);
     expect([...read.collection]).toEqual([...valuesWith(1000, 1000).collection]);
   });
 
@@ -51,7 +55,7 @@ describe('a snapshot of a state', () => {
       const pieces = Array.from({ length: Math.ceil(all.length / size) }, (_, i) =>
         all.subarray(i * size, (i + 1) * size),
       );
-      expect(await readSnapshot(from(pieces), [read], rest)).toEqual(head);
+      expect(await readSnapshot(from(pieces), into(read), rest)).toEqual(head);
       expect(read.collection.size).toBe(200);
     }
   });
@@ -64,7 +68,7 @@ describe('a snapshot of a state', () => {
       loaded.push(collection.size);
       found.push(keys.filter((key) => collection.has(key)).length);
     };
-    await readSnapshot(from(encodeSnapshot(head, [source])), [{ ...read, collection }], look);
+    await readSnapshot(from(encodeSnapshot(head, [source])), into({ ...read, collection }), look);
     await look();
     expect(found.at(-1)).toBe(3000);
     const longest = (sizes: number[]): number => Math.max(...sizes.map((size, i) => size - (sizes[i - 1] ?? 0)));
@@ -79,10 +83,10 @@ describe('a snapshot of a state', () => {
   it.each<[string, (chunks: Uint8Array[]) => Uint8Array[], string]>([
     ['nothing', () => [], 'the snapshot is empty'],
     ['one that is cut off', (chunks) => [chunks[0]!, chunks[1]!.subarray(0, 50)], 'is cut off'],
-    ['a later format', ([first]) => [first!.with(4, 3)], 'has format 3, and this version of quorate reads up to 2'],
+    ['a later format', ([first]) => [first!.with(4, 4)], 'has format 4, and this version of quorate reads up to 3'],
   ])('is refused: %s', async (_, damage, message) => {
     const chunks = damage([...encodeSnapshot(head, [valuesWith(10, 10)])]);
-    await expect(readSnapshot(from(chunks), [valuesWith(0, 0)], rest)).rejects.toThrow(
+    await expect(readSnapshot(from(chunks), into(valuesWith(0, 0)), rest)).rejects.toThrow(
       expect.objectContaining({ code: 'malformed', message: expect.stringContaining(message) }),
     );
   });
@@ -90,7 +94,8 @@ describe('a snapshot of a state', () => {
 
 it('a snapshot is refused by a program whose collection of that name is of another kind', async () => {
   const chunks = encodeSnapshot(head, [{ ...valuesWith(1, 1), kind: 'queue' }]);
-  await expect(readSnapshot(from([...chunks]), [valuesWith(0, 0)], rest)).rejects.toMatchObject({
+  const store = new Store(defineState({ values: map() }, {}), null);
+  await expect(readSnapshot(from([...chunks]), store, rest)).rejects.toMatchObject({
     code: 'unknown-collection',
   });
 });

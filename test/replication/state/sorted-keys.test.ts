@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import type { Key } from '../../../src/entries/core.js';
-import { isBefore, SortedKeys } from '../../../src/replication/state/collections/sorted-keys.js';
+import { isBefore } from '../../../src/replication/state/collections/keys.js';
+import { SortedKeys } from '../../../src/replication/state/collections/sorted-keys.js';
 import { describe, expect, it } from 'vitest';
 
 /** Few units, so that texts begin alike; among them the lowest, and some on both sides of what fits into a byte. */

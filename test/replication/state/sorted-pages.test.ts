@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { isBefore } from '../../../src/replication/state/collections/sorted-keys.js';
-import { entriesOf, SortedPages, type Range } from '../../../src/replication/state/collections/sorted-pages.js';
+import { isBefore, type Range } from '../../../src/replication/state/collections/keys.js';
+import { entriesOf, SortedPages } from '../../../src/replication/state/collections/sorted-pages.js';
 import { allCases, budget } from '../../budget.js';
 
 /** The same with a plain map, sorted each time. */

@@ -5,7 +5,7 @@ import { toError, valueOf, type CallResult } from '../../../src/replication/stat
 import { encodeCall } from '../../../src/replication/state/command.js';
 import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.js';
 import { announcement } from '../../../src/replication/state/programs.js';
-import { stamped } from '../../../src/replication/state/stamp.js';
+import { stamped } from '../../../src/replication/state/calls/stamp.js';
 
 /** A log of one member in memory, whose commands are applied at once. */
 export class StateLog {
@@ -56,7 +56,7 @@ export class StateLog {
   }
 
   command(payload: Uint8Array): CommittedCommand {
-    return { index: ++this.index, data: stamped(plainCommand(payload), { wall: () => this.wallMs }) };
+    return { index: ++this.index, data: stamped(plainCommand(payload), this.wallMs) };
   }
 
   /** Another member, which is restored from a snapshot. */

@@ -1,11 +1,33 @@
 import type { ChangeLog } from '../change-log.js';
+import type { StateKey } from './keys.js';
+
+/** When an entry is deleted. Give one of the two. */
+export interface Expiry {
+  /** After so many milliseconds, at least 1. `Infinity` is never. */
+  readonly ttlMs?: number | undefined;
+  /** When `context.time` reaches this. If it has already, the entry is deleted at once. */
+  readonly expiresAt?: number | undefined;
+}
+
+/** When the entries of one map expire. */
+export interface Expiries {
+  get(key: StateKey): number | undefined;
+  /** The entry is being stored. Returns `false` if its time is over already. @throws InvalidOptionError */
+  set(key: StateKey, expiry: Expiry | undefined): boolean;
+  delete(key: StateKey): void;
+}
 
 /** What a state does with each of its collections, besides what functions of the user do. */
 export interface Collection {
   /** Takes back a change that was noted in the `ChangeLog`: `before` is what was there. */
   undo(key: unknown, before: unknown): void;
-  /** What is under a key that was noted as changed; `undefined` for nothing. */
-  current(key: unknown): unknown;
+  /**
+   * Makes a change that was noted in a `ChangeLog`, here or on another member. The value is sealed; `undefined` removes one. A state with
+   * a collection that lacks this keeps calls in its log.
+   */
+  redo?(key: unknown, value: unknown): void;
+  /** @deprecated is not called */
+  current?(key: unknown): unknown;
   /** All that is in it as of this call, in records of a few values each. */
   records(): Iterable<readonly unknown[]>;
   /** Adds a record of {@link Collection.records} to a new collection. */
@@ -24,7 +46,7 @@ export interface CollectionKind<Writer = unknown, Reader = unknown> {
   /** What it is called in snapshots. */
   readonly kind: string;
   /** Makes an empty one. */
-  readonly create: (changes: ChangeLog) => Collection & Writer;
+  readonly create: (changes: ChangeLog, expiries?: Expiries) => Collection & Writer;
   /** Never there: it carries a type. */
   readonly reader?: Reader;
 }

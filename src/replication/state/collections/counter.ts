@@ -36,14 +36,14 @@ class CounterCollection implements Collection, ReplicatedCounter {
   }
 
   get value(): number {
+    this.#changes.reads?.all(this);
     return this.#value;
   }
 
   add(amount = 1): number {
     this.#changes.requireOpen();
     const sum = checkExact('the sum of a counter', this.#value + checkExact('amount', amount));
-    this.#changes.note(this, null, this.#value);
-    this.#value = sum;
+    this.redo(undefined, sum);
     return sum;
   }
 
@@ -51,8 +51,9 @@ class CounterCollection implements Collection, ReplicatedCounter {
     this.#value = before;
   }
 
-  current(): number {
-    return this.#value;
+  redo(_: unknown, sum: number): void {
+    this.#changes.note(this, null, this.#value, undefined, sum);
+    this.#value = sum;
   }
 
   records(): Iterable<readonly unknown[]> {

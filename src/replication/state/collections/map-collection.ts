@@ -1,27 +1,65 @@
-import { checkKey, type Key } from '../../../base/core/key.js';
 import type { ChangeLog } from '../change-log.js';
-import type { Collection } from './collection.js';
+import type { Collection, Expiries, Expiry } from './collection.js';
 import { keptValue } from './kept-value.js';
-import type { Range } from './sorted-pages.js';
+import { checkStateKey, type Range, type StateKey } from './keys.js';
 
 /** What maps of all orders have in common. */
-export abstract class MapCollection<K extends Key, V> implements Collection {
+export abstract class MapCollection<K extends StateKey, V> implements Collection {
   protected readonly changes: ChangeLog;
+  readonly #expiries: Expiries | undefined;
 
-  constructor(changes: ChangeLog) {
+  constructor(changes: ChangeLog, expiries?: Expiries) {
     this.changes = changes;
+    this.#expiries = expiries;
   }
 
-  /** The entries as of this call. */
-  abstract entries(range?: Range<K>): Iterable<[K, V]>;
+  protected abstract readonly count: number;
+  protected abstract find(key: K): V | undefined;
   /** Stores a value that is sealed, and notes the change. */
   protected abstract put(key: K, value: V): void;
+  /** Removes an entry, and notes the change. Returns whether there was one. */
+  protected abstract remove(key: K): boolean;
+  /** The entries as of this call. */
+  abstract entries(range?: Range<K>): Iterable<[K, V]>;
+  abstract records(): Iterable<[K, V]>;
   abstract undo(key: unknown, before: unknown): void;
-  abstract current(key: unknown): unknown;
 
-  set(key: K, value: V): void {
+  get size(): number {
+    this.changes.reads?.all(this);
+    return this.count;
+  }
+
+  get(key: K): V | undefined {
+    this.changes.reads?.key(this, key);
+    return this.changes.lend(this.find(key));
+  }
+
+  has(key: K): boolean {
+    this.changes.reads?.key(this, key);
+    return this.find(key) !== undefined;
+  }
+
+  expiresAt(key: K): number | undefined {
+    return this.#expiries?.get(key);
+  }
+
+  set(key: K, value: V, expiry?: Expiry): void {
     this.changes.requireOpen();
-    this.put(checkKey(key), keptValue(value));
+    const checked = checkStateKey(key);
+    const kept = keptValue(value);
+    if (this.#expiries?.set(checked, expiry) === false) this.delete(checked);
+    else this.put(checked, kept);
+  }
+
+  delete(key: K): boolean {
+    this.changes.requireOpen();
+    this.#expiries?.delete(key);
+    return this.remove(key);
+  }
+
+  redo(key: K, value: V | undefined): void {
+    if (value === undefined) this.remove(key);
+    else this.put(key, value);
   }
 
   *keys(range?: Range<K>): Generator<K> {
@@ -36,11 +74,15 @@ export abstract class MapCollection<K extends Key, V> implements Collection {
     return this.entries()[Symbol.iterator]();
   }
 
-  records(): Iterable<readonly unknown[]> {
-    return this.entries();
+  /** The entries, for a function of the user. */
+  protected *lent(entries: Iterable<[K, V]>): Generator<[K, V]> {
+    for (const entry of entries) {
+      entry[1] = this.changes.lend(entry[1]);
+      yield entry;
+    }
   }
 
   load([key, value]: [K, V]): void {
-    this.put(key, keptValue(value));
+    this.put(checkStateKey(key), keptValue(value));
   }
 }

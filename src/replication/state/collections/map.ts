@@ -1,18 +1,21 @@
 import type { Key } from '../../../base/core/key.js';
-import type { CollectionKind } from './collection.js';
+import type { CollectionKind, Expiry } from './collection.js';
 import { keptValue } from './kept-value.js';
 import { KeyIndex } from './key-index.js';
+import { checkStateKey, identityOf, type StateKey } from './keys.js';
 import { MapCollection } from './map-collection.js';
 import { entriesOf, SortedPages } from './sorted-pages.js';
 
 /** What queries see of a {@link ReplicatedMap}. Loops visit what is there when they begin, in the order in which keys were added. */
-export interface MapReader<K extends Key = Key, V = unknown> extends Iterable<[K, Readonly<V>]> {
+export interface MapReader<K extends StateKey = Key, V = unknown> extends Iterable<[K, Readonly<V>]> {
   /** How many entries there are. */
   readonly size: number;
   /** The value of a key, which is frozen; `undefined` when there is none. */
   get(key: K): Readonly<V> | undefined;
   /** Whether there is an entry with this key. */
   has(key: K): boolean;
+  /** When an entry expires, on the scale of `context.time`; `undefined` when it does not, or is not there. */
+  expiresAt(key: K): number | undefined;
   /** All keys. */
   keys(): Iterable<K>;
   /** All values. */
@@ -22,16 +25,20 @@ export interface MapReader<K extends Key = Key, V = unknown> extends Iterable<[K
 }
 
 /** A map as a command sees it: like a `Map`, with plain data as values. Loops may change it. */
-export interface ReplicatedMap<K extends Key = Key, V = unknown> extends MapReader<K, V> {
-  /** Stores a copy of the value. @throws QuorateError with code `invalid-key` or `not-encodable` */
-  set(key: K, value: V): void;
+export interface ReplicatedMap<K extends StateKey = Key, V = unknown> extends MapReader<K, V> {
+  /**
+   * Stores a copy of the value. Without `expiry` the entry stays, also if it was to expire; only a migration keeps its time.
+   *
+   * @throws QuorateError with code `invalid-key`, `not-encodable` or `invalid-option`
+   */
+  set(key: K, value: V, expiry?: Expiry): void;
   /** Whether there was an entry. */
   delete(key: K): boolean;
 }
 
 /** A collection of values by key, in the order in which keys were added. Reading and writing take about 2 µs at a million keys. */
-export function map<K extends Key = string, V = unknown>(): CollectionKind<ReplicatedMap<K, V>, MapReader<K, V>> {
-  return { kind: 'map', create: (changes) => new InsertionOrderedMap<K, V>(changes) };
+export function map<K extends StateKey = string, V = unknown>(): CollectionKind<ReplicatedMap<K, V>, MapReader<K, V>> {
+  return { kind: 'map', create: (changes, expiries) => new InsertionOrderedMap<K, V>(changes, expiries) };
 }
 
 /** One entry. It changes in place while no snapshot has it. */
@@ -51,40 +58,36 @@ class Entry<K, V> {
   }
 }
 
-class InsertionOrderedMap<K extends Key, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
+export class InsertionOrderedMap<K extends StateKey, V> extends MapCollection<K, V> implements ReplicatedMap<K, V> {
   /** By their numbers. */
   readonly #entries = new SortedPages<number, Entry<K, V>>();
-  readonly #index = new KeyIndex<K, Entry<K, V>>();
+  readonly #index = new KeyIndex<Key, Entry<K, V>>();
   #lastNumber = 0;
   #epoch = 0;
 
-  get size(): number {
+  protected get count(): number {
     return this.#entries.size;
   }
 
-  get(key: K): V | undefined {
-    return this.#index.get(key)?.value;
-  }
-
-  has(key: K): boolean {
-    return this.#index.get(key) !== undefined;
+  protected find(key: K): V | undefined {
+    return this.#index.get(identityOf(key))?.value;
   }
 
   protected put(key: K, value: V): void {
-    const entry = this.#index.get(key);
+    const entry = this.#index.get(identityOf(key));
     if (entry === undefined) {
       const added = new Entry(++this.#lastNumber, key, value, this.#epoch);
       this.#place(added);
-      this.changes.note(this, added.number, undefined);
+      this.changes.note(this, added.number, undefined, key, value);
     } else {
-      this.changes.note(this, entry.number, entry.value);
+      this.changes.note(this, entry.number, entry.value, key, value);
       this.#change(entry, value);
     }
   }
 
   #place(entry: Entry<K, V>): void {
     this.#entries.set(entry.number, entry);
-    this.#index.set(entry.key, entry);
+    this.#index.set(identityOf(entry.key), entry);
   }
 
   #change(entry: Entry<K, V>, value: V): void {
@@ -93,8 +96,8 @@ class InsertionOrderedMap<K extends Key, V> extends MapCollection<K, V> implemen
   }
 
   override load([key, value]: [K, V]): void {
-    const entry = new Entry(++this.#lastNumber, key, keptValue(value), this.#epoch);
-    this.#index.load(key, entry);
+    const entry = new Entry(++this.#lastNumber, checkStateKey(key), keptValue(value), this.#epoch);
+    this.#index.load(identityOf(key), entry);
     this.#entries.set(entry.number, entry);
   }
 
@@ -102,17 +105,22 @@ class InsertionOrderedMap<K extends Key, V> extends MapCollection<K, V> implemen
     return this.#index.loaded(rest);
   }
 
-  delete(key: K): boolean {
-    this.changes.requireOpen();
-    const entry = this.#index.get(key);
+  protected remove(key: K): boolean {
+    const identity = identityOf(key);
+    const entry = this.#index.get(identity);
     if (entry === undefined) return false;
-    this.#index.delete(key);
+    this.#index.delete(identity);
     this.#entries.delete(entry.number);
-    this.changes.note(this, entry.number, entry);
+    this.changes.note(this, entry.number, entry, entry.key, undefined);
     return true;
   }
 
   entries(): Iterable<[K, V]> {
+    this.changes.reads?.all(this);
+    return this.lent(this.records());
+  }
+
+  records(): Iterable<[K, V]> {
     this.#epoch++;
     return pairsOf(entriesOf(this.#entries.snapshot()));
   }
@@ -120,18 +128,13 @@ class InsertionOrderedMap<K extends Key, V> extends MapCollection<K, V> implemen
   /** @param before - the entry if it was deleted, otherwise the value */
   undo(number: number, before: Entry<K, V> | V | undefined): void {
     if (before === undefined) {
-      this.#index.delete(this.#entries.delete(number)!.key);
+      this.#index.delete(identityOf(this.#entries.delete(number)!.key));
       this.#lastNumber = number - 1; // what was added last is taken back first
     } else if (before instanceof Entry) {
       this.#place(before);
     } else {
       this.#change(this.#entries.get(number)!, before);
     }
-  }
-
-  current(number: number): { readonly key: K; readonly value: V } | undefined {
-    const entry = this.#entries.get(number);
-    return entry && { key: entry.key, value: entry.value };
   }
 }
 

@@ -34,12 +34,14 @@ class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
   }
 
   get size(): number {
+    this.#changes.reads?.all(this);
     return this.#values.size;
   }
 
   peek(): V | undefined {
+    this.#changes.reads?.all(this);
     const first = this.#values.firstKey;
-    return first === undefined ? undefined : this.#values.get(first);
+    return first === undefined ? undefined : this.#changes.lend(this.#values.get(first));
   }
 
   push(value: V): void {
@@ -49,20 +51,25 @@ class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
 
   #append(value: V): void {
     const number = (this.#values.lastKey ?? 0) + 1;
-    this.#changes.note(this, number, this.#values.set(number, value));
+    this.#changes.note(this, number, this.#values.set(number, value), undefined, value);
   }
 
   shift(): V | undefined {
     this.#changes.requireOpen();
+    return this.#changes.lend(this.#removeFirst());
+  }
+
+  #removeFirst(): V | undefined {
     const first = this.#values.firstKey;
     if (first === undefined) return undefined;
     const value = this.#values.delete(first);
-    this.#changes.note(this, first, value);
+    this.#changes.note(this, first, value, undefined, undefined);
     return value;
   }
 
   *[Symbol.iterator](): Iterator<V> {
-    for (const [value] of this.records()) yield value;
+    this.#changes.reads?.all(this);
+    for (const [value] of this.records()) yield this.#changes.lend(value);
   }
 
   undo(number: number, before: V | undefined): void {
@@ -70,8 +77,9 @@ class QueueCollection<V> implements Collection, ReplicatedQueue<V> {
     else this.#values.set(number, before);
   }
 
-  current(number: number): V | undefined {
-    return this.#values.get(number);
+  redo(_: unknown, value: V | undefined): void {
+    if (value === undefined) this.#removeFirst();
+    else this.#append(value);
   }
 
   records(): Iterable<[V]> {

@@ -1,4 +1,4 @@
-import type { Key } from '../../../base/core/key.js';
+import { isBefore, type StateKey } from './keys.js';
 
 /** Fewer keys are not abbreviated: there is little to look at anyway. */
 const MIN_ABBREVIATED = 32;
@@ -10,7 +10,7 @@ const UNITS = 6;
  * Keys in ascending order. A search among texts compares abbreviated keys, numbers that lie side by side in memory, and looks at a text only
  * where these are equal: to fetch a text takes the processor longer than all else.
  */
-export class SortedKeys<K extends Key> {
+export class SortedKeys<K extends StateKey> {
   /** Changed by the methods of this class only. */
   readonly keys: K[];
   /** With what all keys begin, and abbreviations of what follows. Made by the first search that needs them; `null` before. */
@@ -82,7 +82,7 @@ export function insert<V>(values: V[], at: number, value: V): void {
 }
 
 /** Where a key stands among ascending ones, or would stand. */
-export function placeOf(keys: readonly Key[], key: Key): number {
+export function placeOf(keys: readonly StateKey[], key: StateKey): number {
   let [low, high] = [0, keys.length];
   if (high > 0 && isBefore(keys[high - 1]!, key)) return high; // most keys are new ones that only grow
   while (low < high) {
@@ -93,7 +93,7 @@ export function placeOf(keys: readonly Key[], key: Key): number {
   return low;
 }
 
-function commonPrefix(first: Key, last: Key): string {
+function commonPrefix(first: StateKey, last: StateKey): string {
   if (typeof first !== 'string' || typeof last !== 'string') return '';
   let length = 0;
   while (length < first.length && first[length] === last[length]) length++;
@@ -101,8 +101,8 @@ function commonPrefix(first: Key, last: Key): string {
 }
 
 /** A number for the units of a key from a place on. A lower one stands for a lower key; equal ones say nothing. */
-function abbreviated(key: Key, from: number): number {
-  if (typeof key !== 'string') return -1;
+function abbreviated(key: StateKey, from: number): number {
+  if (typeof key !== 'string') return typeof key === 'number' ? -1 : Infinity;
   let [number, unit] = [0, 0];
   for (let at = from; at < from + UNITS; at++) {
     // Behind a unit that fits into no byte, the others must not decide.
@@ -110,10 +110,4 @@ function abbreviated(key: Key, from: number): number {
     number = number * 0x100 + unit;
   }
   return number;
-}
-
-/** Whether one key stands before another one. Texts and numbers are compared in places of their own, which engines compile better. */
-export function isBefore(a: Key, b: Key): boolean {
-  if (typeof a === 'string') return typeof b === 'string' && a < b;
-  return typeof b === 'string' || a < b;
 }

@@ -1,6 +1,5 @@
-import type { Key } from '../../../base/core/key.js';
-import { checkOptions } from '../../../base/core/options.js';
-import { insert, isBefore, placeOf, SortedKeys } from './sorted-keys.js';
+import { intervalOf, isBefore, isSameKey, isTuple, type Interval, type Range, type StateKey } from './keys.js';
+import { insert, placeOf, SortedKeys } from './sorted-keys.js';
 
 /** How many entries a page has at most. A change copies its page once after each snapshot and each loop. */
 const PAGE_ENTRIES = 256;
@@ -11,7 +10,7 @@ export interface Page<K, V> {
   readonly values: readonly V[];
 }
 
-class OwnPage<K extends Key, V> extends SortedKeys<K> implements Page<K, V> {
+class OwnPage<K extends StateKey, V> extends SortedKeys<K> implements Page<K, V> {
   readonly values: V[];
   /** The number of snapshots that were taken before it was made. They do not contain it. */
   readonly epoch: number;
@@ -30,21 +29,11 @@ class OwnPage<K extends Key, V> extends SortedKeys<K> implements Page<K, V> {
   }
 }
 
-/** Which entries a loop visits. */
-export interface Range<K> {
-  /** The first key. @defaultValue the lowest */
-  readonly from?: K;
-  /** The key before which it ends. @defaultValue none: it goes on to the highest */
-  readonly to?: K;
-  /** Whether the highest key comes first. @defaultValue `false` */
-  readonly reverse?: boolean;
-}
-
 /**
  * Entries in the order of their keys, in pages that snapshots share: taking one costs nothing, and a change copies first what a
  * snapshot has, a page and the list of pages, each once.
  */
-export class SortedPages<K extends Key, V> {
+export class SortedPages<K extends StateKey, V> {
   /** Ascending; none is empty. */
   #pages: OwnPage<K, V>[] = [];
   /** For each page but the last one, the highest key that belongs there. */
@@ -74,14 +63,14 @@ export class SortedPages<K extends Key, V> {
   get(key: K): V | undefined {
     this.#seek(key);
     const page = this.#pages[this.#place];
-    return page?.keys[this.#at] === key ? page.values[this.#at] : undefined;
+    return isSameKey(page?.keys[this.#at], key) ? page?.values[this.#at] : undefined;
   }
 
   #seek(key: K): void {
     if (key === this.#sought) return;
     this.#place = this.#bounds.placeOf(key);
     this.#at = this.#pages[this.#place]?.placeOf(key) ?? 0;
-    this.#sought = key;
+    this.#sought = isTuple(key) ? null : key; // its owner may change a tuple
   }
 
   /** Returns the value that was there before. */
@@ -89,7 +78,7 @@ export class SortedPages<K extends Key, V> {
     this.#seek(key);
     const at = this.#at;
     const page = this.#own(this.#place);
-    if (page.keys[at] !== key) return void this.#insert(this.#place, page, at, key, value);
+    if (!isSameKey(page.keys[at], key)) return void this.#insert(this.#place, page, at, key, value);
     const before = page.values[at];
     page.values[at] = value;
     return before;
@@ -188,16 +177,17 @@ export class SortedPages<K extends Key, V> {
 }
 
 /** The entries of a snapshot in order. @throws InvalidOptionError when the range is none */
-export function entriesOf<K extends Key, V>(
+export function entriesOf<K extends StateKey, V>(
   pages: readonly Page<K, V>[],
   range: Range<K> = {},
 ): Generator<[K, V], void, undefined> {
-  return entriesIn(pages, checkOptions('range', range, 'an object such as { from, to }'));
+  return entriesIn(pages, intervalOf(range as Range<StateKey>), range.reverse ?? false);
 }
 
-function* entriesIn<K extends Key, V>(
+function* entriesIn<K extends StateKey, V>(
   pages: readonly Page<K, V>[],
-  { from, to, reverse = false }: Range<K>,
+  { from, to }: Interval,
+  reverse: boolean,
 ): Generator<[K, V], void, undefined> {
   const first = from === undefined ? 0 : pageOf(pages, from);
   const last = to === undefined ? pages.length - 1 : pageOf(pages, to);
@@ -211,7 +201,7 @@ function* entriesIn<K extends Key, V>(
 }
 
 /** The last page whose first key is not behind this one; the first page when there is none. */
-function pageOf<K extends Key>(pages: readonly Page<K, unknown>[], key: K): number {
+function pageOf(pages: readonly Page<StateKey, unknown>[], key: StateKey): number {
   let [low, high] = [0, pages.length - 1];
   while (low < high) {
     const middle = (low + high + 1) >> 1;

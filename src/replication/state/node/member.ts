@@ -33,9 +33,9 @@ export interface MemberOptions<State extends AnyState = AnyState>
     Omit<ReplicaOptions<State>, 'transport' | 'journal' | 'members' | 'incarnation' | 'onWarning'>,
     ConnectionOptions {
   /**
-   * Told of commands that may do something else on other members, with a `QuorateError` of code `not-deterministic`.
+   * Told of mistakes in functions: see `ReplicaOptions.onWarning`.
    *
-   * @defaultValue a warning by `log` or of the process, and nothing with `NODE_ENV=production`, where commands are not checked
+   * @defaultValue a warning by `log` or of the process, and nothing with `NODE_ENV=production`
    */
   readonly onWarning?: (warning: QuorateError) => void;
   /** What this member is called. It keeps its name for as long as its directory. */

@@ -27,7 +27,7 @@ type StoreReplica<Node extends ReplicaNode = Replica['node']> = Replica<typeof s
  *
  * @inline
  */
-export type WithoutState<Options> = Omit<Options, 'state' | 'onRequest' | 'onWarning' | 'maxApplyDelayMs'>;
+export type WithoutState<Options> = Omit<Options, 'state' | 'onRequest' | 'onWarning' | 'replicate' | 'maxApplyDelayMs'>;
 
 /** Options of {@link openStoreReplica}: those of `openReplica`, without a state. */
 export type StoreReplicaOptions = WithoutState<ReplicaOptions<typeof storeState>>;

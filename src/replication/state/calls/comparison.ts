@@ -1,9 +1,9 @@
-import type { Cancel, Clock } from '../../base/core/clock.js';
-import { crc32 } from '../../base/core/crc32.js';
-import { QuorateError } from '../../base/core/errors.js';
-import type { NodeId } from '../../base/core/node-id.js';
-import type { MemberProblem } from '../log/problems.js';
-import { every } from './every.js';
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { crc32 } from '../../../base/core/crc32.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { MemberProblem } from '../../log/problems.js';
+import { every } from '../every.js';
 
 /** What a command did on one member: its place in the log, its name, and a checksum of its result and of what it changed. */
 export type Effect = readonly [index: number, name: string, checksum: number];
@@ -61,7 +61,7 @@ const EVERY_MS = 2000;
 
 /**
  * Compares what commands did here and on other members: finds those that depend on what only one process knows, such as the order of
- * a map that is no part of the state. For development.
+ * a map that is no part of the state. For development, and for logs of calls.
  */
 export class Comparison {
   readonly #options: ComparisonOptions;

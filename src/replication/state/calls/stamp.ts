@@ -1,9 +1,8 @@
-import { allocateBytes } from '../../base/core/bytes.js';
-import type { Clock } from '../../base/core/clock.js';
-import type { CommittedCommand } from '../log/state-machine.js';
+import { allocateBytes } from '../../../base/core/bytes.js';
+import type { CommittedCommand } from '../../log/state-machine.js';
 
 /*
- * Each command in the log of a state stands behind the wall clock of the member that proposed it: a byte for the format, and six for
+ * Each command in a log of calls stands behind the time of the member that proposed it: a byte for the format, and six for
  * milliseconds since the Unix epoch. Clients, whose clocks are anybody's, have no part in it.
  */
 const FORMAT = 1;
@@ -11,9 +10,9 @@ const STAMP_BYTES = 7;
 const LATEST_MS = 2 ** 48 - 1;
 
 /** A command as it goes into the log. */
-export function stamped(command: Uint8Array, clock: Pick<Clock, 'wall'>): Uint8Array {
+export function stamped(command: Uint8Array, timeMs: number): Uint8Array {
   const bytes = allocateBytes(STAMP_BYTES + command.length);
-  const time = Math.min(Math.max(Math.floor(clock.wall()), 0), LATEST_MS);
+  const time = Math.min(Math.max(Math.floor(timeMs), 0), LATEST_MS);
   const [high, low] = [Math.floor(time / 2 ** 32), time >>> 0];
   bytes[0] = FORMAT;
   bytes[1] = high >> 8;

@@ -1,4 +1,4 @@
-import type { StateContext } from './context.js';
+import type { StateContext } from '../context.js';
 
 /** `null` outside of commands, where nobody looks at it. */
 let current: StateContext | null = null;

@@ -1,0 +1,112 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { CommittedCommand } from '../../log/state-machine.js';
+import { commandsIn, isBatch } from '../batch.js';
+import type { Answer, CallResult } from '../call-result.js';
+import { readCall, type StateCall } from '../command.js';
+import type { Contents } from '../contents.js';
+import type { MachineParts } from '../machine.js';
+import { ANNOUNCEMENT, BATCHES, UPDATES } from '../programs.js';
+import type { Warn } from '../store.js';
+import { CheckedRuns } from './checked-runs.js';
+import { Effects } from './comparison.js';
+import { withLogPlatform } from './log-platform.js';
+import { Stamps } from './stamp.js';
+
+/**
+ * Applies a log of calls, in which each member runs each command. Logs of version 0.1 are such logs until they change over, and so are those
+ * of states with collections of their own, such as the embedded store.
+ */
+export class CallLog {
+  readonly effects = new Effects();
+  /** Whether a command has run here, which a restart without a newer snapshot would run again. */
+  hasRun = false;
+  readonly #parts: MachineParts;
+  readonly #version: number;
+  readonly #stamps = new Stamps();
+  readonly #checks: CheckedRuns | undefined;
+  #isOver = false;
+
+  constructor(parts: MachineParts, version: number, warn: Warn | undefined) {
+    this.#parts = parts;
+    this.#version = version;
+    this.#checks = warn && new CheckedRuns(warn, this.effects);
+  }
+
+  /**
+   * Applies the entries that have no answer yet, and adds their answers.
+   *
+   * @returns whether it has stopped because the log holds updates from there on
+   */
+  apply(entries: readonly CommittedCommand[], answers: Answer[]): boolean {
+    const contents = this.#parts.contents();
+    const { changes, context } = contents.store;
+    this.#isOver = false;
+    changes.sharesBytes = true;
+    try {
+      withLogPlatform(context, () => {
+        while (answers.length < entries.length && !this.#isOver)
+          answers.push(this.#applyEntry(contents, entries[answers.length]!));
+      });
+    } finally {
+      changes.sharesBytes = false;
+    }
+    return this.#isOver;
+  }
+
+  /** Before the log may hold batches, one counts as a command, which nobody can read. */
+  #applyEntry(contents: Contents, entry: CommittedCommand): Answer {
+    if (contents.programs.batches !== true) return this.#applyCommands([entry])[0]!;
+    // The number of a command is its place in the log, or the next one that is free where batches have taken that.
+    const numbered = (data: Uint8Array): CommittedCommand => ({
+      index: (contents.number = Math.max(contents.number + 1, entry.index)),
+      data,
+    });
+    const answers = this.#applyCommands(commandsIn(entry.data).map(numbered));
+    // The log carries it to whoever proposed the batch, which knows that there is a list.
+    return isBatch(entry.data) ? (answers as unknown as Answer) : answers[0]!;
+  }
+
+  #applyCommands(commands: readonly CommittedCommand[]): readonly Answer[] {
+    this.#stamps.begin(commands);
+    return this.#parts.throughSessions(commands, this.#run);
+  }
+
+  readonly #run = ({ index, data }: CommittedCommand): CallResult => {
+    const contents = this.#parts.contents();
+    const { programs } = contents;
+    contents.time = Math.max(contents.time, this.#stamps.at(index));
+    const call = readCall(data);
+    if ('error' in call) return call;
+    if (call.name === ANNOUNCEMENT) return void programs.announce(call);
+    const refusal = programs.refusalOf(call.name);
+    if (refusal !== null) return { error: refusal };
+    if (call.name === BATCHES) return void programs.beginBatches();
+    if (call.name === UPDATES) return void (this.#isOver = true);
+    return this.#runCommand(contents, call, index);
+  };
+
+  #runCommand({ store, time }: Contents, call: StateCall, index: number): CallResult {
+    // Members with other programs would come to other states: this one must not go on.
+    if (!store.hasCommand(call.name)) {
+      const remedy = 'install the program that the other members have';
+      throw new QuorateError(
+        'unknown-command',
+        `the log has a call of ${call.name}, which this program lacks; ${remedy}`,
+      );
+    }
+    if (this.#version > 1) {
+      const found = `the log has a call of ${call.name} for version 1 of the state, and this program has version ${this.#version}`;
+      throw new QuorateError(
+        'version-differs',
+        `${found}; first run version 1 on all members with this release of quorate`,
+      );
+    }
+    this.hasRun = true;
+    const result =
+      this.#checks === undefined ? store.run(call, index, time) : this.#checks.run(store, call, index, time);
+    const observer = this.#parts.observer();
+    if (observer.isWatching) store.changes.visitLast(observer.changed);
+    store.changes.forget();
+    return result;
+  }
+}

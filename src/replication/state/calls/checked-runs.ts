@@ -1,0 +1,67 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import { QuorateError } from '../../../base/core/errors.js';
+import type { CallResult } from '../call-result.js';
+import type { StateCall } from '../command.js';
+import type { Store, Warn } from '../store.js';
+import type { Effects } from './comparison.js';
+import { takeUsed } from './log-platform.js';
+
+/** How often each command is run twice: mistakes show early, and later runs cost nothing. */
+const CHECKED_RUNS = 100;
+
+const codec = /* @__PURE__ */ messagePackCodec();
+
+/** Runs the first calls of each command twice. What depends on something else than the state, the arguments and the context shows then. */
+export class CheckedRuns {
+  readonly #warn: Warn;
+  readonly #effects: Effects;
+  /** How often each command was run twice. */
+  readonly #checked = new Map<string, number>();
+
+  /** @param effects - is told what the commands did */
+  constructor(warn: Warn, effects: Effects) {
+    this.#warn = warn;
+    this.#effects = effects;
+  }
+
+  /** As `Store.run`. */
+  run(store: Store, call: StateCall, index: number, time: number): CallResult {
+    const { name } = call;
+    const checked = this.#checked.get(name) ?? 0;
+    if (checked >= CHECKED_RUNS) return store.run(call, index, time);
+    this.#checked.set(name, checked + 1);
+    takeUsed();
+    const first = effectOf(store, store.run(call, index, time));
+    store.changes.takeBack();
+    const result = store.run(call, index, time);
+    const [used, second] = [takeUsed(), effectOf(store, result)];
+    this.#effects.note(index, name, second);
+    if (used !== null) {
+      const remedy = 'use context.time or context.random()';
+      this.#warnOf(name, `${name} calls ${used}, and got the time or randomness of the log; ${remedy}`);
+    } else if (!sameBytes(first, second)) {
+      const why = 'so members will differ; let it depend on the state, its arguments and its context only';
+      this.#warnOf(name, `${name} had a different effect when it ran a second time, ${why}`);
+    }
+    return result;
+  }
+
+  /** Once for each function. */
+  #warnOf(name: string, message: string): void {
+    this.#checked.set(name, CHECKED_RUNS);
+    this.#warn(new QuorateError('not-deterministic', message));
+  }
+}
+
+/** What the last command returned and changed, in terms that a snapshot keeps. */
+function effectOf(store: Store, result: CallResult): Uint8Array {
+  const changes: unknown[] = [];
+  store.changes.visitLast((collection, key, value) => {
+    changes.push(store.nameOf(collection).name, key ?? null, value ?? null);
+  });
+  return codec.encode([result ?? null, changes]);
+}
+
+function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+}

@@ -1,0 +1,98 @@
+import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import { checkKey, type Key } from '../../../base/core/key.js';
+import { checkOptions } from '../../../base/core/options.js';
+
+/**
+ * What the maps of a state find their entries by: a number, a text, or a tuple of these, such as `['ann', 7]`. Numbers come first, then
+ * texts, then tuples. Tuples are compared part by part, and one stands before all that begin with it.
+ */
+export type StateKey = Key | readonly Key[];
+
+/** The beginning of a key: of a text, or the first parts of a tuple. */
+export type KeyPrefix<K> = K extends readonly Key[] ? Readonly<Partial<K>> : K extends string ? string : never;
+
+/** Which entries a loop visits. */
+export interface Range<K> {
+  /** The first key. @defaultValue the lowest */
+  readonly from?: K | KeyPrefix<K>;
+  /** The key before which it ends. @defaultValue none: it goes on to the highest */
+  readonly to?: K | KeyPrefix<K>;
+  /** Only the keys that begin with this text, or with these parts of a tuple. @defaultValue all keys */
+  readonly prefix?: KeyPrefix<K>;
+  /** Whether the highest key comes first. @defaultValue `false` */
+  readonly reverse?: boolean;
+}
+
+/** The keys from one on, and before another one. `undefined` is no limit. */
+export interface Interval {
+  readonly from: StateKey | undefined;
+  readonly to: StateKey | undefined;
+}
+
+/** Stands behind all numbers and texts. */
+const BEHIND_TEXTS: readonly never[] = [];
+
+/** Stands behind all keys. */
+export const BEHIND_ALL: StateKey = [BEHIND_TEXTS as never];
+
+export function isTuple(key: unknown): key is readonly Key[] {
+  return Array.isArray(key);
+}
+
+/** A key that survives encoding as it is, and that nobody can change. @throws QuorateError with code `invalid-key` */
+export function checkStateKey<K extends StateKey>(key: K): K {
+  if (typeof key === 'string' || Number.isFinite(key)) return checkKey(key as Key) as K;
+  if (isTuple(key)) return Object.freeze(Array.from(key, checkPart)) as K;
+  const allowed = 'a string, a finite number, or an array of these';
+  throw new QuorateError('invalid-key', `the key is ${describeValue(key)}; it must be ${allowed}`);
+}
+
+function checkPart(part: Key, at: number): Key {
+  if (typeof part === 'string' || Number.isFinite(part)) return checkKey(part);
+  const found = `part ${at} of the key is ${describeValue(part)}`;
+  throw new QuorateError('invalid-key', `${found}; it must be a string or a finite number`);
+}
+
+/** Whether one key stands before another one. Texts and numbers are compared in places of their own, which engines compile better. */
+export function isBefore(a: StateKey, b: StateKey): boolean {
+  if (typeof a === 'string') return typeof b === 'string' ? a < b : isTuple(b);
+  if (typeof a === 'number') return typeof b === 'number' ? a < b : true;
+  if (!isTuple(a) || !isTuple(b)) return false;
+  for (let at = 0; at < b.length; at++) {
+    if (at === a.length) return true;
+    if (a[at] !== b[at]) return isBefore(a[at]!, b[at]!);
+  }
+  return false;
+}
+
+export function isSameKey(a: StateKey | undefined, b: StateKey): boolean {
+  return a === b || (isTuple(a) && isTuple(b) && a.length === b.length && a.every((part, at) => part === b[at]));
+}
+
+/** What a `Map` can find a key by. No stored text begins with half a character, so none is taken for a tuple. */
+export function identityOf(key: StateKey): Key {
+  return isTuple(key) ? `\uDC00${JSON.stringify(key)}` : key;
+}
+
+/** The keys of a range. @throws InvalidOptionError */
+export function intervalOf(range: Range<StateKey>): Interval {
+  const { from, to, prefix } = checkOptions('range', range, 'an object such as { from, to }') as Partial<Interval> & {
+    readonly prefix?: StateKey;
+  };
+  if (prefix === undefined) return { from, to };
+  const end = behindPrefix(prefix);
+  return {
+    from: from === undefined || isBefore(from, prefix) ? prefix : from,
+    to: to === undefined || isBefore(end, to) ? end : to,
+  };
+}
+
+/** The first place behind all keys that begin with a prefix. */
+function behindPrefix(prefix: StateKey): StateKey {
+  if (isTuple(prefix)) return [...prefix, BEHIND_TEXTS as never];
+  if (typeof prefix !== 'string')
+    throw new InvalidOptionError('prefix', prefix, 'a string, or the first parts of a tuple');
+  let last = prefix.length - 1;
+  while (prefix[last] === '\uFFFF') last--;
+  return last < 0 ? BEHIND_TEXTS : prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);
+}

@@ -1,0 +1,96 @@
+import type { CallOptions } from '../../io/requests/call-options.js';
+import { trace, tracingChannel, type TracedProposal } from '../../io/requests/traced.js';
+import type { ReplicatedLog } from '../log/replicated-log.js';
+import { noBatches } from '../sessions/leader-route.js';
+import { plainCommand } from '../sessions/session-command.js';
+import { commandsIn, encodeBatch, isBatch, stampedBatch } from './batch.js';
+import { Batcher } from './batcher.js';
+import { notRun, type Answer } from './call-result.js';
+import { stamped } from './calls/stamp.js';
+import { encodeCall } from './command.js';
+import type { CollectionMachine } from './machine.js';
+import type { Peers } from './peers.js';
+import { UPDATES } from './programs.js';
+import type { Dispatcher } from './updates/dispatcher.js';
+import type { Versions } from './versions.js';
+
+/** What a {@link CommandService} stands on. */
+export interface CommandServiceOptions {
+  readonly log: ReplicatedLog<Answer>;
+  readonly machine: CollectionMachine;
+  readonly dispatcher: Dispatcher;
+  readonly versions: Versions;
+  readonly peers: Peers;
+}
+
+/** Of commands that may share an entry. The proposal of that entry belongs to the trace of the first one alone. */
+const batchChannel = /* @__PURE__ */ tracingChannel<TracedProposal>('batch');
+
+/** Clients send a third of it at most. */
+const MOST_BATCH_BYTES = 65_536;
+
+/** For the batch of a client, which must not become part of another one. */
+const ALONE: CallOptions = {};
+
+/** Takes the commands of sessions into the log: as updates, and as calls while some member cannot do otherwise. */
+export class CommandService {
+  readonly #options: CommandServiceOptions;
+  readonly #batcher: Batcher<Answer>;
+  #changingOver: Promise<unknown> | null = null;
+
+  constructor(options: CommandServiceOptions) {
+    const { log } = (this.#options = options);
+    this.#batcher = new Batcher({
+      propose: (command, call) => log.propose(command, call),
+      proposeBatch: (commands) => log.propose(encodeBatch(commands)) as Promise<unknown> as Promise<readonly Answer[]>,
+    });
+  }
+
+  /** Proposes a command, or a batch of them, which is answered with a list. */
+  propose(command: Uint8Array, options?: CallOptions): Promise<Answer> {
+    if (isBatch(command) && command.length > MOST_BATCH_BYTES) return Promise.reject(noBatches());
+    if (!this.isChangeoverDue) return this.#propose(command, options);
+    return this.changeOver().then(
+      () => this.#propose(command, options),
+      (error: unknown) => Promise.reject(notRun(error)),
+    );
+  }
+
+  /** Whether the log holds calls, though no member needs that. A member that has announced nothing is new, as the log may be. */
+  get isChangeoverDue(): boolean {
+    const { machine, versions, peers } = this.#options;
+    return machine.contents.chain === null && !versions.areCallsWanted && !peers.lack('state-updates');
+  }
+
+  /** Has the log hold updates. It refuses that if a member has announced meanwhile that it needs calls. */
+  changeOver(): Promise<unknown> {
+    const call = stamped(plainCommand(encodeCall({ name: UPDATES, args: [] })), 0);
+    return (this.#changingOver ??= this.#options.log.propose(call).finally(() => (this.#changingOver = null)));
+  }
+
+  #propose(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+    const { machine, dispatcher } = this.#options;
+    if (machine.contents.chain === null) return this.#proposeCalls(command, options);
+    if (isBatch(command)) return dispatcher.submit(commandsIn(command)) as Promise<unknown> as Promise<Answer>;
+    return trace(batchChannel, { bytes: command.length }, () => dispatcher.submit([command]).then(first));
+  }
+
+  #proposeCalls(command: Uint8Array, options: CallOptions | undefined): Promise<Answer> {
+    const { log, machine, versions } = this.#options;
+    const refusal = versions.refusalOfCall();
+    if (refusal !== null && commandsIn(command).some((one) => machine.callsFunction(one)))
+      return Promise.reject(refusal);
+    const takesBatches = machine.programs.batches === true;
+    const time = machine.time.read();
+    if (isBatch(command)) {
+      return takesBatches ? this.#batcher.propose(stampedBatch(command, time), ALONE) : Promise.reject(noBatches());
+    }
+    const entry = stamped(command, time);
+    if (!takesBatches) return log.propose(entry, options);
+    return trace(batchChannel, { bytes: entry.length }, () => this.#batcher.propose(entry, options));
+  }
+}
+
+function first(answers: readonly Answer[]): Answer {
+  return answers[0]!;
+}

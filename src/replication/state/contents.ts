@@ -1,0 +1,59 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { AnyState } from './define.js';
+import { Programs } from './programs.js';
+import { encodeSnapshot, readSnapshot } from './snapshot.js';
+import { Store, type Warn } from './store.js';
+import { Speculation } from './updates/speculation.js';
+import type { Chain } from './updates/update.js';
+
+/** All that a member has of a state, besides the sessions. A snapshot of another member replaces it as a whole. */
+export class Contents {
+  readonly store: Store;
+  readonly speculation: Speculation;
+  programs = new Programs({}, false);
+  /** Of the last command. */
+  time = 0;
+  /** The number of the last command, once the log may hold batches or updates. */
+  number = 0;
+  #chain: Chain | null = null;
+
+  constructor(definition: AnyState, warn: Warn | null) {
+    this.store = new Store(definition, warn);
+    this.speculation = new Speculation(this.store.changes);
+  }
+
+  /** Where the log of updates stands; `null` while the log holds calls. */
+  get chain(): Chain | null {
+    return this.#chain;
+  }
+
+  set chain(chain: Chain | null) {
+    if (chain !== null && !this.store.canRedo) {
+      const remedy = "first start the members with replicate: 'calls'";
+      throw new QuorateError(
+        'not-supported',
+        `the log holds updates, and a collection of this program takes none; ${remedy}`,
+      );
+    }
+    this.#chain = chain;
+    this.store.agenda.isAvailable = chain !== null;
+  }
+
+  /** What is committed as of this call. */
+  snapshot(): Iterable<Uint8Array> {
+    const { time, number, chain } = this;
+    const { all: programs, allFacts: facts, batches } = this.programs;
+    this.speculation.hide();
+    const head = { time, programs, facts, ...(batches !== undefined && { batches, number }) };
+    return encodeSnapshot(chain === null ? head : { ...head, number, chain: { ...chain } }, this.store.collections);
+  }
+
+  /** Fills new contents from a snapshot. @param rest - resolves when others had their turn */
+  async restore(chunks: AsyncIterable<Uint8Array>, rest: () => Promise<void>): Promise<void> {
+    const { time, programs, batches, facts, number = 0, chain = null } = await readSnapshot(chunks, this.store, rest);
+    this.time = time;
+    this.number = number;
+    this.programs = new Programs(programs, batches, facts);
+    this.chain = chain;
+  }
+}

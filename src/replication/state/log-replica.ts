@@ -1,0 +1,240 @@
+import { isBytes } from '../../base/core/bytes.js';
+import { isQuorateError, QuorateError } from '../../base/core/errors.js';
+import type { Journal } from '../../base/core/journal.js';
+import type { Transport } from '../../base/core/transport.js';
+import { WakeablePause, whileHeld, withLimit } from '../../base/waiting/index.js';
+import { isPromise } from '../../io/driver/check-methods.js';
+import type { ChannelRequests, Requests } from '../../io/requests/request.js';
+import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.js';
+import { LeaderRoute, type AskOptions } from '../sessions/leader-route.js';
+import { valueOf, type CallResult } from './call-result.js';
+import { Caller, type CallSettings } from './caller.js';
+import type { CheckedSettings } from './client.js';
+import type { AnyState, Calls, LocalQueries } from './define.js';
+import type { CollectionMachine } from './machine.js';
+import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.js';
+import { openStateRequests, StateService } from './service.js';
+import { Upkeep } from './upkeep.js';
+import { WatchHub } from './watches/hub.js';
+import { Watches, type WatchQuery } from './watches/watches.js';
+
+/** What a replica is put together from. */
+export interface ReplicaParts<Node> extends Pick<Replica, 'transport' | 'journal'> {
+  readonly node: Node;
+  readonly machine: CollectionMachine;
+  /** Told when commands were applied. */
+  readonly listeners: Set<() => void>;
+  /** On the transport of the node, to ask the other members and to serve clients. */
+  readonly requests: ChannelRequests;
+  /** Closes what belongs to the replica, after it. */
+  readonly closeOthers: () => Promise<void>;
+  /** Whether it asks for a log of calls. */
+  readonly wantsCalls: boolean;
+}
+
+/** How often `ready` looks whether the member was closed, in milliseconds. */
+const READY_LOOK_MS = 100;
+
+/** A {@link Replica} on any log. */
+export class LogReplica<State extends AnyState, Node extends ReplicaNode> implements Replica<State, Node> {
+  readonly state: Calls<State>;
+  readonly local: LocalQueries<State>;
+  readonly watch: WatchQuery<State>;
+  readonly node: Node;
+  readonly transport: Transport;
+  readonly journal: Journal;
+  readonly #settings: CheckedSettings;
+  readonly #parts: ReplicaParts<Node>;
+  readonly #upkeep: Upkeep;
+  readonly #hub: WatchHub;
+  readonly #service: StateService;
+  readonly #route: LeaderRoute<CallResult>;
+  readonly #caller: Caller;
+  readonly #watches: Watches;
+  /** One for each transport on which clients are served. */
+  readonly #served: Requests[] = [];
+
+  constructor(settings: CheckedSettings, parts: ReplicaParts<Node>, { onWarning: warn, onRequest }: LogReplicaOptions) {
+    const { clock, state: definition } = (this.#settings = settings);
+    const { node, machine, requests, transport } = (this.#parts = parts);
+    const { id } = transport;
+    this.node = node;
+    this.transport = transport;
+    this.journal = parts.journal;
+    const propose = (command: Uint8Array): Promise<unknown> => route.propose(command);
+    // The session of a member tells the log how time passes, so that those of clients end that are gone.
+    const upkeep = (this.#upkeep = new Upkeep(settings, parts, {
+      warn,
+      propose,
+      done: (): Promise<void> => this.#caller.open(),
+    }));
+    const { peers, versions, dispatcher, commands } = upkeep;
+    const hub =
+      (machine.observer =
+      this.#hub =
+        new WatchHub({ ...settings, id, machine, serves: () => versions.refusal() === null }));
+    const service = (this.#service = new StateService({
+      log: node,
+      machine,
+      commands,
+      dispatcher,
+      versions,
+      peers,
+      hub,
+      onRequest,
+    }));
+    const self = async (body: unknown, signal?: AbortSignal, timeoutMs?: number): Promise<unknown> => {
+      if (isBytes(body)) return commands.propose(body, signal && { signal });
+      return withLimit({ clock, signal, timeoutMs, what: 'onRequest' }, (end) => service.answerOther(body, end));
+    };
+    const route = (this.#route = new LeaderRoute<CallResult>({ transport, requests, members: [id], self }));
+    const caller = (this.#caller = new Caller({
+      ...settings,
+      definition,
+      route,
+      ask: (query, signal) => service.ask(query, signal),
+      keepAlive: true,
+    }));
+    this.#watches = new Watches({
+      ...settings,
+      definition,
+      ask: (request, { signal }) => service.ask(request, signal),
+      asked: () => id,
+      repeated: (name, ask, signal) => caller.repeated(name, ask, signal),
+    });
+    this.state = caller.calls();
+    this.local = this.#localQueries();
+    this.watch = this.#watches.open.bind(this.#watches) as WatchQuery<State>;
+    this.#serve(requests, true);
+    parts.listeners.add(() => upkeep.applied());
+    node.on('members', () => this.#clusterChanged());
+    node.on('leader', () => this.#clusterChanged());
+    this.#clusterChanged();
+    upkeep.applied();
+  }
+
+  #localQueries(): LocalQueries<State> {
+    const query =
+      (name: string) =>
+      (...args: readonly unknown[]) => {
+        const refusal = this.#upkeep.versions.refusal();
+        if (refusal !== null) throw refusal;
+        return valueOf(this.#parts.machine.query({ name, args }));
+      };
+    const names = Object.keys(this.#settings.state.queries as object);
+    return Object.freeze(Object.fromEntries(names.map((name) => [name, query(name)]))) as LocalQueries<State>;
+  }
+
+  #clusterChanged(): void {
+    const { addresses, leader } = this.node.status();
+    this.#route.addMembers(Object.keys(addresses)); // one that joins knows nobody who could tell it
+    if (leader !== null) this.#route.follow(leader);
+    this.#upkeep.clusterChanged();
+  }
+
+  #serve(requests: Requests, isInside: boolean): void {
+    requests.serve((body, context) => this.#service.answer(body, isInside, context));
+    this.#served.push(requests);
+  }
+
+  with(settings: CallSettings): Calls<State> {
+    return this.#caller.calls(settings);
+  }
+
+  ask(body: unknown, options?: AskOptions): Promise<unknown> {
+    return this.#caller.ask(body, options);
+  }
+
+  onApplied(listener: () => void): () => void {
+    this.#parts.listeners.add(listener);
+    return () => this.#parts.listeners.delete(listener);
+  }
+
+  async applied<Value>(call: () => Value | Promise<Value>): Promise<Value> {
+    const sent = (): number => this.#route.sentToOthers + this.#upkeep.dispatcher.delegated;
+    const sentBefore = sent();
+    const made = call();
+    if (!isPromise(made)) return made;
+    const value = await made;
+    if (sent() > sentBefore) await this.#catchUp();
+    return value;
+  }
+
+  async #catchUp(): Promise<void> {
+    try {
+      await this.#caller.repeated('the read after it', () => this.node.read());
+    } catch (error) {
+      const [code, why] = isQuorateError(error) ? [error.code, error.message] : ['timeout', String(error)];
+      const message = `the call was made, but this member cannot tell whether it has what changed: ${why}`;
+      throw new QuorateError(code, message, { cause: error, outcome: 'unknown' });
+    }
+  }
+
+  status(): ReturnType<Replica<State, Node>['status']> {
+    const status = this.node.status() as ReturnType<Node['status']>;
+    const { machine } = this.#parts;
+    const { problems, versions } = this.#upkeep;
+    if (problems.length > 0 && 'problems' in status) {
+      Object.defineProperty(status, 'problems', { value: [...(status.problems as unknown[]), ...problems] });
+    }
+    const replicates = machine.contents.chain === null ? 'calls' : 'updates';
+    const state: StateStatus = {
+      replicates,
+      programVersion: versions.own,
+      dataVersion: versions.data,
+      watches: this.#hub.size,
+    };
+    return Object.assign(status, { sessions: machine.sessions(), state });
+  }
+
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    const { clock } = this.#settings;
+    const { versions } = this.#upkeep;
+    const begunAt = clock.now();
+    await this.node.ready(options);
+    const { signal, timeoutMs = READY_TIMEOUT_MS } = options;
+    const pause = new WakeablePause(clock);
+    const stop = this.onApplied(() => pause.wake());
+    try {
+      while (versions.isSettling) {
+        const leftMs = begunAt + timeoutMs - clock.now();
+        if (leftMs <= 0) throw new NotReadyError(`${this.transport.id} is not ready`, [versions.difference]);
+        await whileHeld(clock, pause.wait(Math.min(leftMs, READY_LOOK_MS), signal));
+        await this.node.ready({ signal, timeoutMs: leftMs });
+      }
+    } finally {
+      stop();
+    }
+    const refusal = versions.refusal();
+    if (refusal !== null && (versions.isStuck || versions.data === versions.own)) throw refusal;
+  }
+
+  serve(transport: Transport): void {
+    const { clock, group, reporting } = this.#settings;
+    this.#serve(openStateRequests(transport, group, { clock, ...reporting }), false);
+  }
+
+  async stop(): Promise<void> {
+    this.#upkeep.stop();
+    this.#watches.close();
+    await this.#caller.close();
+    await whileHeld(this.#settings.clock, this.#upkeep.changedOver);
+    await this.node.stop?.();
+    await this.close();
+  }
+
+  async close(): Promise<void> {
+    this.#upkeep.close();
+    this.#watches.close();
+    await this.node.close();
+    this.#upkeep.dispatcher.close();
+    await this.#caller.close();
+    await Promise.all(this.#served.map((requests) => requests.close()));
+    this.#hub.close();
+    await this.#parts.closeOthers();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

@@ -1,0 +1,69 @@
+import { JUMP_MS, SteadyWall } from '../../base/clock/steady.js';
+import type { Clock } from '../../base/core/clock.js';
+
+/** How fast the time of a log runs while it is ahead of the clocks, so that they catch up. */
+const SLOWED = 0.99;
+
+/**
+ * The time of a state, as one member sees it. It follows the wall clock of the member while most members agree with that, and otherwise the
+ * monotonic clock. It is never before the time of the log, and never stands still.
+ */
+export class StateClock {
+  readonly #clock: Clock;
+  readonly #own: SteadyWall;
+  /** How far the agreed time of day is ahead of the monotonic clock. */
+  #offset: number;
+  /** The time of the log, as it would be if it had run slowed since the monotonic clock was 0. */
+  #logOffset = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#own = new SteadyWall(clock);
+    this.#offset = this.#own.read() - clock.now();
+  }
+
+  /** The time for a command or a query: whole milliseconds since the Unix epoch. */
+  read(): number {
+    return Math.floor(Math.max(this.#agreed(), this.#ofLog(), 0));
+  }
+
+  /** The time of day by the wall clock of this member alone. */
+  own(): number {
+    return this.#own.read();
+  }
+
+  /** The log has come to this time. */
+  reached(time: number): void {
+    this.#logOffset = Math.max(this.#logOffset, time - SLOWED * this.#clock.now());
+  }
+
+  /** Whether the wall clock of this member is not the agreed time: it is wrong, or was set. */
+  get disagrees(): boolean {
+    return Math.abs(this.own() - this.#agreed()) > JUMP_MS;
+  }
+
+  /** How far the time of the log is ahead of the agreed time of day, in milliseconds; below 0 when it is behind. */
+  get aheadMs(): number {
+    return this.#ofLog() - this.#agreed();
+  }
+
+  /** Takes the median of the clocks of the members. @param aheadMs - how far each of the others is ahead of {@link own} */
+  agree(aheadMs: readonly number[]): void {
+    const own = this.own();
+    const times = [own, ...aheadMs.map((ms) => own + ms)].sort((a, b) => a - b);
+    const [lower, upper] = [times[(times.length - 1) >> 1]!, times[times.length >> 1]!];
+    // Of two the earlier one, since time can go forward later; unless the log shows that it is wrong.
+    this.#offset = (lower < this.#ofLog() - JUMP_MS ? upper : lower) - this.#clock.now();
+  }
+
+  #agreed(): number {
+    const [own, now] = [this.own(), this.#clock.now()];
+    if (Math.abs(own - now - this.#offset) > JUMP_MS) return now + this.#offset;
+    this.#offset = own - now;
+    return own;
+  }
+
+  #ofLog(): number {
+    return this.#logOffset + SLOWED * this.#clock.now();
+  }
+}

@@ -1,0 +1,229 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { meaningOf } from '../../../base/core/error-meaning.js';
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { Report } from '../../../base/core/report.js';
+import { NotLeaderError } from '../../log/log-errors.js';
+import type { ReplicatedLog } from '../../log/replicated-log.js';
+import type { Answer } from '../call-result.js';
+import { every } from '../every.js';
+import type { CollectionMachine } from '../machine.js';
+import type { Peers } from '../peers.js';
+import type { Versions } from '../versions.js';
+import { canHoldCalls, Primary } from './primary.js';
+
+/** What a {@link Dispatcher} needs. */
+export interface DispatcherOptions {
+  readonly log: ReplicatedLog<Answer>;
+  readonly machine: CollectionMachine;
+  readonly versions: Versions;
+  readonly peers: Peers;
+  readonly clock: Clock;
+  /** Resolves when the time of this member may go into the log. */
+  readonly confirmTime: () => Promise<void>;
+  readonly migrationFailed: (message: string) => void;
+  readonly report: Report;
+}
+
+/** What members ask each other for. */
+export type MemberRequest =
+  /** The leader asks its deputy to run commands of sessions; with none, to go on as the primary. */
+  | { readonly $run: readonly Uint8Array[] }
+  /** The deputy asks the leader to propose an entry. */
+  | { readonly $propose: Uint8Array }
+  /** A member has lost an update whose commands took so many milliseconds. */
+  | { readonly $slow: number };
+
+/** How often a member looks who should be the primary, and how long a deputy stays one without a word, in milliseconds. */
+const LOOK_EVERY_MS = 500;
+const DEPUTY_MS = 3 * LOOK_EVERY_MS;
+
+/** How long the leader waits for its deputy, and how long it then passes it over. */
+const ANSWER_MS = 5000;
+
+/** How long leaders leave commands to a deputy after a slow one. */
+const SLOW_FOR_MS = 60_000;
+
+/**
+ * Takes commands to the primary. That is the leader, unless its program has another version than the data, or commands are so slow that
+ * the others would elect a new leader while one runs. Then a follower is its deputy, and sends its updates through the leader.
+ */
+export class Dispatcher {
+  /** How many requests went to a deputy. This member may apply what they changed after their answer. */
+  delegated = 0;
+  readonly #options: DispatcherOptions;
+  readonly #primary: Primary;
+  readonly #stopLooking: Cancel;
+  /** On the leader. */
+  #deputy: NodeId | null = null;
+  #isCallingDeputy = false;
+  /** Until when a member that did not answer is passed over. */
+  readonly #silent = new Map<NodeId, number>();
+  #slow = { ms: 0, until: -Infinity };
+  /** On a deputy: until when it is one. */
+  #deputyUntil = -Infinity;
+  #timer: { readonly at: number; readonly cancel: Cancel } | null = null;
+  #isClosed = false;
+
+  constructor(options: DispatcherOptions) {
+    const { log, machine, peers, clock, confirmTime } = (this.#options = options);
+    this.#primary = new Primary({
+      ...options,
+      id: peers.id,
+      propose: (entry) =>
+        this.#follows ? (peers.ask(peers.leader!, { $propose: entry }) as Promise<Answer>) : log.propose(entry),
+      async prepare(index) {
+        if ((machine.contents.chain?.epoch ?? 0) < index) await log.read();
+        await confirmTime();
+      },
+      tooSlow: (ms) => this.#tooSlow(ms),
+    });
+    this.#stopLooking = every(clock, LOOK_EVERY_MS, async () => this.look());
+  }
+
+  /** Whether another member leads. */
+  get #follows(): boolean {
+    const { id, leader } = this.#options.peers;
+    return leader !== id && leader !== null;
+  }
+
+  /** Has commands of sessions run, and resolves with their answers. @throws NotLeaderError; what `Primary.submit` throws */
+  submit(commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
+    const { peers } = this.#options;
+    if (this.#follows) peers.refresh();
+    if (this.#follows) return Promise.reject(new NotLeaderError(peers.leader));
+    return this.#deputy === null ? this.#primary.submit(commands) : this.#delegate(this.#deputy, commands);
+  }
+
+  /** Answers another member. */
+  answer(request: MemberRequest): unknown {
+    const { log, clock } = this.#options;
+    if ('$propose' in request) return log.propose(request.$propose);
+    if ('$slow' in request) return this.#noteSlow(request.$slow);
+    this.#deputyUntil = clock.now() + DEPUTY_MS;
+    return request.$run.length > 0 ? this.#primary.submit(request.$run) : (this.#wakeForWork(), []);
+  }
+
+  /** To be called when the leader changes. */
+  leaderChanged(): void {
+    this.#deputyUntil = -Infinity;
+    if (this.#follows) this.#primary.resign(new NotLeaderError(this.#options.peers.leader));
+    this.look();
+  }
+
+  /** To be called each time that something was applied. */
+  applied(): void {
+    this.#wakeForAgenda();
+  }
+
+  /** Chooses the primary, and has it do what no command asks for. */
+  look(): void {
+    const { peers, machine } = this.#options;
+    if (this.#isClosed) return;
+    const before = this.#deputy;
+    this.#deputy = peers.leader === peers.id && machine.contents.chain !== null ? this.#chooseDeputy() : null;
+    if (this.#deputy === null) return this.#wakeForWork();
+    if (before === null)
+      this.#primary.resign(new QuorateError('transferring', 'another member takes the commands over; ask again'));
+    if (!this.#isCallingDeputy || before !== this.#deputy) void this.#callDeputy(this.#deputy);
+  }
+
+  #chooseDeputy(): NodeId | null {
+    const { peers, versions, clock } = this.#options;
+    const now = clock.now();
+    const isSlow = now < this.#slow.until;
+    for (const able of [versions.migrating, versions.serving]) {
+      if (able.includes(peers.id) && !isSlow) return null;
+      const awake = able.filter((member) => !(now < this.#silent.get(member)!));
+      // A deputy that is busy with a slow command may have lost its connection.
+      if (isSlow && awake.includes(this.#deputy!)) return this.#deputy;
+      const others = peers.reachable(awake);
+      if (others.length > 0) return others.includes(this.#deputy!) ? this.#deputy : others[0]!;
+      if (able.includes(peers.id)) return null;
+    }
+    return null;
+  }
+
+  async #callDeputy(deputy: NodeId): Promise<void> {
+    this.#isCallingDeputy = true;
+    await this.#delegate(deputy, []).catch(() => {}); // it is passed over then, and callers hear of what fails
+    this.#isCallingDeputy = false;
+  }
+
+  async #delegate(deputy: NodeId, commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
+    const { peers, clock } = this.#options;
+    if (commands.length > 0) this.delegated++;
+    const timeoutMs = ANSWER_MS + (clock.now() < this.#slow.until ? 2 * this.#slow.ms : 0);
+    try {
+      return (await peers.ask(deputy, { $run: commands }, { timeoutMs })) as readonly Answer[];
+    } catch (error) {
+      const { kind } = meaningOf(error);
+      if (kind === 'no-answer' || kind === 'not-taken' || kind === 'stopped') this.#passOver(deputy);
+      throw error;
+    }
+  }
+
+  #passOver(member: NodeId): void {
+    const now = this.#options.clock.now();
+    for (const [other, until] of this.#silent) if (until < now) this.#silent.delete(other);
+    this.#silent.set(member, now + DEPUTY_MS);
+    if (member === this.#deputy) this.look();
+  }
+
+  #tooSlow(ms: number): void {
+    const { peers, report } = this.#options;
+    if (this.#isClosed) return;
+    this.#noteSlow(ms);
+    // One that does not hear of it finds out itself.
+    for (const member of peers.others) peers.ask(member, { $slow: ms }).catch(() => {});
+    if (ms < ANSWER_MS) return;
+    const remedy = 'split the work into several commands, or raise electionTimeoutMs and silenceTimeoutMs';
+    report(
+      new QuorateError(
+        'too-slow',
+        `a command or migration ran for ${Math.round(ms)} ms, and was not committed; ${remedy}`,
+      ),
+    );
+  }
+
+  #noteSlow(ms: number): void {
+    this.#slow = { ms, until: this.#options.clock.now() + SLOW_FOR_MS };
+    queueMicrotask(() => this.look());
+  }
+
+  get #isPrimary(): boolean {
+    const { peers, clock, machine } = this.#options;
+    if (machine.contents.chain === null || this.#isClosed) return false;
+    return peers.leader === peers.id ? this.#deputy === null : this.#follows && clock.now() < this.#deputyUntil;
+  }
+
+  #wakeForWork(): void {
+    const { peers, versions, machine } = this.#options;
+    if (!this.#isPrimary) return;
+    const goesBack = versions.areCallsWanted && canHoldCalls({ version: versions.data, contents: machine.contents });
+    if (goesBack || versions.migrationOf(peers.id) !== null) this.#primary.wake();
+    this.#wakeForAgenda();
+  }
+
+  #wakeForAgenda(): void {
+    const { machine, clock } = this.#options;
+    const at = machine.contents.store.agenda.next?.[0];
+    if (at === undefined || !this.#isPrimary) return;
+    const ms = at - machine.time.read();
+    if (ms <= 0) return this.#primary.wake();
+    if (ms > 2 * LOOK_EVERY_MS || at >= (this.#timer?.at ?? Infinity)) return;
+    this.#timer?.cancel();
+    const cancel = clock.after(ms, () => {
+      this.#timer = null;
+      this.#wakeForAgenda();
+    });
+    this.#timer = { at, cancel };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stopLooking();
+    this.#timer?.cancel();
+    this.#primary.close(new ClosedError('the member', { outcome: 'unknown' }));
+  }
+}

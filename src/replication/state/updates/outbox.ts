@@ -1,0 +1,91 @@
+import { isQuorateError } from '../../../base/core/errors.js';
+import { lostError, replacedError } from '../../log/log-errors.js';
+import type { Answer } from '../call-result.js';
+import { encodePart } from './update.js';
+
+/** What fits into the log. Both shrink when it refuses something, since not all logs can say it beforehand. */
+export class Sizes {
+  /** Of one entry. */
+  partBytes = 1024 ** 2;
+  /** Of all entries that are not committed. */
+  windowBytes = 4 * 1024 ** 2;
+}
+
+/** A log that takes less is of no use. */
+const LEAST_BYTES = 128;
+
+/** What an {@link Outbox} is made with. */
+export interface OutboxOptions {
+  readonly epoch: number;
+  readonly sizes: Sizes;
+  readonly propose: (entry: Uint8Array) => Promise<Answer>;
+  /** A part is committed, so there may be room. */
+  readonly drained: () => void;
+  /** The part with this sequence number may not count, and then no later one does. */
+  readonly failed: (reason: unknown, sequence: number) => void;
+}
+
+/** Cuts the updates of an epoch into parts, and proposes them in order, a few megabytes at a time. */
+export class Outbox {
+  readonly #options: OutboxOptions;
+  /** The parts that were not proposed yet. */
+  #waiting: Uint8Array[] = [];
+  #sequence = 0;
+  #openBytes = 0;
+
+  constructor(options: OutboxOptions) {
+    this.#options = options;
+  }
+
+  /** Whether another update may be made. */
+  get hasRoom(): boolean {
+    return this.#waiting.length === 0 && this.#openBytes < this.#options.sizes.windowBytes;
+  }
+
+  /** Takes an update, for {@link send}. Returns the sequence number of its last part. */
+  add(update: Uint8Array): number {
+    const { epoch, sizes } = this.#options;
+    for (let at = 0; at < update.length; at += sizes.partBytes) {
+      const bytes = update.subarray(at, at + sizes.partBytes);
+      this.#waiting.push(
+        encodePart({ epoch, sequence: ++this.#sequence, isLast: at + bytes.length === update.length, bytes }),
+      );
+    }
+    return this.#sequence;
+  }
+
+  /** Proposes the parts for which there is room. */
+  send(): void {
+    const { windowBytes } = this.#options.sizes;
+    while (this.#waiting.length > 0) {
+      if (this.#openBytes > 0 && this.#openBytes + this.#waiting[0]!.length > windowBytes) return;
+      const sequence = this.#sequence - this.#waiting.length + 1;
+      void this.#propose(this.#waiting.shift()!, sequence);
+    }
+  }
+
+  async #propose(entry: Uint8Array, sequence: number): Promise<void> {
+    const { propose, drained, failed } = this.#options;
+    const openBytes = (this.#openBytes += entry.length);
+    try {
+      // A copy of this entry may have counted, if it went through another member.
+      if ((await propose(entry)).type !== 'done') throw lostError();
+    } catch (error) {
+      this.#waiting = [];
+      return failed(this.#learnFrom(error, entry.length, openBytes), sequence);
+    }
+    this.#openBytes -= entry.length;
+    this.send();
+    drained();
+  }
+
+  /** Returns what callers are told. */
+  #learnFrom(error: unknown, bytes: number, openBytes: number): unknown {
+    const { sizes } = this.#options;
+    if (isQuorateError(error, 'overloaded'))
+      sizes.windowBytes = Math.min(sizes.windowBytes, Math.max(openBytes >> 1, LEAST_BYTES));
+    if (!isQuorateError(error, 'too-large') || bytes < 2 * LEAST_BYTES) return error;
+    sizes.partBytes = Math.min(sizes.partBytes, bytes >> 1);
+    return replacedError();
+  }
+}

@@ -1,0 +1,227 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { OverloadedError, type QuorateError } from '../../../base/core/errors.js';
+import type { Report } from '../../../base/core/report.js';
+import { soon } from '../../../base/waiting/index.js';
+import { replacedError } from '../../log/log-errors.js';
+import { notRun, type Answer } from '../call-result.js';
+import type { CollectionMachine } from '../machine.js';
+import type { Versions } from '../versions.js';
+import { Epoch, type Made } from './epoch.js';
+import { Outbox, Sizes } from './outbox.js';
+import { BEGINNING } from './update.js';
+
+/** What a {@link Primary} needs. */
+export interface PrimaryOptions {
+  readonly id: string;
+  readonly machine: CollectionMachine;
+  readonly versions: Versions;
+  readonly clock: Clock;
+  /** Takes an entry into the log, and resolves with its answer. */
+  readonly propose: (entry: Uint8Array) => Promise<Answer>;
+  /** Resolves when this member has applied the entry with an index, and knows the time. */
+  readonly prepare: (index: number) => Promise<void>;
+  /** An update was lost whose commands took so long, in milliseconds, that this may be why. */
+  readonly tooSlow: (ms: number) => void;
+  /** The migration of this member has failed. */
+  readonly migrationFailed: (message: string) => void;
+  readonly report: Report;
+}
+
+/** Commands that came together. */
+interface Request {
+  readonly commands: readonly Uint8Array[];
+  readonly bytes: number;
+  readonly callsFunctions: boolean;
+  readonly resolve: (answers: readonly Answer[]) => void;
+  readonly reject: (reason: unknown) => void;
+}
+
+/** What may wait for its turn, in bytes; each command counts for some more than it has. */
+const MOST_WAITING_BYTES = 64 * 1024 ** 2;
+const COMMAND_BYTES = 256;
+
+/** An update takes no more requests from this size on, so that the event loop has its turn. */
+const STEP_BYTES = 128 * 1024;
+
+/** A step that takes less has not cost the member its leadership, in milliseconds. */
+const SLOW_MS = 100;
+
+/**
+ * Runs each command once, on the state with all earlier ones, and has the log replicate what it did. Any member can do that at any time:
+ * the log lets only the updates of the one count that began last.
+ */
+export class Primary {
+  readonly #options: PrimaryOptions;
+  readonly #sizes = new Sizes();
+  #current: { readonly epoch: Epoch; readonly outbox: Outbox } | null = null;
+  #waiting: Request[] = [];
+  #waitingBytes = 0;
+  /** The time at which the first so many requests run, after all that is due by then. */
+  #round: { readonly time: number; requests: number } | null = null;
+  #isBeginning = false;
+  #isStepping = false;
+
+  constructor(options: PrimaryOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Runs commands of sessions, and resolves with their answers once these are committed.
+   *
+   * @throws what the log throws, and the machine for a command that it does not take
+   */
+  submit(commands: readonly Uint8Array[]): Promise<readonly Answer[]> {
+    return new Promise((resolve, reject) => {
+      let [bytes, callsFunctions] = [0, false];
+      for (const command of commands) {
+        bytes += command.length + COMMAND_BYTES;
+        if (this.#options.machine.callsFunction(command)) callsFunctions = true;
+      }
+      if (this.#waitingBytes > MOST_WAITING_BYTES)
+        throw new OverloadedError('bytes of waiting commands', MOST_WAITING_BYTES);
+      this.#waiting.push({ commands, bytes, callsFunctions, resolve, reject });
+      this.#waitingBytes += bytes;
+      this.wake();
+    });
+  }
+
+  /** Does what is to be done, also without a command: what is due, a migration, the way back to calls. */
+  wake(): void {
+    if (this.#isStepping) return;
+    this.#isStepping = true;
+    queueMicrotask(this.#step);
+  }
+
+  /** Rejects the commands that wait, and makes no more updates in this epoch. Those under way may still be committed. */
+  resign(reason: unknown): void {
+    this.#current = null;
+    this.#rejectWaiting(reason);
+  }
+
+  /** Rejects all that is open. */
+  close(reason: QuorateError): void {
+    this.resign(reason);
+    this.#options.machine.contents.speculation.drop(reason);
+  }
+
+  readonly #step = (): void => {
+    this.#isStepping = false;
+    const { machine, clock } = this.#options;
+    const { contents } = machine;
+    if (contents.chain === null) return this.#rejectWaiting(replacedError());
+    if (this.#current?.epoch.contents !== contents || this.#current.epoch.index !== contents.chain.epoch)
+      this.#current = this.#round = null;
+    if (this.#current === null) return void this.#begin();
+    const { epoch, outbox } = this.#current;
+    if (!outbox.hasRoom) return;
+    const begunAt = clock.now();
+    const requests: Request[] = [];
+    const made = this.#make(epoch, requests);
+    if (made !== null) this.#send(epoch, outbox, made, requests, clock.now() - begunAt);
+    if (made?.update.isLast === true) this.resign(replacedError());
+    if (this.#waiting.length === 0 && this.#round === null) return;
+    this.#isStepping = true;
+    soon(clock, this.#step);
+  };
+
+  async #begin(): Promise<void> {
+    if (this.#isBeginning) return;
+    this.#isBeginning = true;
+    const { machine, propose, prepare } = this.#options;
+    try {
+      const answer = await propose(BEGINNING);
+      const index = answer.type === 'result' ? (Object(answer.result) as { readonly value?: unknown }).value : null;
+      if (typeof index === 'number') await prepare(index);
+      if (machine.contents.chain?.epoch !== index) throw replacedError();
+      this.#current = { epoch: new Epoch(machine), outbox: this.#outboxOf(index as number) };
+      this.wake();
+    } catch (error) {
+      this.#rejectWaiting(error);
+    } finally {
+      this.#isBeginning = false;
+    }
+  }
+
+  #outboxOf(epoch: number): Outbox {
+    const { machine, propose } = this.#options;
+    const { contents } = machine;
+    const outbox: Outbox = new Outbox({
+      epoch,
+      sizes: this.#sizes,
+      propose,
+      drained: () =>
+        void (this.#current?.outbox === outbox && (this.#waiting.length > 0 || this.#round !== null) && this.wake()),
+      failed: (reason, sequence) => {
+        if (contents.chain?.epoch === epoch) contents.speculation.drop(reason, sequence);
+        if (this.#current?.outbox === outbox) this.resign(reason);
+      },
+    });
+    return outbox;
+  }
+
+  /** Makes the next update, and adds the requests that it answers to a list; `null` when there is nothing to do. */
+  #make(epoch: Epoch, requests: Request[]): Made | null {
+    const { machine, versions } = this.#options;
+    const round = (this.#round ??= { time: machine.time.read(), requests: this.#waiting.length });
+    epoch.begin(round.time);
+    const { version } = epoch;
+    if (versions.areCallsWanted && canHoldCalls(epoch)) return epoch.take(true);
+    this.#migrate(epoch);
+    const refusal = versions.refusalOfCall(epoch.version);
+    const hadDue = refusal === null && epoch.hasDue;
+    if (hadDue) epoch.runDue();
+    if (hadDue && epoch.hasDue) return epoch.take();
+    for (let bytes = 0; round.requests > 0 && bytes < STEP_BYTES; round.requests--) {
+      const request = this.#waiting.shift()!;
+      bytes += request.bytes;
+      this.#waitingBytes -= request.bytes;
+      if (refusal !== null && request.callsFunctions) request.reject(refusal);
+      else requests.push(request);
+    }
+    if (round.requests === 0) this.#round = null;
+    if (requests.length === 0 && !hadDue && epoch.version === version) return null;
+    epoch.runCommands(requests.flatMap(({ commands }) => commands));
+    return epoch.take();
+  }
+
+  #migrate(epoch: Epoch): void {
+    const { id, versions, migrationFailed } = this.#options;
+    if (epoch.version === 0) epoch.version = versions.own;
+    const to = versions.migrationOf(id, epoch.version);
+    const failure = to === null ? null : epoch.migrate(to);
+    if (failure !== null) migrationFailed(failure);
+  }
+
+  #send(
+    epoch: Epoch,
+    outbox: Outbox,
+    { update, bytes, answers, failures }: Made,
+    requests: readonly Request[],
+    ms: number,
+  ): void {
+    const { report, tooSlow } = this.#options;
+    const committed = (): void => {
+      let at = 0;
+      for (const { commands, resolve } of requests) resolve(answers.slice(at, (at += commands.length)));
+      for (const failure of failures) queueMicrotask(() => report(failure));
+    };
+    const dropped = (reason: unknown): void => {
+      for (const { reject } of requests) reject(reason);
+      if (ms >= SLOW_MS) tooSlow(ms);
+    };
+    const sequence = outbox.add(bytes);
+    epoch.contents.speculation.add({ epoch: epoch.index, sequence, update, notes: update.changes, committed, dropped });
+    outbox.send();
+  }
+
+  #rejectWaiting(reason: unknown): void {
+    for (const { reject } of this.#waiting.splice(0)) reject(notRun(reason));
+    this.#waitingBytes = 0;
+    this.#round = null;
+  }
+}
+
+/** A log of calls knows no versions, and no later times. */
+export function canHoldCalls({ version, contents: { store } }: Pick<Epoch, 'version' | 'contents'>): boolean {
+  return version <= 1 && store.agenda.next === undefined && store.foreign.length === 0;
+}

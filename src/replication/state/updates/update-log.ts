@@ -1,0 +1,111 @@
+import { joinBytes } from '../../../base/core/bytes.js';
+import { isQuorateError } from '../../../base/core/errors.js';
+import { replacedError } from '../../log/log-errors.js';
+import type { CommittedCommand } from '../../log/state-machine.js';
+import type { Answer, CallResult } from '../call-result.js';
+import { redo, visit } from '../change-log.js';
+import { readCall } from '../command.js';
+import type { Contents } from '../contents.js';
+import type { MachineParts } from '../machine.js';
+import { ANNOUNCEMENT } from '../programs.js';
+import type { Store } from '../store.js';
+import { decodePart, decodeUpdate, isBeginning, type Part, type Update } from './update.js';
+
+const APPLIED: Answer = { type: 'done' };
+
+/** The answer to an entry that has changed nothing. Clients of all versions send their command again after it. */
+export const VOID: Answer = { type: 'refused', code: 'overloaded' };
+
+/** The parts of an update before its last one wait in this queue, so that snapshots have them. */
+const PARTS = '$parts';
+
+/** Applies a log of updates. No function of the user runs here, so any release comes to the same state. */
+export class UpdateLog {
+  readonly #parts: MachineParts;
+
+  constructor(parts: MachineParts) {
+    this.#parts = parts;
+  }
+
+  /** Applies the beginning of a primary, which is answered with its epoch, or a part of an update. */
+  apply({ index, data }: CommittedCommand): Answer {
+    const contents = this.#parts.contents();
+    const { store, speculation } = contents;
+    const chain = contents.chain!;
+    if (isBeginning(data)) {
+      speculation.drop(replacedError());
+      takeParts(store);
+      Object.assign(chain, { epoch: index, sequence: 0 });
+      contents.number = Math.max(contents.number, index);
+      return { type: 'result', result: { value: index } };
+    }
+    const part = unlessDamaged(() => decodePart(data));
+    if (part?.epoch !== chain.epoch || part.sequence !== chain.sequence + 1) return VOID;
+    if (part.isLast && !this.#complete(contents, part)) return VOID;
+    if (!part.isLast) store.collection(PARTS, 'queue').redo!(undefined, part.bytes);
+    chain.sequence++;
+    return APPLIED;
+  }
+
+  /** Applies the update that ends with a part. Returns `false` if it is none. */
+  #complete(contents: Contents, part: Part): boolean {
+    const { store, speculation } = contents;
+    const earlier = takeParts(store);
+    const own = speculation.confirm(part);
+    const bytes = own !== null || earlier.length === 0 ? part.bytes : joinBytes([...earlier, part.bytes]);
+    const update = own?.update ?? unlessDamaged(() => decodeUpdate(bytes, store));
+    if (update === null) return false;
+    if (own === null) {
+      speculation.drop(replacedError());
+      visit(update.changes, redo);
+    }
+    this.#applyCommands(contents, update);
+    this.#moveOn(contents, update);
+    own?.committed();
+    return true;
+  }
+
+  /** The sessions decide as those of the primary did, and remember the results. */
+  #applyCommands({ programs }: Contents, { number, commands, results }: Update): void {
+    const first = number - commands.length + 1;
+    const resultOf = ({ index, data }: CommittedCommand): CallResult => {
+      const call = data.length === 0 ? null : unlessDamaged(() => readCall(data));
+      if (call !== null && 'name' in call && call.name === ANNOUNCEMENT) programs.announce(call);
+      return results[index - first];
+    };
+    this.#parts.throughSessions(
+      commands.map((data, at) => ({ index: first + at, data })),
+      resultOf,
+    );
+  }
+
+  #moveOn(contents: Contents, { number, time, version, isLast, changes }: Update): void {
+    const observer = this.#parts.observer();
+    if (version !== contents.chain!.version) observer.changedAll();
+    else if (observer.isWatching) visit(changes, observer.changed);
+    contents.number = number;
+    contents.time = time;
+    contents.chain!.version = version;
+    if (!isLast) return;
+    contents.programs.beginBatches(); // so the numbers of commands go on
+    contents.chain = null;
+  }
+}
+
+function takeParts(store: Store): Uint8Array[] {
+  const queue = store.collection(PARTS, 'queue') as ReturnType<Store['collection']> & { readonly size: number };
+  if (queue.size === 0) return [];
+  const parts = Array.from(queue.records(), ([bytes]) => bytes as Uint8Array);
+  for (const _ of parts) queue.redo!(undefined, undefined);
+  return parts;
+}
+
+/** All members pass over what no primary has written. That of a later version ends this one, since others may understand it. */
+function unlessDamaged<Value>(read: () => Value): Value | null {
+  try {
+    return read();
+  } catch (error) {
+    if (!isQuorateError(error) || error.code === 'unknown-format' || error.code === 'unknown-collection') throw error;
+    return null;
+  }
+}

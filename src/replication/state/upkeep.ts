@@ -1,0 +1,137 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import { reporter, warn, type Report } from '../../base/core/report.js';
+import { isRoutine } from '../../io/driver/node-events.js';
+import type { MemberProblem } from '../log/problems.js';
+import { Comparison } from './calls/comparison.js';
+import type { CheckedSettings } from './client.js';
+import { ClockCheck } from './clock-check.js';
+import { CommandService } from './command-service.js';
+import { Housekeeping } from './housekeeping.js';
+import type { ReplicaParts } from './log-replica.js';
+import { Peers } from './peers.js';
+import type { ReplicaNode } from './replica.js';
+import { TIME_OF_DAY } from './service.js';
+import type { Warn } from './store.js';
+import { finishChangeover } from './updates/changeover.js';
+import { Dispatcher } from './updates/dispatcher.js';
+import { Versions } from './versions.js';
+
+/** What {@link Upkeep} needs besides the parts of its replica. */
+export interface UpkeepOptions {
+  readonly warn: Warn | undefined;
+  /** Takes a command to the leader once. */
+  readonly propose: (command: Uint8Array) => Promise<unknown>;
+  /** This member has nothing left to tell the log. */
+  readonly done: () => Promise<void>;
+}
+
+/** What a member does for the cluster: takes commands into the log, announces its program, compares clocks, and says what is wrong. */
+export class Upkeep {
+  readonly peers: Peers;
+  readonly versions: Versions;
+  readonly dispatcher: Dispatcher;
+  readonly commands: CommandService;
+  /** Resolves when a restart will not meet entries from before the last changeover. */
+  changedOver: Promise<void> = Promise.resolve();
+  readonly #settings: CheckedSettings;
+  readonly #parts: ReplicaParts<ReplicaNode>;
+  readonly #report: Report;
+  readonly #housekeeping: Housekeeping;
+  readonly #clocks: ClockCheck;
+  readonly #comparison: Comparison | undefined;
+  /** What the last look at the programs went by. */
+  #seen: readonly unknown[] = [];
+  /** What was said of this member's program. */
+  readonly #told = new Set<string>();
+
+  constructor(settings: CheckedSettings, parts: ReplicaParts<ReplicaNode>, { warn, propose, done }: UpkeepOptions) {
+    const { clock, state: definition } = (this.#settings = settings);
+    const { node: log, machine, transport, requests, wantsCalls } = (this.#parts = parts);
+    const { id } = transport;
+    const report = (this.#report = reporter({ clock, ...settings.reporting }, 'the upkeep of a replica failed'));
+    const peers = (this.peers = new Peers(log, transport, requests));
+    const versions = (this.versions = new Versions({ id, definition, machine, wantsCalls, peers }));
+    const others = (): NodeId[] => peers.others;
+    const asking = (body: string) => (member: NodeId) => peers.ask(member, body);
+    this.#clocks = new ClockCheck({ id, clock, time: machine.time, others, timeOf: asking(TIME_OF_DAY) });
+    this.#comparison =
+      warn && new Comparison({ effects: machine.effects, clock, warn, others, effectsOf: asking('effects') });
+    const shared = { log, machine, versions, peers, clock, report };
+    this.dispatcher = new Dispatcher({
+      ...shared,
+      confirmTime: () => this.#clocks.confirm(),
+      migrationFailed: (message) => this.#migrationFailed(message),
+    });
+    this.commands = new CommandService({ ...shared, dispatcher: this.dispatcher });
+    this.#housekeeping = new Housekeeping({ ...shared, commands: this.commands, propose, done });
+  }
+
+  /** What members find when they compare their clocks, versions and states. */
+  get problems(): MemberProblem[] {
+    return [...this.#clocks.problems, ...this.versions.problems, ...(this.#comparison?.problems ?? [])];
+  }
+
+  /** To be called when the member opens, and when the leader or the members change. */
+  clusterChanged(): void {
+    const { leader } = this.peers;
+    this.peers.refresh();
+    if (this.peers.leader === leader) this.dispatcher.look();
+    else this.dispatcher.leaderChanged();
+    void this.#housekeeping.run();
+  }
+
+  /** To be called each time that something was applied. */
+  applied(): void {
+    const { programs, chain } = this.#parts.machine.contents;
+    const [seen, now] = [this.#seen, [programs, programs.announcements, chain, chain?.version]];
+    if (now.every((value, at) => value === seen[at])) return this.dispatcher.applied();
+    this.#seen = now;
+    queueMicrotask(() => this.#programsChanged());
+  }
+
+  #programsChanged(): void {
+    const { machine, node } = this.#parts;
+    const { changeover } = machine;
+    machine.changeover = null;
+    if (changeover !== null) {
+      this.changedOver = finishChangeover(changeover, node, this.#settings.clock).then(
+        () => void this.#housekeeping.run(), // it announces the checksum
+        (error: unknown) => void (isRoutine(error) || this.#report(error)),
+      );
+    }
+    this.clusterChanged();
+    if (this.versions.isAnnounced) this.#tellProblems();
+  }
+
+  #migrationFailed(message: string): void {
+    this.versions.failed(message);
+    queueMicrotask(() => this.#programsChanged());
+  }
+
+  #tellProblems(): void {
+    const { versions } = this;
+    const isNew = (what: string): boolean => !this.#told.has(what) && this.#told.add(what).has(what);
+    for (const { reason, message, remedy } of versions.problems) {
+      const code = reason === 'state-differs' ? 'not-deterministic' : versions.differenceCode;
+      if (isNew(message)) this.#report(new QuorateError(code, `${message}; ${remedy}`));
+    }
+    if (versions.data !== versions.own) return;
+    for (const { name, kind } of this.#parts.machine.contents.store.foreign) {
+      const found = `the state has data in the ${kind} ${name}, which this program does not declare`;
+      const remedy = 'it is kept: declare it, or move the data by a migration';
+      if (isNew(found)) warn(this.#settings.reporting, 'unknown-collection', `${found}; ${remedy}`);
+    }
+  }
+
+  /** The member tells the log nothing more, and still serves others. */
+  stop(): void {
+    this.#housekeeping.close();
+  }
+
+  close(): void {
+    this.stop();
+    this.#comparison?.close();
+    this.#clocks.close();
+  }
+}

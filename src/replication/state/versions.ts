@@ -1,0 +1,197 @@
+import { QuorateError } from '../../base/core/errors.js';
+import type { NodeId } from '../../base/core/node-id.js';
+import type { MemberProblem } from '../log/problems.js';
+import type { AnyState } from './define.js';
+import type { CollectionMachine } from './machine.js';
+import type { Peers } from './peers.js';
+import { BATCHES, UPDATES, type ProgramFacts } from './programs.js';
+import { originsDiffer } from './updates/changeover.js';
+
+/** What {@link Versions} needs. */
+export interface VersionsOptions {
+  readonly id: NodeId;
+  readonly definition: AnyState;
+  readonly machine: CollectionMachine;
+  /** Whether this member asks for a log of calls. */
+  readonly wantsCalls: boolean;
+  readonly peers: Pick<Peers, 'voters' | 'all'>;
+}
+
+/** Sessions carry the reason of a failed migration to all members; a long one is cut. */
+const MOST_FAILURE_CHARACTERS = 500;
+
+/**
+ * The version of the data, and those of the members' programs. A member runs functions only on data of its own version. The data takes the
+ * version that most voters have, so any majority has a member that can run them, and a single member can try a release and go back.
+ */
+export class Versions {
+  readonly #options: VersionsOptions;
+  /** That of this program. */
+  readonly own: number;
+  #failure: string | null = null;
+
+  constructor(options: VersionsOptions) {
+    this.#options = options;
+    this.own = options.definition.version ?? 1;
+  }
+
+  /** That of the data; 0 while no program has used it. */
+  get data(): number {
+    return this.#options.machine.contents.chain?.version ?? 1;
+  }
+
+  /** The commands that this member announces, with the kinds of entries that it takes. */
+  get commands(): string[] {
+    const { definition, wantsCalls } = this.#options;
+    return [...Object.keys(definition.commands as object), BATCHES, ...(wantsCalls ? [] : [UPDATES])];
+  }
+
+  /** What else it announces. */
+  get facts(): ProgramFacts {
+    const { definition, machine } = this.#options;
+    const origin = machine.contents.chain?.origin ?? null;
+    return { version: this.own, reverts: definition.revert !== undefined, failure: this.#failure, origin };
+  }
+
+  /** Whether the log has what this member announces. */
+  get isAnnounced(): boolean {
+    const { id, machine } = this.#options;
+    const [known, own] = [machine.programs.factsOf(id), this.facts];
+    const isSame = (name: string): boolean => known?.[name as keyof ProgramFacts] === own[name as keyof ProgramFacts];
+    // A member of version 0.1 drops the facts from its snapshots, and a log of calls needs none.
+    return (
+      machine.programs.has(id, this.commands) && (machine.contents.chain === null || Object.keys(own).every(isSame))
+    );
+  }
+
+  /** Whether a member asks for a log of calls, or cannot read another. */
+  get areCallsWanted(): boolean {
+    return this.#options.wantsCalls || this.#options.machine.programs.refusalOf(UPDATES) !== null;
+  }
+
+  /** The migration of this member has thrown. It tries again when it is restarted. */
+  failed(message: string): void {
+    this.#failure = message.slice(0, MOST_FAILURE_CHARACTERS);
+  }
+
+  /** The version to which a member is to bring data of a version now; `null` for none. */
+  migrationOf(member: NodeId, data = this.data): number | null {
+    const { version, reverts, failure } = this.#factsOf(member, data);
+    if (failure !== null || data === 0) return null;
+    const agreed = this.#agreed(data);
+    if (agreed > data) return version === agreed ? agreed : null;
+    return agreed < data && version === data && reverts ? agreed : null;
+  }
+
+  /** The members that can run the functions, as far as they have said. */
+  get serving(): NodeId[] {
+    const { data } = this;
+    return this.#options.peers.all.filter((member) => data === 0 || this.#factsOf(member, data).version === data);
+  }
+
+  /** The members that can bring the data to the version that most have, if it has another. */
+  get migrating(): NodeId[] {
+    return this.#options.peers.all.filter((member) => this.migrationOf(member) !== null);
+  }
+
+  /** Why this member must not run functions on data of a version; `null` when it may. */
+  refusal(data = this.data): QuorateError | null {
+    if (data === 0 || data === this.own) return this.#options.machine.contents.store.clash;
+    const { message, remedy } = this.#difference(data);
+    return new QuorateError(this.differenceCode, `${message}; ${remedy}`);
+  }
+
+  /** The code of errors that say why the program and the data differ. */
+  get differenceCode(): string {
+    return this.#failedMember() === undefined ? 'version-differs' : 'migration-failed';
+  }
+
+  /** Why the program and the data differ. */
+  get difference(): MemberProblem {
+    return { member: this.#options.id, reason: 'version-differs', ...this.#difference(this.data) };
+  }
+
+  /** Whether the program and the data differ, and that may end without another restart of a member. */
+  get isSettling(): boolean {
+    return this.data !== 0 && this.data !== this.own && this.#isChanging;
+  }
+
+  get #isChanging(): boolean {
+    return this.#options.machine.contents.chain === null || !this.isAnnounced || this.migrating.length > 0;
+  }
+
+  /** As {@link refusal}, for a caller that sends its call again if another member can take it. */
+  refusalOfCall(data = this.data): QuorateError | null {
+    const refusal = this.refusal(data);
+    if (refusal === null || data === this.own) return refusal;
+    const mayPass = this.#isChanging || this.serving.some((member) => member !== this.#options.id);
+    return mayPass ? new QuorateError('transferring', refusal.message, { cause: refusal }) : refusal;
+  }
+
+  /** Whether this member will not run functions, however the others are restarted, unless a program is changed. */
+  get isStuck(): boolean {
+    const { data, own } = this;
+    if (data === 0 || data === own) return false;
+    if (own > data) return this.#failure !== null;
+    return !this.serving.some((member) => {
+      const { reverts, failure } = this.#factsOf(member, data);
+      return reverts && failure === null;
+    });
+  }
+
+  get problems(): MemberProblem[] {
+    const { id, machine } = this.#options;
+    const problems: MemberProblem[] = [];
+    const isRefused =
+      this.isStuck || this.#failure !== null || (this.own !== this.data && this.#failedMember() !== undefined);
+    if (isRefused) problems.push(this.difference);
+    const own = machine.contents.chain?.origin ?? null;
+    for (const member of this.#options.peers.all) {
+      if (member === id || !originsDiffer(own, machine.programs.factsOf(member)?.origin ?? null)) continue;
+      const message = `${member} had other data than ${id} when the log changed over from calls`;
+      const remedy =
+        'a command was changed, or was not deterministic; decide which member is right, and replace the others';
+      problems.push({ member, reason: 'state-differs', message, remedy });
+    }
+    return problems;
+  }
+
+  #difference(data: number): Pick<MemberProblem, 'message' | 'remedy'> {
+    const { id, machine } = this.#options;
+    const failed = this.#failedMember();
+    const found = `the data has version ${data}, and the program of ${id} has version ${this.own}`;
+    if (failed !== undefined) {
+      const message = `${found}; on ${failed}, ${this.#factsOf(failed, data).failure}`;
+      return { message, remedy: `nothing was changed: correct the migration, or run version ${data}` };
+    }
+    if (machine.contents.chain === null) return { message: found, remedy: 'first upgrade quorate on all members' };
+    if (this.own > data)
+      return { message: found, remedy: 'the data is migrated when most members have the new version' };
+    const remedy = `run version ${data}; to go back, give that a function revert, and then roll back one member at a time`;
+    return { message: found, remedy };
+  }
+
+  #failedMember(): NodeId | undefined {
+    return [this.#options.id, ...this.#options.peers.all].find(
+      (member) => this.#factsOf(member, this.data).failure !== null,
+    );
+  }
+
+  /** The highest version above that of the data which most voters have reached, else the lowest below it to which most have gone back. */
+  #agreed(data: number): number {
+    const versions = this.#options.peers.voters.map((member) => {
+      const { version, failure } = this.#factsOf(member, data);
+      return failure === null ? version : data;
+    });
+    versions.sort((a, b) => a - b);
+    const [lower = data, upper = data] = [versions[(versions.length - 1) >> 1], versions[versions.length >> 1]];
+    return lower > data ? lower : Math.min(upper, data);
+  }
+
+  /** A member that has said nothing counts as one of the version of the data. */
+  #factsOf(member: NodeId, data: number): ProgramFacts {
+    const { id, machine } = this.#options;
+    if (member === id) return this.facts;
+    return machine.programs.factsOf(member) ?? { version: data, reverts: false, failure: null, origin: null };
+  }
+}

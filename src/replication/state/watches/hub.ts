@@ -1,0 +1,189 @@
+import { ByteWriter } from '../../../base/codec/bytes.js';
+import type { Clock } from '../../../base/core/clock.js';
+import { crc32 } from '../../../base/core/crc32.js';
+import { hashKey32 } from '../../../base/hashing/key.js';
+import { Deadlines, onAbort, soon } from '../../../base/waiting/index.js';
+import type { ChangeVisitor } from '../change-log.js';
+import { decodeCall, type StateCall } from '../command.js';
+import type { CollectionMachine, Observer } from '../machine.js';
+import { writeValue } from '../values.js';
+import { checkWatchedCall, tooManyWatches, WAIT_MS, type WatchAnswer, type WatchRequest } from './protocol.js';
+import { Readers, ReadSet } from './readers.js';
+
+/** What a {@link WatchHub} needs. */
+export interface WatchHubOptions {
+  readonly id: string;
+  readonly machine: CollectionMachine;
+  readonly clock: Clock;
+  readonly maxWatches: number;
+  /** Whether this member may run queries. */
+  readonly serves: () => boolean;
+}
+
+/** The watches that wait with the same call, and have the same answer. */
+interface Group {
+  readonly id: string;
+  readonly call: StateCall;
+  readonly digest: string;
+  readonly waiting: Set<Waiting>;
+  /** Forgets what its query has read. */
+  forget: () => void;
+  hasReadTime: boolean;
+}
+
+interface Waiting {
+  readonly group: Group;
+  readonly answer: (answer: WatchAnswer) => void;
+}
+
+/** A query that reads the time may have another answer without a change, so it runs so often, in milliseconds. */
+const TIMED_EVERY_MS = 1000;
+
+/** After so much work for watches the event loop has a turn, in milliseconds. */
+const STEP_MS = 2;
+
+const writer = /* @__PURE__ */ new ByteWriter();
+
+/**
+ * Answers the watches of a member: at once when the query has another answer, otherwise when it gets one. A query runs again only after a
+ * change of what it has read. Keeps nothing for a watch that does not ask, so a slow reader costs nothing.
+ */
+export class WatchHub implements Observer {
+  readonly #options: WatchHubOptions;
+  readonly #groups = new Map<string, Group>();
+  readonly #readers = new Readers<Group>();
+  /** Whose queries are to run again. */
+  readonly #stale = new Set<Group>();
+  readonly #deadlines: Deadlines<Waiting>;
+  #count = 0;
+  #isRefreshing = false;
+
+  constructor(options: WatchHubOptions) {
+    this.#options = options;
+    this.#deadlines = new Deadlines({
+      clock: options.clock,
+      count: () => this.#count,
+      isOpen: (waiting) => waiting.group.waiting.has(waiting),
+      expire: ({ group, answer }) => answer({ digest: group.digest }),
+    });
+  }
+
+  /** How many watches wait. */
+  get size(): number {
+    return this.#count;
+  }
+
+  get isWatching(): boolean {
+    return this.#count > 0;
+  }
+
+  /** @throws QuorateError with code `too-many-watches`, `too-large` or `unknown-function`; the reason of the signal */
+  answer({ $watch: bytes, digest }: WatchRequest, signal?: AbortSignal): WatchAnswer | Promise<WatchAnswer> {
+    const { id: member, maxWatches } = this.#options;
+    signal?.throwIfAborted();
+    // A watch does not wait between two of its requests, and a new one must not take its place meanwhile.
+    if (this.#count >= (digest === null ? maxWatches : 2 * maxWatches))
+      throw tooManyWatches(`member ${member}`, maxWatches);
+    const id = `${digest} ${String.fromCharCode(...checkWatchedCall(bytes))}`;
+    const known = this.#groups.get(id);
+    if (known !== undefined && !known.hasReadTime) return this.#wait(known, signal);
+    const call = decodeCall(bytes.slice());
+    const reads = new ReadSet();
+    const answer = this.#run(call, reads);
+    if (answer.digest !== digest || digest === null) return answer;
+    if (known !== undefined) return this.#wait(known, signal);
+    const group: Group = { id, call, digest, waiting: new Set(), forget() {}, hasReadTime: false };
+    this.#groups.set(id, group);
+    this.#noteReads(group, reads);
+    return this.#wait(group, signal);
+  }
+
+  #run(call: StateCall, reads: ReadSet): WatchAnswer {
+    const result = this.#options.machine.query(call, reads);
+    writer.begin();
+    writeValue(writer, result);
+    const bytes = writer.written();
+    return { digest: `${bytes.length}-${crc32(bytes)}-${hashKey32(bytes)}`, result };
+  }
+
+  #noteReads(group: Group, reads: ReadSet): void {
+    const { store } = this.#options.machine.contents;
+    // A collection that is not one of the library does not say what is read.
+    if (!store.canRedo) for (const { collection } of store.collections) reads.all(collection);
+    group.forget = this.#readers.add(group, reads);
+    group.hasReadTime = reads.hasReadTime;
+  }
+
+  #wait(group: Group, signal: AbortSignal | undefined): Promise<WatchAnswer> {
+    return new Promise((resolve, reject) => {
+      const end = (): void => (unwatch?.(), this.#remove(waiting));
+      const waiting: Waiting = { group, answer: (answer) => (end(), resolve(answer)) };
+      const unwatch = signal && onAbort(signal, () => (end(), reject(signal.reason)));
+      group.waiting.add(waiting);
+      this.#count++;
+      this.#deadlines.add(waiting, this.#options.clock.now() + (group.hasReadTime ? TIMED_EVERY_MS : WAIT_MS));
+    });
+  }
+
+  #remove(waiting: Waiting): void {
+    const { group } = waiting;
+    group.waiting.delete(waiting);
+    this.#count--;
+    if (group.waiting.size > 0) return;
+    this.#groups.delete(group.id);
+    if (!this.#stale.delete(group)) group.forget();
+  }
+
+  readonly changed: ChangeVisitor = (collection, key) => {
+    for (const group of this.#readers.concerned(collection, key)) this.#invalidate(group);
+  };
+
+  changedAll(): void {
+    for (const group of this.#groups.values()) this.#invalidate(group);
+  }
+
+  #invalidate(group: Group): void {
+    if (this.#stale.has(group)) return;
+    group.forget();
+    this.#stale.add(group);
+    this.#refreshSoon();
+  }
+
+  #refreshSoon(): void {
+    if (this.#isRefreshing || this.#stale.size === 0) return;
+    this.#isRefreshing = true;
+    soon(this.#options.clock, () => {
+      const { clock } = this.#options;
+      const until = clock.now() + STEP_MS;
+      for (const group of this.#stale) {
+        this.#refresh(group);
+        if (clock.now() >= until) break;
+      }
+      this.#isRefreshing = false;
+      this.#refreshSoon();
+    });
+  }
+
+  #refresh(group: Group): void {
+    const reads = new ReadSet();
+    let answer: WatchAnswer | null = null;
+    try {
+      if (this.#options.serves()) answer = this.#run(group.call, reads);
+    } catch {
+      // The watches ask again, and get the error then.
+    }
+    if (answer?.digest !== group.digest || reads.hasReadTime !== group.hasReadTime) {
+      for (const waiting of [...group.waiting]) waiting.answer(answer ?? { digest: group.digest });
+      return;
+    }
+    this.#stale.delete(group);
+    this.#noteReads(group, reads);
+  }
+
+  /** Tells all that wait to ask again. */
+  close(): void {
+    for (const { waiting, digest } of [...this.#groups.values()])
+      for (const { answer } of [...waiting]) answer({ digest });
+    this.#deadlines.close();
+  }
+}

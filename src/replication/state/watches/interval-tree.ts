@@ -1,0 +1,88 @@
+import { isBefore, type StateKey } from '../collections/keys.js';
+
+/** The keys from one on, and before another one, with what belongs to them. */
+export class Span<Item> {
+  readonly from: StateKey;
+  readonly to: StateKey;
+  readonly item: Item;
+  /** Orders those that begin alike. */
+  readonly number: number;
+  /** The highest `to` from here down. */
+  reach: StateKey;
+  left: Span<Item> | null = null;
+  right: Span<Item> | null = null;
+
+  constructor(from: StateKey, to: StateKey, item: Item, number: number) {
+    this.from = from;
+    this.reach = this.to = to;
+    this.item = item;
+    this.number = number;
+  }
+}
+
+type Tree<Item> = Span<Item> | null;
+
+/** Finds the ranges that contain a key, in O(log n) for each. A treap by `from`, in which each node knows how far its subtree reaches. */
+export class IntervalTree<Item> {
+  #root: Tree<Item> = null;
+  #count = 0;
+
+  /** Returns what {@link delete} takes. */
+  add(from: StateKey, to: StateKey, item: Item): Span<Item> {
+    const span = new Span(from, to, item, ++this.#count);
+    const [lower, higher] = split(this.#root, span);
+    this.#root = join(join(lower, span), higher);
+    return span;
+  }
+
+  delete(span: Span<Item>): void {
+    this.#root = without(this.#root, span);
+  }
+
+  /** Adds the items of all ranges with a key to a list. */
+  find(key: StateKey, found: Item[], tree = this.#root): void {
+    for (; tree !== null && isBefore(key, tree.reach); tree = tree.right) {
+      this.find(key, found, tree.left);
+      if (isBefore(key, tree.from)) return;
+      if (isBefore(key, tree.to)) found.push(tree.item);
+    }
+  }
+}
+
+function precedes<Item>(a: Span<Item>, b: Span<Item>): boolean {
+  return isBefore(a.from, b.from) || (!isBefore(b.from, a.from) && a.number < b.number);
+}
+
+/** As good as a random number, and the same in each run. */
+function priorityOf({ number }: Span<unknown>): number {
+  const mixed = Math.imul(number ^ (number >>> 16), 0x85eb_ca6b);
+  return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2_ae35) >>> 0;
+}
+
+function withChildren<Item>(node: Span<Item>, left: Tree<Item>, right: Tree<Item>): Span<Item> {
+  node.left = left;
+  node.right = right;
+  node.reach = node.to;
+  for (const child of [left, right]) if (child !== null && isBefore(node.reach, child.reach)) node.reach = child.reach;
+  return node;
+}
+
+function split<Item>(tree: Tree<Item>, at: Span<Item>): [Tree<Item>, Tree<Item>] {
+  if (tree === null) return [null, null];
+  const isLower = precedes(tree, at);
+  const [lower, higher] = split(isLower ? tree.right : tree.left, at);
+  return isLower ? [withChildren(tree, tree.left, lower), higher] : [lower, withChildren(tree, higher, tree.right)];
+}
+
+function join<Item>(lower: Tree<Item>, higher: Tree<Item>): Tree<Item> {
+  if (lower === null || higher === null) return lower ?? higher;
+  if (priorityOf(lower) > priorityOf(higher)) return withChildren(lower, lower.left, join(lower.right, higher));
+  return withChildren(higher, join(lower, higher.left), higher.right);
+}
+
+function without<Item>(tree: Tree<Item>, span: Span<Item>): Tree<Item> {
+  if (tree === null) return null;
+  if (tree === span) return join(tree.left, tree.right);
+  if (precedes(tree, span)) return withChildren(tree, tree.left, without(tree.right, span));
+  return withChildren(tree, without(tree.left, span), tree.right);
+}

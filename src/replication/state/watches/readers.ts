@@ -1,0 +1,94 @@
+import type { Key } from '../../../base/core/key.js';
+import type { Collection } from '../collections/collection.js';
+import { BEHIND_ALL, checkStateKey, identityOf, intervalOf, type Range, type StateKey } from '../collections/keys.js';
+import type { QueryReads } from '../machine.js';
+import { IntervalTree } from './interval-tree.js';
+
+/** A query that reads more keys and ranges counts as one that reads the whole collection of each further one. */
+const MOST_READS = 256;
+
+/** What one run of a query has read. */
+export class ReadSet implements QueryReads {
+  readonly wholes = new Set<Collection>();
+  readonly keys: (readonly [Collection, Key])[] = [];
+  readonly ranges: (readonly [Collection, from: StateKey, to: StateKey])[] = [];
+  hasReadTime = false;
+
+  time(): void {
+    this.hasReadTime = true;
+  }
+
+  all(collection: Collection): void {
+    this.wholes.add(collection);
+  }
+
+  key(collection: Collection, key: StateKey): void {
+    if (this.#hasRoom(collection)) this.keys.push([collection, identityOf(key)]);
+  }
+
+  range(collection: Collection, range: Range<StateKey>): void {
+    if (!this.#hasRoom(collection)) return;
+    try {
+      const own = (key: unknown): StateKey | undefined => (key === undefined ? key : checkStateKey(key as StateKey));
+      const { from, to } = intervalOf({
+        from: own(range.from),
+        to: own(range.to),
+        prefix: own(range.prefix),
+      } as Range<StateKey>);
+      this.ranges.push([collection, from ?? -Infinity, to ?? BEHIND_ALL]);
+    } catch {
+      this.all(collection); // its limits are no keys
+    }
+  }
+
+  #hasRoom(collection: Collection): boolean {
+    if (this.keys.length + this.ranges.length >= MOST_READS) this.all(collection);
+    return !this.wholes.has(collection);
+  }
+}
+
+/** Who reads what of one collection. */
+class CollectionReaders<Reader> {
+  readonly ofWhole = new Set<Reader>();
+  readonly ofKey = new Map<Key, Set<Reader>>();
+  readonly ofRange = new IntervalTree<Reader>();
+}
+
+/** Finds those that have read what a change concerns. The others cost it a logarithm at most. */
+export class Readers<Reader> {
+  readonly #byCollection = new WeakMap<Collection, CollectionReaders<Reader>>();
+
+  /** Returns a function that forgets the reader. */
+  add(reader: Reader, { wholes, keys, ranges }: ReadSet): () => void {
+    for (const collection of wholes) this.#of(collection).ofWhole.add(reader);
+    for (const [collection, key] of keys) {
+      const { ofKey } = this.#of(collection);
+      ofKey.set(key, (ofKey.get(key) ?? new Set()).add(reader));
+    }
+    const spans = ranges.map(([collection, from, to]) => this.#of(collection).ofRange.add(from, to, reader));
+    return () => {
+      for (const collection of wholes) this.#of(collection).ofWhole.delete(reader);
+      for (const [collection, key] of keys) {
+        const { ofKey } = this.#of(collection);
+        if (ofKey.get(key)?.delete(reader) === true && ofKey.get(key)!.size === 0) ofKey.delete(key);
+      }
+      for (const [at, span] of spans.entries()) this.#of(ranges[at]![0]).ofRange.delete(span);
+    };
+  }
+
+  /** Those that a change of a key concerns, perhaps more than once. */
+  concerned(collection: Collection, key: StateKey | undefined): Reader[] {
+    const readers = this.#byCollection.get(collection);
+    if (readers === undefined) return [];
+    if (key === undefined) return [...readers.ofWhole];
+    const found = [...readers.ofWhole, ...(readers.ofKey.get(identityOf(key)) ?? [])];
+    readers.ofRange.find(key, found);
+    return found;
+  }
+
+  #of(collection: Collection): CollectionReaders<Reader> {
+    let readers = this.#byCollection.get(collection);
+    if (readers === undefined) this.#byCollection.set(collection, (readers = new CollectionReaders()));
+    return readers;
+  }
+}

@@ -1,0 +1,238 @@
+import type { Cancel, Clock } from '../../../base/core/clock.js';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.js';
+import { checkOptions } from '../../../base/core/options.js';
+import { reporter, type Report, type ReportOptions } from '../../../base/core/report.js';
+import { checkSignal, onAbort, retryTemporary, whileHeld, withAnySignal } from '../../../base/waiting/index.js';
+import { checkCallOptions } from '../../../io/requests/call-options.js';
+import type { RequestOptions } from '../../../io/requests/request.js';
+import { isWorthRepeating } from '../../sessions/attempts.js';
+import { valueOf } from '../call-result.js';
+import { encodeCall } from '../command.js';
+import type { AnyState, LocalQueries } from '../define.js';
+import { every } from '../every.js';
+import {
+  checkWatchedCall,
+  READ,
+  tooManyWatches,
+  WATCH_TIMEOUT_MS,
+  type WatchAnswer,
+  type WatchRequest,
+} from './protocol.js';
+
+/** Options of a {@link WatchQuery}. */
+export interface WatchOptions {
+  /** Ends the watch: it throws the reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The answers of a query, for `for await`. Leaving the loop ends it, and so do `return()` and `await using`. */
+export interface QueryWatch<Answer> extends AsyncIterableIterator<Answer, undefined>, AsyncDisposable {
+  return(): Promise<IteratorResult<Answer, undefined>>;
+}
+
+/**
+ * Follows a query: `for await (const seats of client.watch('seatsOf', ['ann']))`. It gives the answer at once, and again whenever that
+ * differs. Each answer is linearizable, so none is older than the one before, whichever members fail. A slow reader skips answers, and
+ * nothing piles up. It ends when its client or member is closed.
+ *
+ * The loop throws what the query throws, `timeout` when there is no first answer within `callTimeoutMs`, and `too-many-watches`. After the
+ * first answer it outlasts any outage, of which `onError` hears.
+ *
+ * @throws InvalidOptionError; QuorateError with code `too-many-watches`, `too-large`, `not-encodable` or `closed`
+ */
+export type WatchQuery<State extends AnyState> = <Name extends keyof LocalQueries<State>>(
+  query: Name,
+  ...rest: [] extends ArgumentsOf<State, Name>
+    ? [args?: ArgumentsOf<State, Name>, options?: WatchOptions]
+    : [args: ArgumentsOf<State, Name>, options?: WatchOptions]
+) => QueryWatch<LocalQueries<State>[Name] extends (...args: never) => infer Answer ? Answer : never>;
+
+/** The arguments of a query. */
+export type ArgumentsOf<
+  State extends AnyState,
+  Name extends keyof LocalQueries<State>,
+> = LocalQueries<State>[Name] extends (...args: infer Args) => unknown ? Readonly<Args> : never;
+
+/** What {@link Watches} need. */
+export interface WatchesOptions {
+  readonly definition: AnyState;
+  readonly clock: Clock;
+  readonly random: () => number;
+  readonly callTimeoutMs: number;
+  readonly maxWatches: number;
+  readonly reporting: ReportOptions;
+  /** Asks a member once. */
+  readonly ask: (request: WatchRequest | typeof READ, options: RequestOptions) => Promise<unknown>;
+  /** The member that is asked now. */
+  readonly asked: () => string;
+  /** Asks until there is an answer, within the time of a call. */
+  readonly repeated: <Value>(name: string, ask: () => Promise<Value>, signal: AbortSignal) => Promise<Value>;
+}
+
+/** How often the member is probed while watches wait there, and how long it may take, in milliseconds. */
+const PROBE_MS = 1500;
+
+const BACK_OFF = { backoffMs: 20, maxBackoffMs: 1000 };
+
+/** The watches of a client or a member. */
+export class Watches {
+  readonly #options: WatchesOptions;
+  readonly #report: Report;
+  readonly #open = new Set<Watch>();
+  /** Where requests wait. It aborts when they are to go to another member. */
+  #place: { readonly member: string; readonly left: AbortController } | null = null;
+  #stopProbing: Cancel = () => {};
+  #isProbing = false;
+  #reportedAt = -Infinity;
+  #isClosed = false;
+
+  constructor(options: WatchesOptions) {
+    this.#options = options;
+    this.#report = reporter({ clock: options.clock, ...options.reporting }, 'a watch gets no answer');
+  }
+
+  /** See {@link WatchQuery}. */
+  open(name: string, args: readonly unknown[] = [], options: WatchOptions = {}): QueryWatch<unknown> {
+    const { definition, maxWatches, clock } = this.#options;
+    checkCallOptions('watch', checkOptions('options', options));
+    const signal = checkSignal(options.signal);
+    const queries = Object.keys(definition.queries as object);
+    if (!queries.includes(name))
+      throw new InvalidOptionError('query', name, `the name of a query: ${queries.join(', ')}`);
+    if (!Array.isArray(args)) throw new InvalidOptionError('args', args, 'an array of the arguments');
+    const call = checkWatchedCall(encodeCall({ name, args }));
+    if (this.#isClosed) throw new ClosedError('the client of the state');
+    if (this.#open.size >= maxWatches) throw tooManyWatches('this process', maxWatches);
+    if (this.#open.size === 0) this.#stopProbing = every(clock, PROBE_MS, () => this.#probe());
+    const watch: Watch = new Watch(
+      (digest, over) => whileHeld(clock, this.#answer(name, { $watch: call, digest }, over)),
+      () => void (this.#open.delete(watch) && this.#open.size === 0 && this.#stopProbing()),
+      signal,
+    );
+    this.#open.add(watch);
+    return watch;
+  }
+
+  #answer(name: string, request: WatchRequest, signal: AbortSignal): Promise<WatchAnswer> {
+    const { clock, random, repeated, callTimeoutMs } = this.#options;
+    const ask = (): Promise<WatchAnswer> => this.#ask(request, signal);
+    if (request.digest === null) return repeated(name, ask, signal);
+    let failingSince: number | undefined;
+    return retryTemporary({ ...BACK_OFF, clock, random, signal }, ask, (error) => {
+      if (!isQuorateError(error) || !isWorthRepeating(error)) return false;
+      const now = clock.now();
+      if (now - Math.max((failingSince ??= now), this.#reportedAt) < callTimeoutMs) return true;
+      this.#reportedAt = now;
+      this.#report(error);
+      return true;
+    });
+  }
+
+  async #ask(request: WatchRequest, over: AbortSignal): Promise<WatchAnswer> {
+    const { ask, asked } = this.#options;
+    if (this.#place?.member !== asked()) this.#leave();
+    this.#place ??= { member: asked(), left: new AbortController() };
+    const answer = await withAnySignal([over, this.#place.left.signal], (signal) =>
+      ask(request, { signal, timeoutMs: WATCH_TIMEOUT_MS }),
+    );
+    const { digest, result } = Object(answer) as Partial<WatchAnswer>;
+    if (typeof digest === 'string') return { digest, result };
+    throw new QuorateError('malformed', 'the member does not know watches; upgrade quorate on the members first');
+  }
+
+  /** A member that is frozen or cut off closes no connection, and its watches would wait in vain. */
+  async #probe(): Promise<void> {
+    const { ask, asked } = this.#options;
+    const place = this.#place;
+    if (place === null || this.#isProbing) return;
+    this.#isProbing = true;
+    const isWell =
+      place.member === asked() &&
+      (await ask(READ, { timeoutMs: PROBE_MS }).then(
+        () => true,
+        () => false,
+      ));
+    this.#isProbing = false;
+    if (!isWell && place === this.#place) this.#leave();
+  }
+
+  #leave(): void {
+    const place = this.#place;
+    this.#place = null;
+    place?.left.abort(
+      new QuorateError('unavailable', `${place.member} does not show that it takes part in the cluster`),
+    );
+  }
+
+  /** Ends all watches. */
+  close(): void {
+    this.#isClosed = true;
+    for (const watch of this.#open) void watch.return();
+  }
+}
+
+/** Asks only while its reader waits. */
+class Watch implements QueryWatch<unknown> {
+  readonly #ask: (digest: string | null, over: AbortSignal) => Promise<WatchAnswer>;
+  readonly #ended: () => void;
+  readonly #over = new AbortController();
+  readonly #unwatch: Cancel | undefined;
+  #digest: string | null = null;
+  /** What the next read throws. */
+  #failure: { readonly reason: unknown } | null = null;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    ask: (digest: string | null, over: AbortSignal) => Promise<WatchAnswer>,
+    ended: () => void,
+    signal: AbortSignal | undefined,
+  ) {
+    this.#ask = ask;
+    this.#ended = ended;
+    this.#unwatch = signal && onAbort(signal, () => this.#end({ reason: signal.reason }));
+  }
+
+  next(): Promise<IteratorResult<unknown, undefined>> {
+    const read = (): Promise<IteratorResult<unknown, undefined>> => this.#read();
+    return (this.#last = this.#last.then(read, read));
+  }
+
+  async #read(): Promise<IteratorResult<unknown, undefined>> {
+    const { signal } = this.#over;
+    try {
+      while (!signal.aborted) {
+        const { digest, result } = await this.#ask(this.#digest, signal);
+        if (digest === this.#digest || signal.aborted) continue;
+        this.#digest = digest;
+        return { done: false, value: valueOf(result) };
+      }
+    } catch (reason) {
+      this.#end({ reason });
+    }
+    const failure = this.#failure;
+    this.#failure = null;
+    if (failure !== null) throw failure.reason;
+    return { done: true, value: undefined };
+  }
+
+  async return(): Promise<IteratorResult<unknown, undefined>> {
+    this.#end(null);
+    return { done: true, value: undefined };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#end(null);
+  }
+
+  #end(failure: { readonly reason: unknown } | null): void {
+    if (this.#over.signal.aborted) return;
+    this.#failure = failure;
+    this.#unwatch?.();
+    this.#over.abort(new ClosedError('the watch'));
+    this.#ended();
+  }
+}
