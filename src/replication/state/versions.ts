@@ -5,7 +5,7 @@ import type { AnyState } from './define.js';
 import type { CollectionMachine } from './machine.js';
 import type { Peers } from './peers.js';
 import { BATCHES, UPDATES, type ProgramFacts } from './programs.js';
-import { originsDiffer } from './updates/changeover.js';
+import { canHoldCalls, originsDiffer } from './updates/changeover.js';
 
 /** What {@link Versions} needs. */
 export interface VersionsOptions {
@@ -145,6 +145,10 @@ export class Versions {
     const isRefused =
       this.isStuck || this.#failure !== null || (this.own !== this.data && this.#failedMember() !== undefined);
     if (isRefused) problems.push(this.difference);
+    if (this.#options.wantsCalls && machine.contents.chain !== null && !canHoldCalls(machine.contents, this.data)) {
+      const message = `the log cannot go back to calls, as ${id} asks: the state has a version, entries with a time, or other collections`;
+      problems.push({ member: id, reason: 'version-differs', message, remedy: 'remove these first, or the option replicate' });
+    }
     const own = machine.contents.chain?.origin ?? null;
     for (const member of this.#options.peers.all) {
       if (member === id || !originsDiffer(own, machine.programs.factsOf(member)?.origin ?? null)) continue;

@@ -30,6 +30,7 @@ async function start(): Promise<{
 
 it('shows what each member says of itself, whichever is asked', async () => {
   const { cluster, inspections } = await start();
+  await cluster.clock.run(3000); // members announce their programs at first
   for (const inspection of inspections.values()) {
     const [view] = (await cluster.settled(ask(inspection, '/cluster'))).json;
     expect(view).toMatchObject({ part: 'member', level: 'well', mayFail: 1, leader: cluster.leader!.transport.id });

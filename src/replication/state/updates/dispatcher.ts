@@ -10,7 +10,8 @@ import { every } from '../every.js';
 import type { CollectionMachine } from '../machine.js';
 import type { Peers } from '../peers.js';
 import type { Versions } from '../versions.js';
-import { canHoldCalls, Primary } from './primary.js';
+import { canHoldCalls } from './changeover.js';
+import { Primary } from './primary.js';
 
 /** What a {@link Dispatcher} needs. */
 export interface DispatcherOptions {
@@ -200,7 +201,7 @@ export class Dispatcher {
   #wakeForWork(): void {
     const { peers, versions, machine } = this.#options;
     if (!this.#isPrimary) return;
-    const goesBack = versions.areCallsWanted && canHoldCalls({ version: versions.data, contents: machine.contents });
+    const goesBack = versions.areCallsWanted && canHoldCalls(machine.contents, versions.data);
     if (goesBack || versions.migrationOf(peers.id) !== null) this.#primary.wake();
     this.#wakeForAgenda();
   }

@@ -6,6 +6,7 @@ import { replacedError } from '../../log/log-errors.js';
 import { notRun, type Answer } from '../call-result.js';
 import type { CollectionMachine } from '../machine.js';
 import type { Versions } from '../versions.js';
+import { canHoldCalls } from './changeover.js';
 import { Epoch, type Made } from './epoch.js';
 import { Outbox, Sizes } from './outbox.js';
 import { BEGINNING } from './update.js';
@@ -165,7 +166,7 @@ export class Primary {
     const round = (this.#round ??= { time: machine.time.read(), requests: this.#waiting.length });
     epoch.begin(round.time);
     const { version } = epoch;
-    if (versions.areCallsWanted && canHoldCalls(epoch)) return epoch.take(true);
+    if (versions.areCallsWanted && canHoldCalls(epoch.contents, version)) return epoch.take(true);
     this.#migrate(epoch);
     const refusal = versions.refusalOfCall(epoch.version);
     const hadDue = refusal === null && epoch.hasDue;
@@ -219,9 +220,4 @@ export class Primary {
     this.#waitingBytes = 0;
     this.#round = null;
   }
-}
-
-/** A log of calls knows no versions, and no later times. */
-export function canHoldCalls({ version, contents: { store } }: Pick<Epoch, 'version' | 'contents'>): boolean {
-  return version <= 1 && store.agenda.next === undefined && store.foreign.length === 0;
 }
