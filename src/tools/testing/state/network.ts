@@ -1,0 +1,140 @@
+import { messagePackCodec } from '../../../base/codec/messagepack.js';
+import type { Clock } from '../../../base/core/clock.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { trySend, type Channel, type ChannelListener, type Transport } from '../../../base/core/transport.js';
+import { MemoryNetwork } from '../../../io/transport/memory.js';
+
+/** How unreliable the network and the disks of a test cluster are. Each is 0 if left out. */
+export interface Disturbances {
+  /** The share of messages that are lost, from 0 to 1. */
+  readonly loss?: number;
+  /** The share of messages that arrive twice, from 0 to 1. */
+  readonly duplication?: number;
+  /** Each message takes a random time up to this, in milliseconds. So messages overtake each other. */
+  readonly maxDelayMs?: number;
+  /** Each write to a journal takes a random time up to this, in milliseconds. A crash loses the writes under way. */
+  readonly maxWriteMs?: number;
+}
+
+/** Checks disturbances and fills in the defaults. @throws InvalidOptionError */
+export function checkDisturbances(given: Disturbances): Required<Disturbances> {
+  checkOptionKeys('disturb', checkOptions('disturbances', given), 'loss duplication maxDelayMs maxWriteMs');
+  const check = (name: keyof Disturbances, max: number): number =>
+    checkNumber(name, given[name] ?? 0, { min: 0, max, integer: false });
+  return {
+    loss: check('loss', 1),
+    duplication: check('duplication', 1),
+    maxDelayMs: check('maxDelayMs', 3_600_000),
+    maxWriteMs: check('maxWriteMs', 3_600_000),
+  };
+}
+
+/** A `MemoryNetwork` that remembers its cuts, and can lose, delay and duplicate messages. */
+export class FaultyNetwork {
+  disturbances = checkDisturbances({});
+  /** With a codec, so that both sides hold copies. */
+  readonly #network = new MemoryNetwork({ codec: messagePackCodec() });
+  readonly #clock: Clock;
+  readonly #random: () => number;
+  readonly #ids: Set<NodeId>;
+  readonly #isolated = new Set<NodeId>();
+  /** The side of each node in the partition. Nodes without a side reach all others. */
+  #sides: ReadonlyMap<NodeId, number> = new Map();
+
+  constructor(members: readonly NodeId[], clock: Clock, random: () => number) {
+    this.#ids = new Set(members);
+    this.#clock = clock;
+    this.#random = random;
+  }
+
+  /** The ids of all members and clients. */
+  get ids(): NodeId[] {
+    return [...this.#ids];
+  }
+
+  /** Opens the transport of a member or a client. */
+  transport(id: NodeId): Transport {
+    this.#ids.add(id);
+    for (const other of this.#ids) if (!this.links(id, other)) this.#network.disconnect(id, other);
+    const inner = this.#network.transport(id);
+    let isOpen = true;
+    const close = (): Promise<void> => {
+      isOpen = false;
+      return inner.close();
+    };
+    return {
+      id,
+      channel: (name, options) =>
+        this.#disturbed(inner.channel(name, options), (from) => isOpen && this.links(from, id)),
+      setAddress: (peer, address) => inner.setAddress(peer, address),
+      status: () => inner.status(),
+      close,
+      [Symbol.asyncDispose]: close,
+    };
+  }
+
+  /** Whether no cut lies between two nodes. */
+  links(a: NodeId, b: NodeId): boolean {
+    if (a === b) return true;
+    if (this.#isolated.has(a) || this.#isolated.has(b)) return false;
+    return !this.#sides.has(a) || !this.#sides.has(b) || this.#sides.get(a) === this.#sides.get(b);
+  }
+
+  /** Replaces the partition. */
+  partition(groups: readonly (readonly NodeId[])[]): void {
+    this.#change(() => (this.#sides = new Map(groups.flatMap((ids, side) => ids.map((id) => [id, side] as const)))));
+  }
+
+  isolate(id: NodeId): void {
+    this.#change(() => this.#isolated.add(id));
+  }
+
+  /** Removes all cuts. */
+  reconnect(): void {
+    this.#change(() => this.#isolated.clear());
+    this.partition([]);
+  }
+
+  #change(change: () => unknown): void {
+    const { ids } = this;
+    const pairs = ids.flatMap((a, at) => ids.slice(0, at).map((b) => ({ a, b, wasLinked: this.links(a, b) })));
+    change();
+    for (const { a, b, wasLinked } of pairs) {
+      if (wasLinked !== this.links(a, b)) this.#network[wasLinked ? 'disconnect' : 'connect'](a, b);
+    }
+  }
+
+  #disturbed(channel: Channel, reaches: (from: NodeId) => boolean): Channel {
+    const listen = (listener: ChannelListener): (() => void) => {
+      let isListening = true;
+      const stop = channel.listen({
+        message: (from, message) =>
+          this.#deliver(() => {
+            if (isListening && reaches(from)) listener.message(from, message);
+          }),
+        peer: (id, up) => listener.peer?.(id, up),
+      });
+      return () => {
+        isListening = false;
+        stop();
+      };
+    };
+    return {
+      name: channel.name,
+      supports: { ...channel.supports, ordered: false },
+      send: (to, message) => channel.send(to, message),
+      trySend: (to, message) => trySend(channel, to, message),
+      listen,
+    };
+  }
+
+  #deliver(arrive: () => void): void {
+    const { loss, duplication, maxDelayMs } = this.disturbances;
+    if (this.#random() < loss) return;
+    for (let copies = this.#random() < duplication ? 2 : 1; copies > 0; copies--) {
+      if (maxDelayMs === 0) arrive();
+      else this.#clock.after(Math.ceil(this.#random() * maxDelayMs), arrive);
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import { ClosedError, QuorateError } from '../../../base/core/errors.js';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { deferred } from '../../../base/waiting/index.js';
+import type { Timeline } from './timeline.js';
+
+/** Options of `run` of a test state or a test cluster. */
+export interface RunOptions {
+  /**
+   * How far the clock may move for this promise, in milliseconds. Time that `advance` moves meanwhile does not count.
+   *
+   * @defaultValue 31 days
+   */
+  readonly timeoutMs?: number;
+}
+
+const RUN_TIMEOUT_MS = 31 * 86_400_000;
+
+/** Something that the clock moves for. */
+interface Wait {
+  /** A `call` has a time limit of its own. */
+  readonly kind: 'call' | 'run' | 'advance';
+  /** When it ends at the latest. */
+  until: number;
+  readonly expire: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Moves a {@link Timeline} while something waits and nothing else can progress. */
+export class TimeDriver {
+  readonly #timeline: Timeline;
+  readonly #waits = new Set<Wait>();
+  #isDriving = false;
+  #isClosed = false;
+
+  constructor(timeline: Timeline) {
+    this.#timeline = timeline;
+  }
+
+  /** Moves the clock until a call of the library settles. */
+  call<Value>(promise: PromiseLike<Value>): Promise<Value> {
+    return this.#wait('call', Infinity, promise, (_, reject) => {
+      reject(new QuorateError('timeout', 'the call waits, and no timer is left that could end it; restart a member'));
+    });
+  }
+
+  /** Moves the clock until any promise settles, or the limit is reached. */
+  async run<Value>(work: PromiseLike<Value> | (() => PromiseLike<Value>), options: RunOptions = {}): Promise<Value> {
+    checkOptionKeys('run', checkOptions('options', options), 'timeoutMs');
+    const ms = checkNumber('timeoutMs', options.timeoutMs ?? RUN_TIMEOUT_MS, { min: 0, integer: false });
+    return this.#wait('run', ms, Promise.resolve(typeof work === 'function' ? work() : work), (_, reject) => {
+      const remedy = 'raise timeoutMs, or await it without run if it waits for real I/O';
+      const message = `the promise given to run did not settle within ${ms} ms of virtual time; ${remedy}`;
+      reject(new QuorateError('timeout', message, { outcome: 'unknown' }));
+    });
+  }
+
+  /** Moves the clock by `ms`. Several at once overlap, as sleeps do. */
+  async advance(ms: number): Promise<void> {
+    checkNumber('ms', ms, { min: 0, integer: false });
+    return this.#wait<void>('advance', ms, null, (resolve) => resolve());
+  }
+
+  /** Rejects what still waits. */
+  close(): void {
+    this.#isClosed = true;
+    this.#rejectAll(new ClosedError('the test cluster'));
+  }
+
+  #wait<Value>(
+    kind: Wait['kind'],
+    ms: number,
+    work: PromiseLike<Value> | null,
+    expire: (resolve: (value: Value) => void, reject: (error: unknown) => void) => void,
+  ): Promise<Value> {
+    const { promise, resolve, reject } = deferred<Value>();
+    const until = this.#timeline.clock.now() + ms;
+    const wait: Wait = { kind, until, expire: () => expire(resolve, reject), reject };
+    work?.then(resolve, reject);
+    this.#waits.add(wait);
+    if (kind !== 'advance') this.#timeline.noteActivity();
+    if (this.#isClosed) this.close();
+    else if (!this.#isDriving) void this.#drive();
+    return promise.finally(() => this.#waits.delete(wait));
+  }
+
+  async #drive(): Promise<void> {
+    this.#isDriving = true;
+    // A message arrives once all promises have come to rest, however long their chains are. Fake timers leave it alone.
+    const { port1, port2 } = new MessageChannel();
+    for (;;) {
+      await new Promise((resolve) => {
+        port1.onmessage = resolve;
+        port2.postMessage(null);
+      });
+      if (this.#waits.size === 0) break;
+      try {
+        this.#step();
+      } catch (error) {
+        this.#rejectAll(error);
+      }
+    }
+    port1.close();
+    this.#isDriving = false;
+  }
+
+  #step(): void {
+    const waits = [...this.#waits];
+    const { clock } = this.#timeline;
+    const isAdvancing = waits.some(({ kind }) => kind === 'advance');
+    const counting = isAdvancing ? waits.filter(({ kind }) => kind !== 'run') : waits;
+    const first = counting.reduce((a, b) => (b.until < a.until ? b : a));
+    const [before, mayLeap] = [clock.now(), waits.every(({ kind }) => kind !== 'call')];
+    if (!this.#timeline.step(first.until, mayLeap)) first.expire();
+    if (isAdvancing) for (const wait of waits) if (wait.kind === 'run') wait.until += clock.now() - before;
+  }
+
+  #rejectAll(error: unknown): void {
+    for (const { reject } of this.#waits) reject(error);
+  }
+}
