@@ -48,6 +48,7 @@ const budgets = {
   './paxos/core': 24_100,
   './state': 70_000,
   './state/node': 99_400,
+  './state/testing': 76_500,
   './merge': 14_300,
   './session-token': 5_400,
   './coordination': 26_700,

@@ -1,7 +1,7 @@
 /**
  * All primitives that run anywhere, one namespace each. Import a primitive by its own subpath (`quorate/raft`) where
  * size matters, what needs Node by its subpath only (`quorate/transport/tcp`, `quorate/storage/file`,
- * `quorate/id/node`), and the test tools as `quorate/testing`.
+ * `quorate/id/node`), and the test tools as `quorate/testing` and `quorate/state/testing`.
  *
  * @module quorate
  */

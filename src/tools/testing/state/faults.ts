@@ -1,0 +1,153 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { pauseInBackground } from '../../../base/waiting/index.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import type { MemberProcess } from './member-process.js';
+import type { Members } from './members.js';
+import { checkDisturbances, type Disturbances } from './network.js';
+import type { World } from './world.js';
+
+/** What `withFaults` did to a cluster. */
+export interface Fault {
+  /** When, by `clock.now()`. */
+  readonly atMs: number;
+  /** The method of {@link TestCluster} that does the same. `heal` leaves the disturbances. */
+  readonly type: 'crash' | 'stop' | 'restart' | 'partition' | 'isolate' | 'heal';
+  /** The members that it struck. For `partition`, one of the two sides. */
+  readonly members: readonly NodeId[];
+}
+
+/** Options of `withFaults` of a {@link TestCluster}. */
+export interface FaultOptions {
+  /**
+   * Picks the program with which a member restarts, for tests of upgrades.
+   *
+   * @param random - seeded, uniform in [0, 1)
+   * @defaultValue the program that it ran before, also if this returns `undefined`
+   */
+  readonly definitionFor?: (id: NodeId, random: () => number) => AnyState | undefined;
+  /** Gets each fault as it happens. */
+  readonly onFault?: (fault: Fault) => void;
+  /**
+   * The state of the network and the disks meanwhile. Without delays calls take no time, so no fault strikes during one.
+   *
+   * @defaultValue `{ loss: 0.01, duplication: 0.01, maxDelayMs: 20, maxWriteMs: 10 }`
+   */
+  readonly disturbances?: Disturbances;
+}
+
+const DISTURBANCES: Disturbances = { loss: 0.01, duplication: 0.01, maxDelayMs: 20, maxWriteMs: 10 };
+
+/** The longest time before the first fault, of a fault, and between two, in election timeouts. */
+const [FIRST, FAULT, CALM] = [0.1, 3, 3];
+
+/** Strikes a cluster with one random fault after the other. Each ends soon, so that calls can succeed within their time limit. */
+export class RandomFaults {
+  readonly #world: World;
+  readonly #members: Members;
+  readonly #random: () => number;
+  /** Those of the workload that runs; `null` if none does. */
+  #options: FaultOptions | null = null;
+
+  constructor(world: World, members: Members) {
+    this.#world = world;
+    this.#members = members;
+    this.#random = world.random('faults');
+  }
+
+  /** Runs a workload under faults, and repairs the cluster afterwards. */
+  async during<Value>(workload: () => Value | PromiseLike<Value>, options: FaultOptions): Promise<Value> {
+    const disturbances = this.#check(workload, options);
+    const { network, driver } = this.#world;
+    const [over, before] = [new AbortController(), network.disturbances];
+    this.#options = options;
+    network.disturbances = disturbances;
+    // The first failure counts: a member that cannot restart is the reason why later calls time out.
+    const failures: unknown[] = [];
+    const failed = (error: unknown): undefined => void failures.push(error);
+    const striking = this.#strikeUntil(over.signal).catch(failed);
+    const value = await (async () => workload())().catch(failed);
+    over.abort();
+    network.disturbances = before;
+    if (!this.#members.isClosed) await driver.call(striking.then(() => this.#repair())).catch(failed);
+    this.#options = null;
+    if (failures.length > 0) throw failures[0];
+    return value as Value;
+  }
+
+  #check(workload: () => unknown, options: FaultOptions): Required<Disturbances> {
+    this.#members.checkOpen();
+    checkFunction('workload', workload);
+    checkOptionKeys('withFaults', checkOptions('options', options), 'definitionFor onFault disturbances');
+    if (options.definitionFor !== undefined) checkFunction('definitionFor', options.definitionFor);
+    if (options.onFault !== undefined) checkFunction('onFault', options.onFault);
+    if (this.#options === null) return checkDisturbances(options.disturbances ?? DISTURBANCES);
+    throw new InvalidOptionError('workload', workload, 'the only one under faults; await the earlier withFaults first');
+  }
+
+  async #strikeUntil(signal: AbortSignal): Promise<void> {
+    const { timeline, settings } = this.#world;
+    const goesOnAfter = async (elections: number): Promise<boolean> => {
+      const ms = Math.ceil(this.#random() * elections * settings.electionTimeoutMs);
+      await pauseInBackground(timeline.clock, ms, signal);
+      timeline.noteActivity();
+      return !signal.aborted && !this.#members.isClosed;
+    };
+    for (let calm = FIRST; await goesOnAfter(calm); calm = CALM) {
+      await this.#strike();
+      if (await goesOnAfter(FAULT)) await this.#undo();
+    }
+  }
+
+  async #strike(): Promise<void> {
+    const { network } = this.#world;
+    const { all, running, leader } = this.#members;
+    const victim = (this.#random() < 0.5 ? leader : undefined) ?? running[Math.floor(this.#random() * running.length)];
+    if (victim === undefined) return;
+    const draw = this.#random();
+    if (draw < 0.5) {
+      const victims = draw < 0.1 ? running : [victim];
+      this.#note('crash', victims);
+      await Promise.all(victims.map((member) => member.crash()));
+    } else if (draw < 0.6) {
+      this.#note('stop', [victim]);
+      await this.#members.stop(victim);
+    } else if (draw < 0.8 || all.length === 1) {
+      this.#note('isolate', [victim]);
+      network.isolate(victim.id);
+    } else {
+      const others = all.filter((member) => member !== victim);
+      const side = [victim, ...others.slice(1).filter(() => this.#random() < 0.25)];
+      this.#note('partition', side);
+      network.partition([side, others.filter((member) => !side.includes(member))].map(idsOf));
+    }
+  }
+
+  async #undo(): Promise<void> {
+    const { network } = this.#world;
+    const { all } = this.#members;
+    if (network.ids.some((a) => all.some(({ id }) => !network.links(a, id)))) this.#note('heal', []);
+    network.reconnect();
+    for (const member of all) {
+      if (!member.isDown) continue;
+      const definition = this.#options?.definitionFor?.(member.id, this.#random) ?? member.definition;
+      this.#note('restart', [member]);
+      await this.#members.start(member, definition);
+    }
+  }
+
+  async #repair(): Promise<void> {
+    await this.#undo();
+    await this.#members.settleStart(this.#members.all);
+    await this.#members.catchUp();
+  }
+
+  #note(type: Fault['type'], members: readonly MemberProcess[]): void {
+    this.#options?.onFault?.({ atMs: this.#world.timeline.clock.now(), type, members: idsOf(members) });
+  }
+}
+
+function idsOf(members: readonly MemberProcess[]): NodeId[] {
+  return members.map(({ id }) => id);
+}

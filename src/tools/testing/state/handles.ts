@@ -1,0 +1,105 @@
+import { QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { pickOptions } from '../../../base/core/options.js';
+import type { CallSettings } from '../../../replication/state/caller.js';
+import { openClient } from '../../../replication/state/client.js';
+import type { AnyState, Calls, LocalQueries } from '../../../replication/state/define.js';
+import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
+import type { MemberProcess } from './member-process.js';
+import type { World } from './world.js';
+
+/** The calls of a member or a client in a test. They move the virtual clock as far as they need. */
+export interface TestCaller<State extends AnyState = AnyState> {
+  /** A call for each function of the state: `await seats.state.hold('1A', 'ann')`. */
+  readonly state: Calls<State>;
+  /** The same calls with a signal, or with local reads. */
+  with(settings: CallSettings): Calls<State>;
+}
+
+/** A client of a {@link TestCluster}, with a session of its own. It closes with the cluster. */
+export interface TestClient<State extends AnyState = AnyState> extends TestCaller<State>, AsyncDisposable {
+  /** Its name in `partition` and `isolate`. */
+  readonly id: NodeId;
+  /** Ends it; calls under way reject. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/** A member in a test. The handle outlives restarts. While the member is down, its calls fail with code `closed`. */
+export interface TestMember<State extends AnyState = AnyState> extends TestCaller<State> {
+  readonly id: NodeId;
+  /** Whether it runs now. */
+  readonly isRunning: boolean;
+  /** The queries on what this member has now. They answer without a promise. */
+  readonly local: LocalQueries<State>;
+  /** The replica that runs now, for its status and its node. Its calls do not move the clock: pass them to `run`. */
+  readonly replica: Replica<State, ReplicaNode>;
+  /** Takes a snapshot, so that the next restart reads it instead of the log. */
+  snapshot(): Promise<void>;
+}
+
+type Functions = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
+
+/** Makes a function for each name. */
+function functionsOf<Result>(names: object, call: (name: string, args: readonly unknown[]) => unknown): Result {
+  const entries = Object.keys(names).map((name) => [name, (...args: unknown[]) => call(name, args)]);
+  return Object.freeze(Object.fromEntries(entries)) as Result;
+}
+
+/** Wraps calls so that they move the clock. */
+function driven<State extends AnyState>(
+  { driver }: World,
+  { commands, queries }: State,
+  call: (name: string, args: readonly unknown[]) => unknown,
+): Calls<State> {
+  const names = { ...commands, ...queries } as object;
+  return functionsOf(names, async (name, args) => driver.call(call(name, args) as Promise<unknown>));
+}
+
+/** Makes a handle with the functions of the program that the member runs now. */
+export function memberHandle<State extends AnyState>(world: World, member: MemberProcess): TestMember<State> {
+  const { id } = member;
+  const definition = member.definition as State;
+  const call = (functions: object, name: string, args: readonly unknown[]): unknown => {
+    if (Object.hasOwn(functions, name)) return (functions as Functions)[name]!(...args);
+    const message = `member ${id} runs a program without ${name} now; use the handle that restart returned`;
+    throw new QuorateError('unknown-function', message);
+  };
+  return {
+    id,
+    state: driven(world, definition, (name, args) => call(member.replica.state, name, args)),
+    with: (settings) => driven(world, definition, (name, args) => call(member.replica.with(settings), name, args)),
+    local: functionsOf(definition.queries as object, (name, args) => call(member.replica.local, name, args)),
+    get isRunning() {
+      return member.isRunning;
+    },
+    get replica() {
+      return member.replica as Replica<State, ReplicaNode>;
+    },
+    snapshot: async () => void (await world.driver.call(member.replica.node.snapshot())),
+  };
+}
+
+/** Opens a client that knows all members. */
+export function openTestClient<State extends AnyState>(world: World, id: NodeId, state: State): TestClient<State> {
+  const { settings, network, timeline, driver } = world;
+  const transport = network.transport(id);
+  const client = openClient({
+    ...pickOptions(settings.options, 'callTimeoutMs onError log'),
+    transport,
+    members: settings.ids,
+    state,
+    clock: timeline.stateClock,
+    random: world.random(`client ${id}`),
+  });
+  const wrap = (calls: object): Calls<State> =>
+    driven(world, state, (name, args) => (calls as Functions)[name]!(...args));
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => (closing ??= driver.call(client.close().finally(() => transport.close())));
+  return {
+    id,
+    state: wrap(client.state),
+    with: (given) => wrap(client.with(given)),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}

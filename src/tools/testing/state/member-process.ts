@@ -1,0 +1,148 @@
+import type { Clock } from '../../../base/core/clock.js';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { pickOptions } from '../../../base/core/options.js';
+import { reporter, warn } from '../../../base/core/report.js';
+import type { Transport } from '../../../base/core/transport.js';
+import { MemoryStore } from '../../../io/storage/memory.js';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { openReplicaOn, type NodeParts, type Replica, type ReplicaNode } from '../../../replication/state/replica.js';
+import { SlowJournal } from './disk.js';
+import { checkDefinition } from './options.js';
+import type { World } from './world.js';
+
+/** One run of a member's program. */
+interface Run {
+  readonly transport: Transport;
+  readonly journal: SlowJournal;
+  /** `null` while it opens. */
+  replica: Replica<AnyState, ReplicaNode> | null;
+  isStopping: boolean;
+}
+
+/** A member across its crashes and restarts: its disk, its wall clock, and the replica that runs now. */
+export class MemberProcess {
+  readonly id: NodeId;
+  /** The program that it runs, or ran last. */
+  definition: AnyState;
+  /** How far its wall clock is ahead, in milliseconds. */
+  clockOffsetMs = 0;
+  readonly #world: World;
+  readonly #random: () => number;
+  readonly #store = new MemoryStore();
+  #run: Run | null = null;
+  #runs = 0;
+
+  constructor(id: NodeId, definition: AnyState, world: World) {
+    this.id = id;
+    this.definition = definition;
+    this.#world = world;
+    this.#random = world.random(`member ${id}`);
+  }
+
+  get isRunning(): boolean {
+    return this.#run !== null && this.#run.replica !== null && !this.#run.isStopping;
+  }
+
+  /** Whether it is neither running, nor starting, nor stopping. */
+  get isDown(): boolean {
+    return this.#run === null;
+  }
+
+  /** @throws QuorateError with code `closed` unless it runs */
+  get replica(): Replica<AnyState, ReplicaNode> {
+    if (this.isRunning) return this.#run!.replica!;
+    throw new QuorateError('closed', `member ${this.id} is not running; restart it, and await that`);
+  }
+
+  /** Opens a replica on what the disk has. @throws InvalidOptionError unless it is down */
+  async start(definition: AnyState): Promise<void> {
+    checkDefinition(definition);
+    if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
+    const { timeline, network, settings } = this.#world;
+    const { options } = settings;
+    const writeMs = (): number => Math.ceil(this.#random() * network.disturbances.maxWriteMs);
+    const journal = new SlowJournal(this.#store, timeline.protocolClock, writeMs);
+    const transport = network.transport(this.id);
+    const run: Run = (this.#run = { transport, journal, replica: null, isStopping: false });
+    timeline.noteActivity();
+    try {
+      const report = reporter({ ...options, clock: timeline.clock }, `member ${this.id} of a test cluster failed`);
+      run.replica = await openReplicaOn(
+        {
+          ...pickOptions(options, 'callTimeoutMs log'),
+          transport,
+          journal,
+          state: definition,
+          clock: this.#withOffset(timeline.stateClock),
+          random: this.#random,
+          onError: (error) => void (this.#run === run && report(error)), // a crashed process reports nothing
+          onWarning: options.onWarning ?? (({ code, message }) => warn(options, code, message)),
+        },
+        (parts) => this.#openNode(parts),
+      );
+      this.definition = definition;
+    } catch (error) {
+      await this.#end(run);
+      throw error;
+    }
+  }
+
+  /** Ends it at once: nothing more is sent or written. */
+  async crash(): Promise<void> {
+    const { replica } = this;
+    await this.#end(this.#run!);
+    await replica.close();
+  }
+
+  /** Ends it in good order: a leader hands over first. */
+  async stop(): Promise<void> {
+    const { replica } = this;
+    const run = this.#run!;
+    run.isStopping = true;
+    try {
+      await replica.stop();
+      await run.journal.close();
+    } finally {
+      await this.#end(run);
+    }
+  }
+
+  #end(run: Run): Promise<void> {
+    this.#run = null;
+    this.#world.timeline.noteActivity();
+    run.journal.crash();
+    return run.transport.close();
+  }
+
+  async #openNode(parts: NodeParts): Promise<ReplicaNode> {
+    const { timeline, settings } = this.#world;
+    const { stateMachine } = parts;
+    const apply = stateMachine.apply.bind(stateMachine);
+    stateMachine.apply = (...given) => {
+      const answers = apply(...given);
+      if (!areKeepAlives(answers)) timeline.noteActivity();
+      return answers;
+    };
+    const own = {
+      members: Object.fromEntries(settings.ids.map((id) => [id, null])),
+      clock: this.#withOffset(timeline.protocolClock),
+      seed: Math.floor(this.#random() * 2 ** 32),
+      incarnation: ++this.#runs,
+    };
+    const node = await settings.openNode({ ...pickOptions(settings.options, RAFT_TUNING_KEYS), ...parts, ...own });
+    node.on('leader', () => timeline.noteActivity());
+    return node;
+  }
+
+  #withOffset(clock: Clock): Clock {
+    return { ...clock, wall: () => clock.wall() + this.clockOffsetMs };
+  }
+}
+
+/** Whether the answers of a state machine, or those of its batches, are all to keep-alives or ends of sessions. */
+function areKeepAlives(answers: unknown): boolean {
+  if (Array.isArray(answers)) return answers.every(areKeepAlives);
+  return (Object(answers) as { readonly type?: unknown }).type === 'done';
+}

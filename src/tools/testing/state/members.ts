@@ -1,0 +1,134 @@
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { pause } from '../../../base/waiting/index.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { MemberProcess } from './member-process.js';
+import type { World } from './world.js';
+
+/**
+ * How long members need to announce their program and set the limits of sessions once they have a leader, in milliseconds. A session
+ * that opens before that has rare keep-alives, which the timeline would not take for upkeep.
+ */
+const ANNOUNCE_MS = 2000;
+
+/** How many election timeouts the search for a leader takes at most, and how often it looks in each. */
+const [ELECTIONS, LOOKS] = [30, 100];
+
+/** The members of a test. The promises here do not move the clock. */
+export class Members {
+  readonly all: readonly MemberProcess[];
+  readonly #world: World;
+  /** Starts and stops that are under way. */
+  readonly #changes = new Set<Promise<unknown>>();
+  #isClosed = false;
+
+  constructor(world: World, definition: AnyState) {
+    this.#world = world;
+    this.all = world.settings.ids.map((id) => new MemberProcess(id, definition, world));
+  }
+
+  get running(): MemberProcess[] {
+    return this.all.filter(({ isRunning }) => isRunning);
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** The member that a majority follows and reaches now. */
+  get leader(): MemberProcess | undefined {
+    return this.running.find((member) => {
+      const followers = this.#reachedBy(member).filter(({ replica }) => replica.node.status().leader === member.id);
+      return followers.includes(member) && this.#isMajority(followers);
+    });
+  }
+
+  /** @throws ClosedError */
+  checkOpen(): void {
+    if (this.#isClosed) throw new ClosedError('the test cluster');
+  }
+
+  /** @throws InvalidOptionError for an unknown id */
+  get(id: NodeId): MemberProcess {
+    this.checkOpen();
+    const member = this.all.find((one) => one.id === id);
+    if (member !== undefined) return member;
+    throw new InvalidOptionError('id', id, `the id of a member: ${this.#world.settings.ids.join(', ')}`);
+  }
+
+  /** Starts all, and waits until they work. If that fails, closes them. */
+  async open(): Promise<void> {
+    try {
+      for (const member of this.all) await this.start(member, member.definition);
+      await this.settleStart(this.all);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
+  }
+
+  async start(member: MemberProcess, definition: AnyState): Promise<void> {
+    this.checkOpen();
+    await this.#track(member.start(definition));
+  }
+
+  stop(member: MemberProcess): Promise<void> {
+    return this.#track(member.stop());
+  }
+
+  /** Starts a member, and waits until it works if it reaches a majority. */
+  async restart(member: MemberProcess, definition: AnyState): Promise<void> {
+    await this.start(member, definition);
+    await this.settleStart([member]);
+  }
+
+  /** Waits until members that were started have caught up, and the commands of their programs can be called. */
+  async settleStart(members: readonly MemberProcess[]): Promise<void> {
+    if (!members.some((member) => this.#reachesMajority(member))) return;
+    await this.catchUp(members);
+    await pause(this.#world.timeline.clock, ANNOUNCE_MS);
+  }
+
+  /** Waits until those members that reach a majority have applied all that was acknowledged. */
+  async catchUp(members: readonly MemberProcess[] = this.all): Promise<void> {
+    const timeoutMs = ELECTIONS * Math.max(this.#world.settings.electionTimeoutMs, 1000);
+    for (const member of members) if (this.#reachesMajority(member)) await member.replica.ready({ timeoutMs });
+  }
+
+  /** @throws QuorateError with code `timeout` */
+  async awaitLeader(): Promise<NodeId> {
+    const { settings, timeline } = this.#world;
+    for (let look = 0; look < ELECTIONS * LOOKS; look++) {
+      this.checkOpen();
+      const { leader } = this;
+      if (leader !== undefined) return leader.id;
+      await pause(timeline.clock, settings.electionTimeoutMs / LOOKS);
+    }
+    const running = this.running.map(({ id }) => id).join(', ') || 'none';
+    const message = `no leader was elected within ${ELECTIONS * settings.electionTimeoutMs} ms (running: ${running})`;
+    throw new QuorateError('timeout', `${message}; restart members or call heal, so that a majority is connected`);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.allSettled(this.#changes);
+    await Promise.all(this.running.map((member) => member.crash()));
+  }
+
+  #track(change: Promise<void>): Promise<void> {
+    this.#changes.add(change);
+    return change.finally(() => this.#changes.delete(change));
+  }
+
+  #reachesMajority(member: MemberProcess): boolean {
+    return member.isRunning && this.#isMajority(this.#reachedBy(member));
+  }
+
+  #reachedBy(member: MemberProcess): MemberProcess[] {
+    return this.running.filter(({ id }) => this.#world.network.links(member.id, id));
+  }
+
+  #isMajority(members: readonly MemberProcess[]): boolean {
+    return 2 * members.length > this.all.length;
+  }
+}

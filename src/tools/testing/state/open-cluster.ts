@@ -1,0 +1,109 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import type { NodeId } from '../../../base/core/node-id.js';
+import { checkList, checkNumber } from '../../../base/core/options.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { RandomFaults } from './faults.js';
+import { memberHandle, openTestClient, type TestClient } from './handles.js';
+import { Members } from './members.js';
+import { checkDisturbances } from './network.js';
+import { checkDefinition, checkSettings, type TestClusterOptions } from './options.js';
+import type { TestCluster } from './test-cluster.js';
+import { timeOf } from './test-time.js';
+import { World } from './world.js';
+
+/**
+ * Opens real members of a state for a test: no sockets, no files, and one virtual clock. Awaited calls move the clock as far as they
+ * need. The same seed gives the same run. Resolves once the cluster works.
+ *
+ * @param definition - what `defineState` returned
+ * @throws InvalidOptionError
+ */
+export async function openTestCluster<State extends AnyState>(
+  definition: State,
+  options: TestClusterOptions = {},
+): Promise<TestCluster<State>> {
+  const world = new World(checkSettings('openTestCluster', options));
+  const { driver, network } = world;
+  const members = new Members(world, checkDefinition(definition));
+  const faults = new RandomFaults(world, members);
+  await driver.call(members.open());
+
+  const clients: Pick<TestClient, 'close'>[] = [];
+  const client = <Own extends AnyState>(own = definition as AnyState as Own): TestClient<Own> => {
+    members.checkOpen();
+    let id = `client-${clients.length + 1}`;
+    while (network.ids.includes(id)) id += '-1'; // a member has this name
+    const opened = openTestClient(world, id, checkDefinition(own));
+    clients.push(opened);
+    return opened;
+  };
+  const closeAll = async (): Promise<void> => {
+    await Promise.all([members.close(), ...clients.map((one) => one.close())]);
+  };
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => (closing ??= driver.call(closeAll()).finally(() => driver.close()));
+  const first = client<State>();
+  return {
+    ...timeOf(world),
+    ...networkControls(world, members),
+    ids: world.settings.ids,
+    state: first.state,
+    with: (settings) => first.with(settings),
+    client,
+    member: (id) => memberHandle(world, members.get(id)),
+    leader: () => driver.call(members.awaitLeader()),
+    catchUp: () => driver.call(members.catchUp()),
+    crash: async (id) => driver.call(members.get(id).crash()),
+    stop: async (id) => driver.call(members.stop(members.get(id))),
+    async restart(id, next) {
+      const member = members.get(id);
+      await driver.call(members.restart(member, next ?? member.definition));
+      return memberHandle(world, member);
+    },
+    setClockOffset(id, ms) {
+      members.get(id).clockOffsetMs = checkNumber('ms', ms, { min: -world.settings.wallMs, max: 2 ** 46 });
+      world.timeline.noteActivity();
+    },
+    withFaults: (workload, given = {}) => faults.during(workload, given),
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+function networkControls(
+  { network, timeline, settings }: World,
+  members: Members,
+): Pick<TestCluster, 'partition' | 'isolate' | 'disturb' | 'heal'> {
+  const begin = (): void => {
+    members.checkOpen();
+    timeline.noteActivity();
+  };
+  const known = (id: NodeId): NodeId => {
+    if (network.ids.includes(id)) return id;
+    throw new InvalidOptionError('id', id, `the id of a member or a client: ${network.ids.join(', ')}`);
+  };
+  return {
+    partition(...given) {
+      begin();
+      const groups = given.map((group) => checkList('a group', group, 'ids').map(known));
+      const named = groups.flat();
+      if (named.length === 0) throw new InvalidOptionError('groups', given, "lists of ids, such as ['a'], ['b', 'c']");
+      const twice = named.find((id, at) => named.indexOf(id) < at);
+      if (twice !== undefined) throw new InvalidOptionError('id', twice, 'in only one group');
+      network.partition([...groups, settings.ids.filter((id) => !named.includes(id))]);
+    },
+    isolate(id) {
+      begin();
+      network.isolate(known(id));
+    },
+    disturb(disturbances) {
+      begin();
+      network.disturbances = checkDisturbances(disturbances);
+    },
+    heal() {
+      begin();
+      network.reconnect();
+      network.disturbances = checkDisturbances({});
+    },
+  };
+}

@@ -1,0 +1,81 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkNodeId, type NodeId } from '../../../base/core/node-id.js';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.js';
+import { ELECTION_TIMEOUT_MS } from '../../../replication/log/log-options.js';
+import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
+import { RaftNode } from '../../../replication/raft/node.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import type { NodeParts, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.js';
+
+/** Options of {@link openTestState}. Those of `openReplica`, such as `snapshotEveryEntries` and `onError`, go to the members. */
+export interface TestStateOptions extends Omit<
+  ReplicaOptions,
+  | 'state'
+  | 'transport'
+  | 'journal'
+  | 'clock'
+  | 'random'
+  | 'members'
+  | 'group'
+  | 'incarnation'
+  | 'onRequest'
+  | 'maxApplyDelayMs'
+> {
+  /** Decides all that is random: the same seed gives the same run. A whole number from 0 to 2^32 - 1. @defaultValue 1 */
+  readonly seed?: number;
+  /** The wall time before the members start, in milliseconds since the Unix epoch. @defaultValue 2025-01-01T00:00:00Z */
+  readonly wallMs?: number;
+  /** Gets warnings about commands that are not deterministic. @defaultValue a warning by `log`, or of the process */
+  readonly onWarning?: NonNullable<ReplicaOptions['onWarning']>;
+  /** Opens the node of a member, as for `openReplicaOn`: `(parts) => MultiPaxosNode.open(parts)`. @defaultValue Raft */
+  readonly openNode?: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<ReplicaNode>;
+}
+
+/** Options of {@link openTestCluster}. */
+export interface TestClusterOptions extends TestStateOptions {
+  /** The ids of the members, or their number (1 to 26) for the ids `a`, `b`, `c` and so on. @defaultValue 3 */
+  readonly members?: number | readonly NodeId[];
+}
+
+/** {@link TestClusterOptions}, checked and complete. */
+export interface Settings extends Required<
+  Pick<TestStateOptions, 'seed' | 'wallMs' | 'electionTimeoutMs' | 'openNode'>
+> {
+  readonly ids: readonly NodeId[];
+  /** As they were given. Members check their own. */
+  readonly options: TestStateOptions;
+}
+
+const KEYS = `${RAFT_TUNING_KEYS} callTimeoutMs onError log onWarning wallMs openNode` as const;
+const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
+
+/** @param call - the public function that takes the options @throws InvalidOptionError */
+export function checkSettings(call: string, options: TestClusterOptions): Settings {
+  checkOptionKeys(call, checkOptions('options', options), KEYS);
+  const { members = 3, seed = 1, wallMs = 1_735_689_600_000, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
+  return {
+    ids: checkIds(members),
+    seed: checkNumber('seed', seed, { min: 0, max: 2 ** 32 - 1 }),
+    wallMs: checkNumber('wallMs', wallMs, { min: 0, max: 2 ** 47 }),
+    electionTimeoutMs: checkNumber('electionTimeoutMs', electionTimeoutMs, { min: 1, integer: false }),
+    openNode: checkFunction('openNode', options.openNode ?? ((parts) => RaftNode.open(parts))),
+    options,
+  };
+}
+
+function checkIds(members: number | readonly NodeId[]): readonly NodeId[] {
+  if (typeof members === 'number') return [...LETTERS.slice(0, checkNumber('members', members, { min: 1, max: 26 }))];
+  if (!Array.isArray(members) || members.length === 0) {
+    throw new InvalidOptionError('members', members, "a number, or a list of ids such as ['a', 'b', 'c']");
+  }
+  const ids = members.map((id: NodeId) => checkNodeId('an id in members', id));
+  const twice = ids.find((id, at) => ids.indexOf(id) < at);
+  if (twice !== undefined) throw new InvalidOptionError('an id in members', twice, 'in the list only once');
+  return ids;
+}
+
+/** Returns the definition if it is one. @throws InvalidOptionError */
+export function checkDefinition<State extends AnyState>(definition: State): State {
+  if (typeof (Object(definition) as Partial<AnyState>).commands === 'object') return definition;
+  throw new InvalidOptionError('definition', definition, 'what defineState returned');
+}

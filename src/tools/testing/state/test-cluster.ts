@@ -1,0 +1,65 @@
+import type { NodeId } from '../../../base/core/node-id.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import type { FaultOptions } from './faults.js';
+import type { TestCaller, TestClient, TestMember } from './handles.js';
+import type { Disturbances } from './network.js';
+import type { TestTime } from './test-time.js';
+
+/**
+ * Members of a state on one virtual clock. Made by {@link openTestCluster}. `state` has the calls of a client that reaches all members.
+ * A method that gets an unknown id fails with an `InvalidOptionError`.
+ */
+export interface TestCluster<State extends AnyState = AnyState> extends TestCaller<State>, TestTime, AsyncDisposable {
+  /** The ids of the members. */
+  readonly ids: readonly NodeId[];
+  /** Opens another client. @param definition - its program. Default: the one that the cluster was opened with */
+  client<Own extends AnyState = State>(definition?: Own): TestClient<Own>;
+  /** A member, with the functions of the program that it runs now. */
+  member<Own extends AnyState = State>(id: NodeId): TestMember<Own>;
+  /**
+   * Waits until a majority follows one member, and returns its id.
+   *
+   * @throws QuorateError with code `timeout` after 30 election timeouts
+   */
+  leader(): Promise<NodeId>;
+  /** Waits until each member that reaches a majority has applied all acknowledged commands, so that `local` shows them. */
+  catchUp(): Promise<void>;
+  /**
+   * Ends a member as `kill -9` and a power cut would. Writes that are not durable yet are lost: see `maxWriteMs` of `disturb`.
+   *
+   * @throws QuorateError with code `closed` if it is not running
+   */
+  crash(id: NodeId): Promise<void>;
+  /** Ends a member in good order: a leader hands over first. @throws QuorateError with code `closed` if it is not running */
+  stop(id: NodeId): Promise<void>;
+  /**
+   * Starts a member on its journal. If it reaches a majority, this waits until it has caught up and announced its program.
+   *
+   * @param definition - its program. Default: the one that it ran last
+   * @throws InvalidOptionError if it is running; what opening a member throws
+   */
+  restart<Next extends AnyState = State>(id: NodeId, definition?: Next): Promise<TestMember<Next>>;
+  /**
+   * Splits the network into groups, in place of an earlier partition: `partition(['a'], ['b', 'c'])`. Members that are not named form
+   * one more group. Clients that are not named reach all groups.
+   */
+  partition(...groups: readonly (readonly NodeId[])[]): void;
+  /** Cuts a member or a client off from all members and clients. */
+  isolate(id: NodeId): void;
+  /** Makes the network and the disks unreliable, in place of earlier disturbances. */
+  disturb(disturbances: Disturbances): void;
+  /** Undoes `partition`, `isolate` and `disturb`. Members that are down stay down. */
+  heal(): void;
+  /** Sets the wall clock of a member `ms` milliseconds ahead, or behind if negative; 0 makes it right. Survives restarts. */
+  setClockOffset(id: NodeId, ms: number): void;
+  /**
+   * Runs a workload while seeded random faults crash, stop, restart and cut off members. Then removes all cuts, restarts the members
+   * that are down, and lets all catch up. Faults strike only while the clock moves: during the workload's calls and its `advance`.
+   *
+   * @returns what the workload returns
+   * @throws the first failure of the workload or of a restart
+   */
+  withFaults<Value>(workload: () => Value | PromiseLike<Value>, options?: FaultOptions): Promise<Value>;
+  /** Ends all members and clients; calls under way reject. Closing twice is harmless. */
+  close(): Promise<void>;
+}

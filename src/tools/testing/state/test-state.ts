@@ -1,0 +1,56 @@
+import { InvalidOptionError } from '../../../base/core/errors.js';
+import { checkOptions } from '../../../base/core/options.js';
+import type { AnyState } from '../../../replication/state/define.js';
+import { memberHandle, type TestMember } from './handles.js';
+import { Members } from './members.js';
+import { checkDefinition, checkSettings, type TestClusterOptions, type TestStateOptions } from './options.js';
+import { timeOf, type TestTime } from './test-time.js';
+import { World } from './world.js';
+
+/** One member of a state on a virtual clock. Made by {@link openTestState}. */
+export interface TestState<State extends AnyState = AnyState> extends TestMember<State>, TestTime, AsyncDisposable {
+  /**
+   * Crashes the member, and starts it on the same journal. This takes up to a few seconds of virtual time. Earlier handles stay valid,
+   * and closing any of them closes the member.
+   *
+   * @param definition - the next release of the program. Default: the one that it ran last
+   * @returns a handle with the functions of that program
+   * @throws what opening a member throws; you can then restart it with another program
+   */
+  restart<Next extends AnyState = State>(definition?: Next): Promise<TestState<Next>>;
+  /** Ends it; calls under way reject. Closing twice is harmless. */
+  close(): Promise<void>;
+}
+
+/**
+ * Opens one real member of a state for a unit test: no sockets, no files, and a virtual clock. Awaited calls move the clock as far as
+ * they need. For several members and faults, use {@link openTestCluster}.
+ *
+ * @param definition - what `defineState` returned
+ * @throws InvalidOptionError
+ */
+export async function openTestState<State extends AnyState>(
+  definition: State,
+  options: TestStateOptions = {},
+): Promise<TestState<State>> {
+  const { members: given } = checkOptions<TestClusterOptions>('options', options);
+  if (given !== undefined) throw new InvalidOptionError('members', given, 'left out; use openTestCluster instead');
+  const world = new World(checkSettings('openTestState', { ...options, members: 1 }));
+  const { driver } = world;
+  const members = new Members(world, checkDefinition(definition));
+  const member = members.all[0]!;
+  await driver.call(members.open());
+
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => (closing ??= driver.call(members.close()).finally(() => driver.close()));
+  const restart = async <Next extends AnyState>(next = member.definition as Next): Promise<TestState<Next>> => {
+    members.checkOpen();
+    checkDefinition(next);
+    if (member.isRunning) await driver.call(member.crash());
+    await driver.call(members.restart(member, next));
+    return handle();
+  };
+  const handle = <Typed extends AnyState>(): TestState<Typed> =>
+    Object.assign(memberHandle<Typed>(world, member), timeOf(world), { restart, close, [Symbol.asyncDispose]: close });
+  return handle();
+}

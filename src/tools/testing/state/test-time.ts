@@ -1,0 +1,34 @@
+import type { Clock } from '../../../base/core/clock.js';
+import type { RunOptions } from './time-driver.js';
+import type { World } from './world.js';
+
+/** The virtual time of a test. It moves only during `advance`, and while a call is open and nothing else can progress. */
+export interface TestTime {
+  /** The virtual clock. Give it to code under test that takes a `Clock`. `clock.wall()` is what `context.time` follows. */
+  readonly clock: Clock;
+  /**
+   * Moves the clock by `ms` milliseconds, and runs the timers on the way. Idle time is skipped, so a month is quick. Calls that
+   * run at the same time overlap, as sleeps do.
+   *
+   * @throws InvalidOptionError
+   * @throws what a timer on `clock` throws
+   */
+  advance(ms: number): Promise<void>;
+  /**
+   * Moves the clock until a promise settles, and returns its result. For promises that wait on `clock` and do not come from this
+   * handle. Not for real I/O: the clock does not wait for it.
+   *
+   * @param work - a promise, or a function that returns one
+   * @throws QuorateError with code `timeout` after `timeoutMs` of virtual time
+   */
+  run<Value>(work: PromiseLike<Value> | (() => PromiseLike<Value>), options?: RunOptions): Promise<Value>;
+}
+
+/** The {@link TestTime} of a world. */
+export function timeOf({ timeline, driver }: World): TestTime {
+  return {
+    clock: timeline.clock,
+    advance: (ms) => driver.advance(ms),
+    run: (work, options) => driver.run(work, options),
+  };
+}

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../../src/entries/testing.js';
+import { SlowJournal } from '../../../../src/tools/testing/state/disk.js';
+
+it('a crash loses the appends that are under way, and keeps the others', async () => {
+  const [store, clock] = [new MemoryStore(), new VirtualClock()];
+  const journal = new SlowJournal(store, clock, () => 10);
+  const append = (index: number) => journal.append([{ group: 'g', index, data: new Uint8Array(1) }]);
+  await Promise.all([append(1), append(2), clock.run(10)]);
+  const lost = append(3);
+  journal.crash();
+  await expect(lost).rejects.toMatchObject({ code: 'closed' });
+  await clock.run(10);
+  expect((await new MemoryJournal({ store }).read('g', 1, 9)).map(({ index }) => index)).toEqual([1, 2]);
+});

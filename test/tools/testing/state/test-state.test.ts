@@ -1,0 +1,149 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { pause } from '../../../../src/base/waiting/index.js';
+import { RaftNode } from '../../../../src/entries/raft.js';
+import { counter, defineState } from '../../../../src/entries/state.js';
+import { openTestState } from '../../../../src/entries/state/testing.js';
+import { booking, DAY_MS, nextBooking } from './programs.js';
+
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+describe('openTestState', () => {
+  it('answers calls, and passes on what commands throw', async () => {
+    await using seats = await openTestState(booking);
+    await seats.state.hold('1A', 60_000);
+    await expect(seats.state.hold('1A', 60_000)).rejects.toMatchObject({ code: 'taken' });
+    expect(await seats.with({ reads: 'local' }).isHeld('1A')).toBe(true);
+    expect(seats.local.isHeld('1A')).toBe(true);
+  });
+
+  it('moves the clock by advance alone, to the millisecond', async () => {
+    await using seats = await openTestState(booking);
+    const start = seats.clock.wall();
+    await seats.state.hold('1A', 60_000);
+    await turn();
+    expect(seats.clock.wall()).toBe(start);
+    await seats.advance(59_999);
+    expect(await seats.state.isHeld('1A')).toBe(true);
+    await seats.advance(1);
+    expect(await seats.state.isHeld('1A')).toBe(false);
+    expect(new Date(start).toISOString()).toMatch(/^2025-01-01T00:00:0/);
+  });
+
+  it('begins at the given wall time', async () => {
+    await using seats = await openTestState(booking, { wallMs: 5 * DAY_MS });
+    expect((await seats.state.stamp()).time).toBe(5 * DAY_MS + seats.clock.now());
+  });
+
+  it('keeps the data across restarts, from the log and from a snapshot', async () => {
+    await using seats = await openTestState(booking);
+    const { state } = seats;
+    await state.hold('1A', DAY_MS);
+    await seats.restart();
+    await seats.snapshot();
+    const next = await seats.restart(nextBooking);
+    expect(next.replica.node.status().snapshotIndex).toBeGreaterThan(0);
+    expect(next.local.isHeld('1A')).toBe(true);
+    await next.state.release('1A');
+    expect(await state.isHeld('1A')).toBe(false);
+  });
+
+  it('names a function that the running program does not have', async () => {
+    await using seats = await openTestState(nextBooking);
+    await seats.restart(booking);
+    await expect(seats.state.release('1A')).rejects.toThrow(/without release now; use the handle/);
+  });
+
+  it('can restart after a restart that failed', async () => {
+    let isBroken = false;
+    await using seats = await openTestState(booking, {
+      openNode: (parts) => (isBroken ? Promise.reject(new Error('broken')) : RaftNode.open(parts)),
+    });
+    await seats.state.add();
+    isBroken = true;
+    await expect(seats.restart()).rejects.toThrow('broken');
+    isBroken = false;
+    expect(await (await seats.restart()).state.total()).toBe(1);
+  });
+
+  it('warns of a command that is not deterministic', async () => {
+    const state = defineState({ n: counter() }, { now: () => Date.now() });
+    const onWarning = vi.fn();
+    await using member = await openTestState(state, { onWarning });
+    await member.state.now();
+    expect(onWarning).toHaveBeenCalledWith(expect.objectContaining({ code: 'not-deterministic' }));
+  });
+
+  it('works with fake timers', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    await using seats = await openTestState(booking);
+    await seats.state.hold('1A', 1000);
+    await seats.advance(DAY_MS);
+    expect(await (await seats.restart()).state.isHeld('1A')).toBe(false);
+  });
+
+  it('refuses wrong input, and calls after close', async () => {
+    await expect(openTestState({} as never)).rejects.toThrow(/definition is .*what defineState returned/);
+    await expect(openTestState(booking, { members: 3 } as never)).rejects.toThrow(/use openTestCluster/);
+    await expect(openTestState(booking, { snapshotEveryEntries: -1 })).rejects.toThrow(/snapshotEveryEntries is -1/);
+    const seats = await openTestState(booking);
+    await expect(seats.advance(-1)).rejects.toThrow(/ms is -1/);
+    await expect(seats.restart(null as never)).rejects.toThrow(/definition is null/);
+    expect(seats.isRunning).toBe(true);
+    await seats.close();
+    for (const call of [seats.state.add, () => seats.advance(1), () => seats.restart()]) {
+      await expect(call()).rejects.toMatchObject({ code: 'closed' });
+    }
+  });
+});
+
+describe('the time of a test', () => {
+  it('lets calls of advance overlap', async () => {
+    await using seats = await openTestState(booking);
+    const start = seats.clock.wall();
+    const sleep = (ms: number) => seats.advance(ms).then(() => seats.clock.wall() - start);
+    expect(await Promise.all([sleep(DAY_MS), sleep(10), sleep(0)])).toEqual([DAY_MS, 10, 0]);
+  });
+
+  it('does not move while a long chain of promises can progress', async () => {
+    await using seats = await openTestState(booking);
+    const start = seats.clock.now();
+    await seats.run(async () => {
+      for (let link = 0; link < 10_000; link++) await Promise.resolve();
+    });
+    expect(seats.clock.now()).toBe(start);
+  });
+
+  it('leaves out the upkeep of an idle month', async () => {
+    await using seats = await openTestState(booking);
+    await seats.state.add();
+    await seats.advance(30 * DAY_MS);
+    expect(seats.replica.node.status().lastIndex).toBeLessThan(500);
+  });
+
+  it('runs any promise that waits on the clock', async () => {
+    await using seats = await openTestState(booking);
+    const start = seats.clock.wall();
+    await seats.run(pause(seats.clock, 30 * DAY_MS));
+    expect(seats.clock.wall() - start).toBe(30 * DAY_MS);
+  });
+
+  it('gives up on a promise that never settles, and does not count advance', async () => {
+    await using seats = await openTestState(booking);
+    const start = seats.clock.wall();
+    const never = seats.run(new Promise(() => {}), { timeoutMs: 1000 }).catch((error: unknown) => error);
+    await seats.advance(5000);
+    expect(await never).toMatchObject({ code: 'timeout', message: expect.stringContaining('1000 ms') });
+    expect(seats.clock.wall() - start).toBeCloseTo(6000, 2);
+    await expect(seats.run(new Promise(() => {}))).rejects.toMatchObject({ code: 'timeout' });
+  });
+
+  it('rejects with what a timer throws, and what waits at close', async () => {
+    const seats = await openTestState(booking);
+    seats.clock.after(5, () => JSON.parse('a mistake') as never);
+    await expect(seats.advance(10)).rejects.toThrow(SyntaxError);
+    const waiting = seats.run(new Promise(() => {})).catch((error: unknown) => error);
+    await seats.close();
+    expect(await waiting).toMatchObject({ code: 'closed' });
+  });
+});
