@@ -12,4 +12,4 @@ export type { Deferred, Limit } from './limit.js';
 export { pause, pauseInBackground, WakeablePause } from './pause.js';
 export { forBackground, holdProcess, isOfBackground, whileHeld } from './process-hold.js';
 export { checkSignal, linkAbort, noteError, onAbort, withAnySignal } from './signals.js';
-export { onDeadline, soon } from './timers.js';
+export { after, onDeadline, soon } from './timers.js';

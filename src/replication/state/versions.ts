@@ -147,7 +147,12 @@ export class Versions {
     if (isRefused) problems.push(this.difference);
     if (this.#options.wantsCalls && machine.contents.chain !== null && !canHoldCalls(machine.contents, this.data)) {
       const message = `the log cannot go back to calls, as ${id} asks: the state has a version, entries with a time, or other collections`;
-      problems.push({ member: id, reason: 'version-differs', message, remedy: 'remove these first, or the option replicate' });
+      problems.push({
+        member: id,
+        reason: 'version-differs',
+        message,
+        remedy: 'remove these first, or the option replicate',
+      });
     }
     const own = machine.contents.chain?.origin ?? null;
     for (const member of this.#options.peers.all) {

@@ -3,6 +3,7 @@ import { meaningOf } from '../../../base/core/error-meaning.js';
 import { ClosedError, QuorateError } from '../../../base/core/errors.js';
 import type { NodeId } from '../../../base/core/node-id.js';
 import type { Report } from '../../../base/core/report.js';
+import { after } from '../../../base/waiting/index.js';
 import { NotLeaderError } from '../../log/log-errors.js';
 import type { ReplicatedLog } from '../../log/replicated-log.js';
 import type { Answer } from '../call-result.js';
@@ -212,9 +213,9 @@ export class Dispatcher {
     if (at === undefined || !this.#isPrimary) return;
     const ms = at - machine.time.read();
     if (ms <= 0) return this.#primary.wake();
-    if (ms > 2 * LOOK_EVERY_MS || at >= (this.#timer?.at ?? Infinity)) return;
+    if (at === this.#timer?.at) return;
     this.#timer?.cancel();
-    const cancel = clock.after(ms, () => {
+    const cancel = after(clock, ms, () => {
       this.#timer = null;
       this.#wakeForAgenda();
     });
