@@ -5,6 +5,7 @@ import type { CallSettings } from '../../../replication/state/caller.js';
 import { openClient } from '../../../replication/state/client.js';
 import type { AnyState, Calls, LocalQueries } from '../../../replication/state/define.js';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.js';
+import type { QueryWatch, WatchQuery } from '../../../replication/state/watches/watches.js';
 import type { MemberProcess } from './member-process.js';
 import type { World } from './world.js';
 
@@ -14,6 +15,8 @@ export interface TestCaller<State extends AnyState = AnyState> {
   readonly state: Calls<State>;
   /** The same calls with a signal, or with local reads. */
   with(settings: CallSettings): Calls<State>;
+  /** Follows a query. Waiting for its next answer moves the clock, as `run` does. */
+  readonly watch: WatchQuery<State>;
 }
 
 /** A client of a {@link TestCluster}, with a session of its own. It closes with the cluster. */
@@ -55,6 +58,20 @@ function driven<State extends AnyState>(
   return functionsOf(names, async (name, args) => driver.call(call(name, args) as Promise<unknown>));
 }
 
+/** Wraps `watch` so that waiting for an answer moves the clock. */
+function drivenWatch<State extends AnyState>(
+  { driver }: World,
+  watcher: () => { readonly watch: unknown },
+): WatchQuery<State> {
+  const open = (...given: unknown[]): QueryWatch<unknown> => {
+    const watch = (watcher().watch as (...given: unknown[]) => QueryWatch<unknown>)(...given);
+    const next = watch.next.bind(watch);
+    watch.next = () => driver.run(next());
+    return watch;
+  };
+  return open as WatchQuery<State>;
+}
+
 /** Makes a handle with the functions of the program that the member runs now. */
 export function memberHandle<State extends AnyState>(world: World, member: MemberProcess): TestMember<State> {
   const { id } = member;
@@ -68,6 +85,7 @@ export function memberHandle<State extends AnyState>(world: World, member: Membe
     id,
     state: driven(world, definition, (name, args) => call(member.replica.state, name, args)),
     with: (settings) => driven(world, definition, (name, args) => call(member.replica.with(settings), name, args)),
+    watch: drivenWatch(world, () => member.replica),
     local: functionsOf(definition.queries as object, (name, args) => call(member.replica.local, name, args)),
     get isRunning() {
       return member.isRunning;
@@ -84,7 +102,7 @@ export function openTestClient<State extends AnyState>(world: World, id: NodeId,
   const { settings, network, timeline, driver } = world;
   const transport = network.transport(id);
   const client = openClient({
-    ...pickOptions(settings.options, 'callTimeoutMs onError log'),
+    ...pickOptions(settings.options, 'callTimeoutMs maxWatches onError log'),
     transport,
     members: settings.ids,
     state,
@@ -99,6 +117,7 @@ export function openTestClient<State extends AnyState>(world: World, id: NodeId,
     id,
     state: wrap(client.state),
     with: (given) => wrap(client.with(given)),
+    watch: drivenWatch(world, () => client),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -7,6 +7,7 @@ import type { Transport } from '../../../base/core/transport.js';
 import { MemoryStore } from '../../../io/storage/memory.js';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.js';
 import type { AnyState } from '../../../replication/state/define.js';
+import type { CollectionMachine } from '../../../replication/state/machine.js';
 import { openReplicaOn, type NodeParts, type Replica, type ReplicaNode } from '../../../replication/state/replica.js';
 import { SlowJournal } from './disk.js';
 import { checkDefinition } from './options.js';
@@ -71,7 +72,7 @@ export class MemberProcess {
       const report = reporter({ ...options, clock: timeline.clock }, `member ${this.id} of a test cluster failed`);
       run.replica = await openReplicaOn(
         {
-          ...pickOptions(options, 'callTimeoutMs log'),
+          ...pickOptions(options, 'callTimeoutMs maxWatches replicate log'),
           transport,
           journal,
           state: definition,
@@ -120,9 +121,12 @@ export class MemberProcess {
     const { timeline, settings } = this.#world;
     const { stateMachine } = parts;
     const apply = stateMachine.apply.bind(stateMachine);
+    let lastDue: unknown;
     stateMachine.apply = (...given) => {
       const answers = apply(...given);
-      if (!areKeepAlives(answers)) timeline.noteActivity();
+      const due = (stateMachine as CollectionMachine).contents.store.agenda.next?.[0]; // its timer must be exact
+      if (!areKeepAlives(answers) || due !== lastDue) timeline.noteActivity();
+      lastDue = due;
       return answers;
     };
     const own = {
@@ -141,7 +145,7 @@ export class MemberProcess {
   }
 }
 
-/** Whether the answers of a state machine, or those of its batches, are all to keep-alives or ends of sessions. */
+/** Whether the answers of a state machine, or those of its batches, are all to updates, keep-alives or ends of sessions. */
 function areKeepAlives(answers: unknown): boolean {
   if (Array.isArray(answers)) return answers.every(areKeepAlives);
   return (Object(answers) as { readonly type?: unknown }).type === 'done';

@@ -49,6 +49,7 @@ export async function openTestCluster<State extends AnyState>(
     ids: world.settings.ids,
     state: first.state,
     with: (settings) => first.with(settings),
+    watch: first.watch,
     client,
     member: (id) => memberHandle(world, members.get(id)),
     leader: () => driver.call(members.awaitLeader()),

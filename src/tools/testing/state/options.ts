@@ -25,7 +25,7 @@ export interface TestStateOptions extends Omit<
   readonly seed?: number;
   /** The wall time before the members start, in milliseconds since the Unix epoch. @defaultValue 2025-01-01T00:00:00Z */
   readonly wallMs?: number;
-  /** Gets warnings about commands that are not deterministic. @defaultValue a warning by `log`, or of the process */
+  /** Gets warnings about mistakes in functions. @defaultValue a warning by `log`, or of the process */
   readonly onWarning?: NonNullable<ReplicaOptions['onWarning']>;
   /** Opens the node of a member, as for `openReplicaOn`: `(parts) => MultiPaxosNode.open(parts)`. @defaultValue Raft */
   readonly openNode?: (parts: NodeParts & Pick<ReplicaOptions, 'members'>) => Promise<ReplicaNode>;
@@ -46,7 +46,7 @@ export interface Settings extends Required<
   readonly options: TestStateOptions;
 }
 
-const KEYS = `${RAFT_TUNING_KEYS} callTimeoutMs onError log onWarning wallMs openNode` as const;
+const KEYS = `${RAFT_TUNING_KEYS} callTimeoutMs maxWatches replicate onError log onWarning wallMs openNode` as const;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 
 /** @param call - the public function that takes the options @throws InvalidOptionError */
