@@ -28,6 +28,8 @@ export interface DriverOptions<Message, Command, Output, Write, State> {
   readonly deliver: (output: Output) => void;
   /** The machine is over: a write failed, or something threw that must not. Called at most once. */
   readonly failed: (error: unknown) => void;
+  /** Inputs wait until this resolves. @internal */
+  readonly startsAfter?: Promise<void> | undefined;
   /** @deprecated has no effect */
   readonly eager?: boolean;
 }
@@ -57,6 +59,8 @@ export class Driver<Message, Command, Output, Write, State> {
 
   constructor(options: DriverOptions<Message, Command, Output, Write, State>) {
     this.#options = options;
+    this.#scheduled = options.startsAfter !== undefined;
+    void options.startsAfter?.then(() => soon(options.clock, this.#turn));
   }
 
   /**

@@ -44,6 +44,21 @@ import { restoreFrom } from './state-machine.js';
 /** How often the silence of a new voter is looked at, within the time that it may last. */
 const LOOKS = 10;
 
+/** Enough microtasks for a new node to reach the program through all async functions that open it. Half of what `VirtualClock.run` waits. */
+const OPENING_MICROTASKS = 16;
+
+function isOnlyVoter(id: NodeId, { voters }: ProtocolStanding): boolean {
+  return voters.length === 1 && voters[0] === id;
+}
+
+/**
+ * The only voter leads in its first turn, and listeners that the program adds right after `open` must be told. `Clock.soon` is too early
+ * for that where it is a microtask, as in browsers and on a `VirtualClock`, and a timer would not fire on a clock that stands still.
+ */
+async function openReturned(): Promise<void> {
+  for (let turn = 0; turn < OPENING_MICROTASKS; turn++) await Promise.resolve();
+}
+
 /** What of its status the host of a log knows, and not the machine. */
 export type HostStatus = Pick<
   LogNodeStatus,
@@ -168,6 +183,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.#notices = new CommitNotices({ clock, roleOf, send: (to, notice) => void trySend(channel, to, notice) });
     this.driver = new ChannelDriver({
       ...options,
+      startsAfter: isOnlyVoter(transport.id, options.standing(0)) ? openReturned() : undefined,
       holds: (to, message) => this.#notices.holds(to, message),
       sent: (to, message) => roundTrips.sent(to, message),
       received: (from, message) => roundTrips.received(from, message),
@@ -180,6 +196,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     try {
       this.addresses.add(options.currentMembers());
       this.#offerFirstCommand();
+      this.driver.command({ type: 'leadIfAlone' }); // before any call, so that none is refused
     } catch (error) {
       this.driver.close(); // nobody would have the node that takes part
       throw error;

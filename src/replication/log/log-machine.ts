@@ -20,6 +20,8 @@ export type LogMachineCommand<Entry> =
   | { readonly type: 'cancelChange'; readonly id: number }
   /** What a log begins with in which no command ever was, should this node be the first to lead; `null` for nothing. */
   | { readonly type: 'firstCommand'; readonly data: Uint8Array | null }
+  /** Lead without waiting for an election timeout, if this node is the only voter. Give it after the first wake and `firstCommand`. */
+  | { readonly type: 'leadIfAlone' }
   /** The entries of a message to another member may have so many bytes: what was dropped may have had more. */
   | { readonly type: 'limit'; readonly peer: NodeId; readonly maxBytes: number }
   /** Answers `apply`: the state machine has applied everything up to `index`. */

@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/core/node-id.js';
 import { tally, type VoteResult } from '../../base/quorum/decide.js';
 import { emptyBacklog } from './backlog.js';
 import type { Role } from './commands.js';
-import { quorumIn } from './configuration.js';
+import { quorumIn, voterIdsIn } from './configuration.js';
 import { send, type Raft } from './context.js';
 import { diskStalled } from './durability.js';
 import { isNew, lastTerm } from './log.js';
@@ -18,7 +18,7 @@ import {
   resetElectionTimer,
   voterIds,
 } from './roles.js';
-import { configurationIndex, currentConfiguration, type RaftState } from './state.js';
+import { configurationBefore, configurationIndex, currentConfiguration, type RaftState } from './state.js';
 import { transferTimeout } from './transfer.js';
 
 /**
@@ -33,6 +33,17 @@ export function electionTimeout(raft: Raft): void {
   }
   raft.state.leader = null; // as far as can be told here, so that reads do not wait for it
   drawElectionTimeout(raft);
+}
+
+/**
+ * The only voter has no leader to wait for. With `leaseReads` it waits all the same while it does not know that the removal of other
+ * voters is committed: one of them may still lead, and read by a lease that this server granted before it restarted.
+ */
+export function leadIfAlone(raft: Raft): void {
+  const { state, options } = raft;
+  const isOwn = (id: NodeId): boolean => id === options.id;
+  if (state.role !== 'follower' || !state.admitted || !isVoter(raft) || !voterIds(raft).every(isOwn)) return;
+  if (!options.leaseReads || voterIdsIn(configurationBefore(state)).every(isOwn)) campaign(raft, false);
 }
 
 /** Campaigns; on a leader's behalf without asking first (thesis, section 3.10). */

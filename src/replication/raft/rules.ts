@@ -17,6 +17,7 @@ import {
   handleRequestVoteReply,
   handleTimeoutNow,
   leaderIsAlive,
+  leadIfAlone,
 } from './election.js';
 import { handleAppendEntries, sendAcknowledgement } from './following.js';
 import {
@@ -146,6 +147,8 @@ export function runCommand(raft: Raft, command: RaftCommand): void {
     case 'firstCommand':
       raft.state.firstCommand = command.data;
       return;
+    case 'leadIfAlone':
+      return leadIfAlone(raft);
     case 'snapshotFailed':
       return snapshotFailed(peerOf(raft, command.peer));
     case 'applied':

@@ -6,7 +6,7 @@ import { accept, diskStalled, send, type Node } from './context.js';
 import { entryBytes, type LogEntry, type Vote } from './entry.js';
 import type { Promised, Refused } from './messages.js';
 import { propose } from './proposer.js';
-import { becomeFollower, endBallot, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
+import { becomeFollower, endBallot, isVoter, otherMembers, otherVoters, resetElectionTimer } from './roles.js';
 import { currentMembership, enterBallot, type PeerState, type PromiseState } from './state.js';
 import { ballotAt, entryAt, lastIndex } from './vote-log.js';
 
@@ -18,6 +18,16 @@ export function campaign(node: Node): void {
   resetElectionTimer(node);
   becomeFollower(node, null);
   if (node.state.admitted && !node.state.installing && node.quorums !== null) prepare(node);
+}
+
+/**
+ * The only voter has no leader to wait for. With `leaseReads` it waits all the same if its last promise was to another node: that may
+ * still lead, and read by a lease that this node granted before it restarted.
+ */
+export function leadIfAlone(node: Node): void {
+  const { state, options } = node;
+  if (state.role !== 'follower' || !isVoter(node, options.id) || node.voters.length > 1) return;
+  if (!options.leaseReads || state.promised === null || state.promised.proposer === options.id) campaign(node);
 }
 
 /**

@@ -5,7 +5,7 @@ import { CANDIDATE, handleAccept, handlePrepare, logReadForCandidate, sendAccept
 import { handleIntroduction, handleIntroductionReply, introduce } from './admission.js';
 import type { MultiPaxosCommand } from './commands.js';
 import { saveBallots, type Node } from './context.js';
-import { askForPromises, campaign, handlePromised, handleRefused } from './election.js';
+import { askForPromises, campaign, handlePromised, handleRefused, leadIfAlone } from './election.js';
 import { applying } from './learner.js';
 import { advanceMembership, cancelChange, changeMembers, followMembership } from './membership.js';
 import type { Accept, Accepted, Introduction, IntroductionReply, MultiPaxosMessage, Prepare } from './messages.js';
@@ -93,6 +93,8 @@ export function runCommand(node: Node, command: MultiPaxosCommand): void {
     case 'firstCommand':
       node.state.firstCommand = command.data;
       return;
+    case 'leadIfAlone':
+      return leadIfAlone(node);
     case 'applied':
       return applying.applied(node, command.index);
     case 'snapshot':

@@ -1,0 +1,145 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { openStoreReplica, openStoreReplicaOn } from '../../../src/entries/coordination/embedded.js';
+import type { LogNodeOptions } from '../../../src/entries/host.js';
+import { MultiPaxosNode } from '../../../src/entries/paxos.js';
+import { RaftNode } from '../../../src/entries/raft.js';
+import { defineState, map, openReplica, openReplicaOn } from '../../../src/entries/state.js';
+import { MemoryJournal } from '../../../src/entries/storage/memory.js';
+import { VirtualClock } from '../../../src/entries/testing.js';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.js';
+import { line, Notebook, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.js';
+
+type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly leaseReads?: boolean };
+type Node = RaftNode<string> | MultiPaxosNode<string>;
+type Events = { once(event: 'leader' | 'role', listener: (value: unknown) => void): unknown };
+
+const protocols: [string, (options: Options) => Promise<Node>][] = [
+  ['Raft', (options) => RaftNode.open(options)],
+  ['Multi-Paxos', (options) => MultiPaxosNode.open(options)],
+];
+
+const members = { a: null };
+const b = { id: 'b', address: null };
+
+/** On a clock that nobody moves. */
+const parts = () => ({
+  transport: new MemoryNetwork().transport('a'),
+  journal: new MemoryJournal(),
+  clock: new VirtualClock(),
+});
+
+const next = (node: Events, event: 'leader' | 'role'): Promise<unknown> =>
+  new Promise((resolve) => node.once(event, resolve));
+
+describe.each(protocols)('%s: the only voter', (_, open) => {
+  const start = (options: MemberOptions<Options> & { readonly ids?: string[] }): Promise<LogCluster<Node, Options>> =>
+    startLogCluster<Node, Options>(open, options);
+
+  async function alone(stateMachine = new Notebook()): Promise<Node> {
+    const node = await open({ ...parts(), members, stateMachine });
+    onTestFinished(() => node.close());
+    return node;
+  }
+
+  it('takes a proposal as soon as it is open', async () => {
+    const node = await alone();
+    expect(await node.propose(line('one'))).toBe('1: one');
+  });
+
+  it.each(['read', 'ready'] as const)('answers %s as soon as it is open', async (call) => {
+    const node = await alone();
+    await node[call]();
+    expect(node.status()).toMatchObject({ role: 'leader', leader: 'a', problems: [] });
+  });
+
+  it('tells listeners that are added right after it is open', async () => {
+    const node = await alone();
+    const told = await Promise.all([next(node, 'leader'), next(node, 'role')]);
+    expect(told).toMatchObject(['a', { role: 'leader', leader: 'a' }]);
+  });
+
+  it('begins a new log with the first command', async () => {
+    const node = await alone(Object.assign(new Notebook(), { firstCommand: () => line('first') }));
+    expect(await node.propose(line('one'))).toBe('2: one');
+  });
+
+  it.each([false, true])('leads at once after a restart, with leaseReads: %s', async (leaseReads) => {
+    const cluster = await start({ ids: ['a'], leaseReads });
+    await cluster.get('a').node.propose(line('one'));
+    await cluster.stop('a');
+    const { node, notebook } = await cluster.start('a');
+    await node.read();
+    expect(notebook.lines).toEqual(['one']);
+    expect(await node.propose(line('two'))).toBe('2: two');
+  });
+
+  it('leads at once beside a learner, which waits as one that joins does', async () => {
+    const cluster = await start({ ids: ['a'] });
+    const joining = await cluster.start('b', { members: {} });
+    await cluster.run(0);
+    expect(joining.node.status()).toMatchObject({ role: 'follower', leader: null });
+    await cluster.settled(cluster.get('a').node.changeMembers({ type: 'add', member: b, role: 'learner' }));
+    await cluster.run(50);
+    await cluster.stop('a');
+    await cluster.stop('b');
+    const learner = await cluster.start('b', { members: {} });
+    await cluster.run(0);
+    expect(learner.node.status()).toMatchObject({ role: 'follower', leader: null });
+    const { node } = await cluster.start('a');
+    expect(await node.propose(line('one'))).toBe('1: one');
+  });
+
+  it('waits for an election once there are other voters, whatever `members` says', async () => {
+    const cluster = await start({ ids: ['a'] });
+    await cluster.start('b', { members: {} });
+    await cluster.settled(cluster.get('a').node.changeMembers({ type: 'add', member: b }));
+    await cluster.run(50);
+    await cluster.stop('a');
+    const { node } = await cluster.start('a');
+    await cluster.run(0);
+    expect(node.status()).toMatchObject({ role: 'follower', leader: null });
+  });
+
+  it.each([
+    [false, 'leader'],
+    [true, 'follower'],
+  ])('restarts after the leader removed itself: with leaseReads %s it is a %s at first', async (leaseReads, role) => {
+    const cluster = await start({ ids: ['a', 'b'], leaseReads });
+    const leader = await cluster.leader();
+    const other = cluster.others(leader.id)[0]!;
+    await cluster.settled(leader.node.changeMembers({ type: 'remove', member: leader.id }));
+    await cluster.run(5);
+    await cluster.stop(leader.id);
+    await cluster.stop(other);
+    const { node } = await cluster.start(other);
+    await cluster.run(0);
+    expect(node.status().role).toBe(role);
+    await cluster.settled(node.ready());
+  });
+});
+
+describe('a lone member on a clock that nobody moves', () => {
+  const state = defineState({ seats: map<boolean>() }, { hold: ({ seats }, id: string) => void seats.set(id, true) });
+
+  it('of a state on Raft tells a listener, and applies a command', async () => {
+    await using replica = await openReplica({ ...parts(), members, state });
+    expect(await Promise.all([next(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
+  });
+
+  it('of a state on Multi-Paxos does so too', async () => {
+    await using replica = await openReplicaOn({ ...parts(), state }, (own) => MultiPaxosNode.open({ ...own, members }));
+    expect(await Promise.all([next(replica.node, 'leader'), replica.state.hold('1A')])).toEqual(['a', undefined]);
+  });
+
+  it('of a store on Raft tells a listener, and takes a write', async () => {
+    await using store = await openStoreReplica({ ...parts(), members });
+    expect(await next(store.node, 'leader')).toBe('a');
+    await store.put('key', 'value');
+  });
+
+  it('of a store on Multi-Paxos does so too', async () => {
+    await using store = await openStoreReplicaOn(parts(), (own) => MultiPaxosNode.open({ ...own, members }));
+    expect(await next(store.node, 'leader')).toBe('a');
+    await store.put('key', 'value');
+  });
+});
